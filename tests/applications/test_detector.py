@@ -323,7 +323,7 @@ def test_members_of_an_unrecognized_group_are_named_after_their_znodes() -> None
     data = [b"\xff\xfe", b"x" * 500, b"a\nb", b" ok "]
     tree = build_tree(*((f"/m/w-{number:010d}", 1 + number, content) for number, content in enumerate(data)))
     labels = [member.label for member in detect_group(tree, "/m").members]
-    assert labels == ["w-0000000000", "x" * 200, "w-0000000002", "healthy"]
+    assert labels == ["w-0000000000", "x" * 200, "w-0000000002", "ok"]
 
 
 def test_large_group_is_truncated_with_a_message() -> None:

@@ -9,7 +9,6 @@ import pytest
 
 from tests.applications.cases import A, B, to_json
 from tests.applications.support import build_tree, run_detector
-from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.groups import Group
 
 STATE_PATH = "/solr/collections/products/state.json"
@@ -73,19 +72,3 @@ def test_shard_elections_are_not_reported_as_separate_groups(root: str, group_pa
         (f"{election}/2-core_b-n_0000000002", B, b""),
     )
     assert [group.path for group in run_detector(tree).groups()] == [group_path]
-
-
-def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.put("/solr/live_nodes/a:8983_solr", b"", A)
-    cluster.put("/solr/overseer_elect/leader", b"", A)
-
-    def list_alerts_after(state: bytes, wait_ms: int) -> list[tuple[str, str]]:
-        cluster.put(STATE_PATH, state)
-        return [(alert.severity, alert.message) for alert in cluster.advance(wait_ms).value("alerts").firing.values()]
-
-    firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
-    assert list_alerts_after(make_state("b"), 5_000) == [], "a brief election must not raise an alert"
-    assert list_alerts_after(make_state("b"), 15_000) == firing
-    assert list_alerts_after(b"malformed", 10_000) == firing, "malformed state must not resolve the alert"
-    assert list_alerts_after(make_state("a"), 10_000) == []

@@ -31,7 +31,7 @@ ZNODE_COUNT = int(os.environ.get("ZNODES", "1000000"))
 CHANGES_PER_SECOND = 1_000
 BATCHES_PER_SECOND = 50
 WRITE_SECONDS = 10
-FINDING_TARGET_SECONDS = 5.0
+PROBLEM_TARGET_SECONDS = 5.0
 TIMEOUT_SECONDS = 300.0
 
 
@@ -59,7 +59,7 @@ class TimedMonitor:
 
     def list_subjects(self) -> list[str]:
         with self._measure():
-            return [finding.subject for result in self._monitor.evaluate(clock()) for finding in result.findings]
+            return [problem.subject for result in self._monitor.evaluate(clock()) for problem in result.problems]
 
     @contextlib.contextmanager
     def _measure(self) -> Iterator[None]:
@@ -112,13 +112,13 @@ async def measure_checks(hosts: str, client: KazooClient) -> tuple[list[Metric],
         writer = asyncio.create_task(asyncio.to_thread(write_changes, client))
         written_at = time.monotonic()
         client.create_async("/large", bytes(1_000_000), ephemeral=True)
-        finding_seconds = None
+        problem_seconds = None
         while not writer.done():
             await asyncio.sleep(1)  # The bridge evaluates the checks once a second.
-            if "/large" in monitor.list_subjects() and finding_seconds is None:
-                finding_seconds = time.monotonic() - written_at
+            if "/large" in monitor.list_subjects() and problem_seconds is None:
+                problem_seconds = time.monotonic() - written_at
         await writer
-        assert finding_seconds is not None, "the health checks must report the large znode"
+        assert problem_seconds is not None, "the health checks must report the large znode"
     core_percent = 100 * (monitor.cpu_seconds - indexing_seconds) / WRITE_SECONDS
     return [
         Metric(
@@ -132,7 +132,7 @@ async def measure_checks(hosts: str, client: KazooClient) -> tuple[list[Metric],
         Metric("  peak memory", memory_mb, "MB", limit=10),
         Metric("  longest call on the event loop", monitor.longest_call_seconds * 1000, "ms"),
         Metric(f"  CPU at {CHANGES_PER_SECOND:,} changes per second", core_percent, "%", 100, "a core", max_ratio=0.02),
-        Metric("  time until a finding", finding_seconds, "s", FINDING_TARGET_SECONDS, "the target", max_ratio=1),
+        Metric("  time until a problem", problem_seconds, "s", PROBLEM_TARGET_SECONDS, "the target", max_ratio=1),
     ], sync_seconds
 
 

@@ -11,6 +11,8 @@ from zkbridge.protocol.problems import Measurement, Problem, Severity
 SIZE = Check("size", "Size", "znode", "Writes fail.", "Split the `data`.")
 OWNER = Check("owner", "Owner", "session", "Closing it fails.", "Use more sessions.")
 OPEN_ACL = Check("open-acl", "Open ACL", "znode", "Anyone can write.", "Set an ACL.", is_security=True)
+SLOW = Check("slow", "Slow", "server", "It is slow.", "Wait.", pending_ms=5_000, recovery_ms=3_000)
+OUTAGE = Check("outage", "Outage", "ensemble", "Nothing works.", "Start the servers.", pending_ms=8_000)
 
 
 def make_problem(path: str = "/app/big", severity: Severity = "critical", value: float = 900) -> Problem:
@@ -33,7 +35,7 @@ class FakeMonitor:
     def report(self, *problems: Problem) -> None:
         self.results = [
             CheckResult(check, [problem for problem in problems if problem.check == check.id])
-            for check in (SIZE, OWNER, OPEN_ACL)
+            for check in (SIZE, OWNER, OPEN_ACL, SLOW, OUTAGE)
         ]
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any
 
 from msgspec.structs import replace
@@ -10,9 +13,26 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.health.releases import TABLE_DATE
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.problems import Health, Problem
+from zkbridge.storage.config import HistoryConfig
+from zkbridge.storage.database import Database
+from zkbridge.storage.records import RecordStore
 
 # The counters of a healthy server: fast fsyncs, short pauses and no errors.
 QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0)
+
+
+@contextlib.asynccontextmanager
+async def persist_health(cluster: SimulatedCluster, directory: Path) -> AsyncIterator[None]:
+    """Restore the state of the health checks from ``directory``, and save it at the end, as a bridge does."""
+    database = Database(HistoryConfig(str(directory), 1 << 30), cluster.context.hidden)
+    records = RecordStore(database, lambda: cluster.now)
+    cluster.features.health.persist(records)
+    try:
+        await records.synchronize()
+        yield
+        await records.synchronize()
+    finally:
+        database.close().result()
 
 
 class SimulatedServers(SimulatedCluster):

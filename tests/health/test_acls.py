@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zkbridge.health.acls import AclSummary, find_credential_store, get_public_permissions
-from zkbridge.health.check import MAX_FINDINGS_PER_CHECK
+from zkbridge.health.acls import MAX_LISTED_SUBTREES, AclSummary, find_credential_store, get_public_permissions
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import AclEntry
@@ -21,12 +20,9 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
     for path, permissions in {"/": "cdrwa", "/a/b/1": "rw", "/a/b/2/x": "c", "/a/c": "r", "/ab": "d"}.items():
         summary.add_permissions(path, permissions)
     writable, credentials = summary.build_results([])
-    assert {finding.subject: finding.message for finding in writable.findings} == {
-        "/a/b": "Anyone has write and create permission on 2 znodes in this subtree.",
-        "/": "Anyone has write, create, delete and admin permission on this znode.",
-        "/ab": "Anyone has delete permission on this znode.",
-    }
-    assert not credentials.findings and not credentials.skip_reason
+    (problem,) = writable.problems
+    assert (problem.severity, problem.sources.paths) == ("advice", ["/", "/a/b", "/ab"])
+    assert not credentials.problems and not credentials.skip_reason
 
 
 @pytest.mark.parametrize(
@@ -43,17 +39,16 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
 def test_suggested_commands_keep_zooscope_access_and_skip_the_config_znode(path: str, commands: list[str]) -> None:
     summary = AclSummary()
     summary.add_permissions(path, "cdrwa")
-    (finding,) = summary.build_results([])[0].findings
-    assert finding.snippet.splitlines()[1:] == ["addauth digest ZOOSCOPE_USER:PASSWORD", *commands]
+    (problem,) = summary.build_results([])[0].problems
+    assert problem.snippet.splitlines()[1:] == ["addauth digest ZOOSCOPE_USER:PASSWORD", *commands]
 
 
-def test_findings_are_capped_and_mention_the_total_count() -> None:
+def test_any_number_of_writable_subtrees_is_one_piece_of_advice() -> None:
     summary = AclSummary()
     for number in range(100):
         summary.add_permissions(f"/app{number}", "w")
-    findings = summary.build_results([])[0].findings
-    assert len(findings) == MAX_FINDINGS_PER_CHECK
-    assert "of 100 affected subtrees" in findings[0].message
+    (problem,) = summary.build_results([])[0].problems
+    assert len(problem.sources.paths) == MAX_LISTED_SUBTREES and "100 znodes" in problem.message
 
 
 def test_unreadable_subtree_makes_both_checks_incomplete() -> None:
@@ -79,7 +74,7 @@ def test_unreadable_subtree_makes_both_checks_incomplete() -> None:
         ("", "/other/config", b'{"password":"hunter2"}', None),
     ],
 )
-def test_finding_names_the_znode_but_omits_the_secret(
+def test_problem_names_the_znode_but_omits_the_secret(
     chroot: str, path: str, data: bytes | None, subject: str | None
 ) -> None:
     tree = Tree()
@@ -87,6 +82,6 @@ def test_finding_names_the_znode_but_omits_the_secret(
     summary = AclSummary()
     if store := find_credential_store(path, chroot, tree):
         summary.add_readable_credentials(path, store, data)
-    findings = summary.build_results([])[1].findings
-    assert [finding.subject for finding in findings] == ([subject] if subject else [])
-    assert "hunter2" not in repr(findings)
+    problems = summary.build_results([])[1].problems
+    assert [problem.subject for problem in problems] == ([subject] if subject else [])
+    assert "hunter2" not in repr(problems)

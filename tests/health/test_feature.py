@@ -1,27 +1,25 @@
-"""Test `HealthFeature`: the topics that it publishes, which findings it hides, and how findings are silenced."""
+"""Test `HealthFeature`: the status, the order of the problems, which of them are hidden, and how they are silenced."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
 import pytest
-from zkbridge.protocol.health import FindingTrend, Measurement, Silence, SilenceFinding, UnsilenceFinding
 
-from tests.health.fake_monitor import OPEN_ACL, SIZE, FakeMonitor, make_finding, make_session_finding
+from tests.health.fake_monitor import OPEN_ACL, OUTAGE, SIZE, SLOW, FakeMonitor, make_problem, make_session_problem
+from tests.health.simulated_servers import SimulatedServers, persist_health
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.health.check import CheckResult
-from zkbridge.health.report import INTERNAL_ERROR_REASON, MAX_TREND_SAMPLES, TREND_INTERVAL_MS, FindingHistory
-from zkbridge.launcher.serve import StatusFilter
+from zkbridge.health.quotas import QuotaCheck
+from zkbridge.health.report import INTERNAL_ERROR_REASON, MAX_TREND_SAMPLES, TREND_INTERVAL_MS, ProblemTrends
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import CommandError, Sources
+from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol.problems import Measurement, ProblemTrend, Silence, SilenceProblem, UnsilenceProblem
 from zkbridge.protocol.topics import format_topic, parse_topic
-from zkbridge.storage.config import HistoryConfig
-from zkbridge.storage.database import Database
-from zkbridge.storage.records import RecordStore
 
-FINDING = make_finding()
+PROBLEM = make_problem()
 
 
 @pytest.fixture
@@ -30,156 +28,159 @@ def cluster() -> SimulatedCluster:
 
 
 def silence(cluster: SimulatedCluster, duration_seconds: int = 60) -> Silence:
-    return cluster.features.health.silence(SilenceFinding(FINDING.id, "Planned", duration_seconds, "ada"), cluster.now)
+    return cluster.features.health.silence(SilenceProblem(PROBLEM.id, "Planned", duration_seconds, "ada"), cluster.now)
 
 
-def test_check_is_not_listed_as_passed_if_it_has_findings_or_was_skipped(cluster: SimulatedCluster) -> None:
-    monitor = FakeMonitor(cluster.features, FINDING)
+def test_status_is_healthy_only_if_the_tree_is_readable_and_the_quorum_is_confirmed() -> None:
+    servers = SimulatedServers()
+    assert servers.advance(1_000).value("health").status == "unknown"
+    servers.run(2)
+    assert servers.health.status == servers.value("status").health == "healthy"
+    servers.tree.apply({"/": Znode(is_unreadable=True)})
+    servers.run()
+    assert (servers.health.status, servers.health.problems) == ("unknown", [])
+    assert servers.health.summary == servers.skip_reason("znode-data-size") == servers.skip_reason("application")
+
+
+def test_check_is_not_listed_as_passed_if_it_has_problems_or_was_skipped(cluster: SimulatedCluster) -> None:
+    monitor = FakeMonitor(cluster.features, PROBLEM)
+    assert [entry.check for entry in cluster.advance(1_000).value("health").passed] == ["owner", "slow", "outage"]
+    monitor.results = [CheckResult(SIZE, skip_reason="No data."), CheckResult(SLOW, skip_reason="No data.")]
     health = cluster.advance(1_000).value("health")
-    assert list(health.findings) == [FINDING.id]
-    assert [entry.check for entry in health.passed] == ["owner"]
-    monitor.results = [CheckResult(SIZE, skip_reason="Allow `mntr`.")]
-    health = cluster.advance(1_000).value("health")
-    assert (health.findings, health.passed, health.skipped[0].reason) == ({}, [], "Allow `mntr`.")
+    assert not health.passed
+    assert [[name.check for name in item.checks] for item in health.skipped] == [["size", "slow"]]
 
 
-def test_report_is_current_only_after_an_evaluation_of_the_live_tree() -> None:
-    cluster = SimulatedCluster(lab=False, live=False).advance(1_000)
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
-    assert not cluster.value("health").current
-    assert cluster.advance(1_000).value("health").current
-
-
-def test_start_time_is_retained_until_the_finding_resolves(cluster: SimulatedCluster) -> None:
-    monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
-    since = cluster.advance(1_000).value("health").findings[FINDING.id].since
-    monitor.report(FINDING)
-    assert cluster.advance(1_000).value("health").findings[FINDING.id].since == since
-    monitor.report()
-    cluster.advance(1_000)
-    monitor.report(FINDING)
-    assert cluster.advance(1_000).value("health").findings[FINDING.id].since > since
+def test_problems_are_ranked_by_severity_with_effects_after_their_cause(cluster: SimulatedCluster) -> None:
+    outage = OUTAGE.build_problem("critical", "ensemble", "There is no quorum.")
+    effect = SLOW.build_problem("warning", "1", "It is slow.", caused_by=outage.id)
+    old, new, critical = make_problem("/a", "warning"), make_problem("/b", "warning"), make_problem("/c")
+    monitor = FakeMonitor(cluster.features, PROBLEM, old)
+    silence(cluster.advance(1_000))
+    monitor.report(PROBLEM, old, new, critical, effect, outage, make_problem("/d", "advice"))
+    health = cluster.advance(10_000).value("health")
+    assert [problem.id for problem in health.problems] == [
+        problem.id for problem in (outage, effect, critical, new, old, PROBLEM)
+    ]
+    assert (health.status, health.summary, len(health.advice)) == ("critical", outage.message, 1)
 
 
 def test_unchanged_results_do_not_invalidate_the_topics(cluster: SimulatedCluster) -> None:
-    FakeMonitor(cluster.features, FINDING, OPEN_ACL.build_finding("warning", "/app", "It is open."))
+    FakeMonitor(cluster.features, PROBLEM, OPEN_ACL.build_problem("advice", "/app", "It is open."))
     cluster.advance(1_000)
-    topics = [parse_topic(key) for key in ("health", "security", "finding?id=x")]
+    topics = [parse_topic(key) for key in ("health", "security", "incidents", "trend?id=x")]
     # A topic's revision is a counter that increases whenever the topic's value may have changed.
     revisions = list(map(cluster.topics.revision, topics))
     cluster.advance(5_000)
     assert list(map(cluster.topics.revision, topics)) == revisions
 
 
-def test_trend_covers_the_last_hour_and_is_discarded_when_the_finding_resolves() -> None:
-    history = FindingHistory()
+def test_trend_covers_the_last_hour_and_is_discarded_when_the_problem_is_resolved() -> None:
+    trends = ProblemTrends()
     for now_ms in range(0, 7_200_001, TREND_INTERVAL_MS // 2):
-        history.update([CheckResult(SIZE, [make_finding(value=now_ms)])], now_ms)
-    trend = history.get_trend(FINDING.id)
+        trends.update([make_problem(value=now_ms)], now_ms)
+    trend = trends.get(PROBLEM.id)
     assert (trend.times[0], trend.values[-1], len(trend.times)) == (3_600_000, 7_200_000, MAX_TREND_SAMPLES)
-    history.update([CheckResult(SIZE)], 7_201_000)
-    assert history.get_trend(FINDING.id) == FindingTrend()
+    trends.update([], 7_201_000)
+    assert trends.get(PROBLEM.id) == ProblemTrend()
 
 
-def test_failing_monitor_is_skipped_and_keeps_its_findings(
-    cluster: SimulatedCluster, caplog: pytest.LogCaptureFixture
+def test_failing_check_is_listed_as_skipped_and_affects_no_other(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monitor = FakeMonitor(cluster.features)
-    monitor.results = None
-    assert [entry.check for entry in cluster.advance(1_000).value("health").skipped] == ["internal-error"]
-    monitor.report(FINDING)
-    assert not cluster.advance(1_000).value("health").skipped
-    monitor.results = None
-    health = cluster.advance(2_000).value("health")
-    assert list(health.findings) == [FINDING.id] and not health.passed
-    assert {entry.check: entry.reason for entry in health.skipped} == dict.fromkeys(
-        ("size", "owner"), INTERNAL_ERROR_REASON
-    )
-    assert caplog.text.count("The health checks of FakeMonitor failed") == 1
+    servers = SimulatedServers()
+    monkeypatch.delattr(QuotaCheck, "evaluate")
+    servers.put("/big", bytes(1_040_000))
+    servers.run(3)
+    assert servers.outcome("znode-data-size") == "critical" and servers.outcome("tree-depth") == "passed"
+    (failed,) = [item for item in servers.health.skipped if item.reason == INTERNAL_ERROR_REASON]
+    assert [name.check for name in failed.checks] == ["quota"] and len(caplog.records) == 1
 
 
-def test_security_finding_is_at_most_a_warning_and_appears_only_in_the_security_topic(
-    cluster: SimulatedCluster,
-) -> None:
-    finding = OPEN_ACL.build_finding("critical", "/app", "It is open.", measurement=Measurement(7, "count"))
-    FakeMonitor(cluster.features, finding)
-    cluster.advance(10_000)
-    assert cluster.value("security").findings[finding.id].severity == "warning"
-    assert cluster.value(format_topic("finding", id=finding.id)) == FindingTrend()
-    assert not any(OPEN_ACL.id in repr(cluster.value(topic)) for topic in ("health", "alerts", "summary"))
+def test_lost_session_is_a_warning_with_the_diagnosis() -> None:
+    servers = SimulatedServers()
+    servers.run()
+    error = ErrorInfo("auth-refused", "The credentials were refused.", "Configure others.")
+    servers.inputs.session.send(SessionStatus("stale", servers.now, 1, problem=error), servers.now)
+    servers.run(10)
+    assert (servers.health.status, servers.health.problems) == ("unknown", [])
+    servers.run(21)
+    problem = servers.find("disconnected")
+    assert (problem.severity, problem.remedy, problem.caused_by) == ("warning", error.hint, "")
+    assert error.message in problem.message
 
 
-def test_finding_and_alert_about_unreadable_znode_stay_hidden_after_its_deletion(cluster: SimulatedCluster) -> None:
+def test_storage_errors_are_one_problem_until_every_store_has_recovered() -> None:
+    servers = SimulatedServers()
+    for store in ("changes", "frames"):
+        servers.inputs.storage_error.send(store, ErrorInfo("not-persisted", "The disk is full."))
+    for store in ("changes", "frames"):
+        servers.run(12)
+        assert servers.outcome("storage") == "warning" and servers.value("status").problem is None
+        servers.inputs.storage_error.send(store, None)
+    servers.run(12)
+    assert servers.outcome("storage") == "passed"
+
+
+def test_security_advice_appears_only_in_the_security_topic_even_if_its_check_fails(cluster: SimulatedCluster) -> None:
+    problem = OPEN_ACL.build_problem("advice", "/app", "It is open.", measurement=Measurement(7, "count"))
+    monitor = FakeMonitor(cluster.features, problem)
+    for _ in range(2):
+        assert [advice.id for advice in cluster.advance(1_000).value("security").advice] == [problem.id]
+        assert cluster.value(format_topic("trend", id=problem.id)) == ProblemTrend()
+        assert not any(OPEN_ACL.id in repr(cluster.value(topic)) for topic in ("health", "incidents"))
+        monitor.results = None
+
+
+def test_problem_and_incident_about_unreadable_znode_stay_hidden_after_its_deletion(cluster: SimulatedCluster) -> None:
     cluster.put("/app/secret")
-    FakeMonitor(cluster.features, make_finding("/app/secret"), make_session_finding("/app/secret"))
-    assert len(cluster.advance(5_000).value("alerts").firing) == 2
+    monitor = FakeMonitor(cluster.features, make_problem("/app/secret"), make_session_problem("/app/secret"))
+    cluster.advance(1_000)
+    monitor.report(make_problem("/app/secret"))
+    assert len(cluster.advance(1_000).value("incidents").incidents) == 2
 
     def is_revealed() -> bool:
-        return any("secret" in repr(cluster.value(topic)) for topic in ("health", "alerts"))
+        return any("secret" in repr(cluster.value(topic)) for topic in ("health", "incidents"))
 
     cluster.tree.apply({"/app/secret": None})
     cluster.tree.apply({"/app": Znode(is_unreadable=True)})
     cluster.inputs.revocation.send(Revocation(["/app"], ["/app/secret"]), cluster.now)
-    assert not is_revealed() and not cluster.value("health").passed
-    assert all(mark.sources == Sources() for mark in cluster.features.history.markers.collect(cluster.now))
+    assert not is_revealed() and "size" not in [name.check for name in cluster.value("health").passed]
     cluster.tree.apply({"/app": None})
     cluster.advance(5_000)
     assert not is_revealed()
     cluster.tree.apply({"/app": Znode(), "/app/secret": Znode()})
-    assert len(cluster.advance(1_000).value("health").findings) == 2
+    assert len(cluster.advance(1_000).value("health").problems) == 1
 
 
-def test_critical_finding_appears_in_the_terminal_status_but_not_in_the_headline(cluster: SimulatedCluster) -> None:
-    terminal = StatusFilter()
-    monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
-    healthy_line = terminal.update(cluster.advance(1_000).value("status"), 0)
-    monitor.report(FINDING)
-    line = terminal.update(cluster.advance(1_000).value("status"), 1)
-    assert line == f"{healthy_line}, 1 critical finding (see the Health page)"
-    assert "critical" not in cluster.headline
-    silence(cluster)
-    assert terminal.update(cluster.value("status"), 2) == healthy_line
-
-
-def test_silence_requires_an_existing_finding_and_lasts_until_expiry_or_removal(cluster: SimulatedCluster) -> None:
+def test_silence_requires_an_existing_problem_and_lasts_until_expiry_or_removal(cluster: SimulatedCluster) -> None:
     with pytest.raises(CommandError, match="does not exist"):
         silence(cluster)
-    FakeMonitor(cluster.features, FINDING)
-    cluster.advance(1_000)
-    silence(cluster, duration_seconds=2)
-    assert cluster.value("health").findings[FINDING.id].silence == Silence("Planned", "ada", cluster.now + 2_000)
-    assert cluster.advance(2_000).value("health").critical_findings
+    FakeMonitor(cluster.features, PROBLEM)
+    silence(cluster.advance(1_000), duration_seconds=2)
+    health = cluster.value("health")
+    assert (health.status, health.problems[0].silence) == ("healthy", Silence("Planned", "ada", cluster.now + 2_000))
+    assert cluster.advance(2_000).value("health").status == "critical"
     silence(cluster)
-    cluster.features.health.unsilence(UnsilenceFinding(FINDING.id), cluster.now)
-    assert cluster.value("health").critical_findings
+    cluster.features.health.unsilence(UnsilenceProblem(PROBLEM.id), cluster.now)
+    assert cluster.value("health").status == "critical"
 
 
 def test_silence_stops_applying_when_a_warning_becomes_critical(cluster: SimulatedCluster) -> None:
-    monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
+    monitor = FakeMonitor(cluster.features, make_problem(severity="warning"))
     silence(cluster.advance(1_000))
-    assert cluster.value("health").findings[FINDING.id].silence
-    monitor.report(FINDING)
-    assert cluster.advance(5_000).value("health").critical_findings and cluster.value("alerts").firing
+    monitor.report(PROBLEM)
+    assert cluster.advance(1_000).value("health").status == "critical"
     silence(cluster)
-    monitor.report(make_finding(severity="warning"))
-    assert cluster.advance(1_000).value("health").findings[FINDING.id].silence
+    monitor.report(make_problem(severity="warning"))
+    assert cluster.advance(1_000).value("health").problems[0].silence
 
 
-async def test_silence_survives_a_restart(tmp_path: Path) -> None:
-    async def start() -> tuple[SimulatedCluster, RecordStore, Database]:
-        cluster = SimulatedCluster(lab=False)
-        FakeMonitor(cluster.features, FINDING)
-        database = Database(HistoryConfig(str(tmp_path), 1 << 30), cluster.features.context.hidden)
-        records = RecordStore(database, lambda: cluster.now)
-        cluster.features.health.persist(records)
-        await records.synchronize()
-        return cluster.advance(1_000), records, database
-
-    first, records, database = await start()
-    await records.synchronize()
-    saved = silence(first)
-    await records.synchronize()
-    database.close().result()
-    second, _, database = await start()
-    database.close().result()
-    assert second.value("health").findings[FINDING.id].silence == saved
+async def test_silence_survives_a_restart(cluster: SimulatedCluster, tmp_path: Path) -> None:
+    FakeMonitor(cluster.features, PROBLEM)
+    async with persist_health(cluster, tmp_path):
+        saved = silence(cluster.advance(1_000))
+    restarted = SimulatedCluster(lab=False)
+    FakeMonitor(restarted.features, PROBLEM)
+    async with persist_health(restarted, tmp_path):
+        assert restarted.advance(1_000).value("health").problems[0].silence == saved

@@ -1,6 +1,6 @@
-"""Test the health finding for a session whose closeSession transaction exceeds ``jute.maxbuffer``.
+"""Test the health problem for a session whose closeSession transaction exceeds ``jute.maxbuffer``.
 
-The finding must remain after the session ends, because the transaction can prevent a server from restarting.
+The problem must remain after the session ends, because the transaction can prevent a server from restarting.
 """
 
 from __future__ import annotations
@@ -9,13 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.health.simulated_servers import SimulatedServers
+from tests.health.simulated_servers import SimulatedServers, persist_health
 from zkbridge.health.oversized_sessions import SETTLE_MS
 from zkbridge.model.limits import ServerLimits
 from zkbridge.model.znode import Znode
-from zkbridge.storage.config import HistoryConfig
-from zkbridge.storage.database import Database
-from zkbridge.storage.records import RecordStore
 
 CHECK = "session-close-size"
 PATHS = [f"/{number:02}{'x' * 100_000}" for number in range(24)]
@@ -33,7 +30,7 @@ def delete(servers: SimulatedServers, paths: list[str]) -> None:
     servers.run()
 
 
-def test_finding_and_alert_remain_until_every_server_has_restarted() -> None:
+def test_problem_remains_until_every_server_has_restarted() -> None:
     servers = start_with_oversized_session(3)
     for paths in (PATHS[:1], PATHS[1:20], PATHS[20:]):
         delete(servers, paths)
@@ -41,14 +38,13 @@ def test_finding_and_alert_remain_until_every_server_has_restarted() -> None:
     for server_id in servers.reports:
         servers.run(20)
         assert "cannot read at startup" in servers.find(CHECK).message
-        alerts = servers.value("alerts")
-        assert f"health:{CHECK}:0x7" in alerts.firing and CHECK not in repr(alerts.resolved)
+        assert [incident.until for incident in servers.value("incidents").incidents] == [None]
         servers.set_report(server_id, serving_since=servers.now)
     servers.run(2)
     assert servers.outcome(CHECK) == "passed"
 
 
-def test_no_finding_remains_if_the_session_drops_below_the_limit_before_ending() -> None:
+def test_no_problem_remains_if_the_session_drops_below_the_limit_before_ending() -> None:
     servers = start_with_oversized_session()
     delete(servers, PATHS[:20])
     servers.run(2, SETTLE_MS)
@@ -56,26 +52,27 @@ def test_no_finding_remains_if_the_session_drops_below_the_limit_before_ending()
     assert servers.outcome(CHECK) == "passed"
 
 
+def test_large_session_stays_listed_during_an_outage_without_being_called_its_cause() -> None:
+    servers = start_with_oversized_session(3)
+    servers.lose_quorum()
+    servers.run(40)
+    problem = servers.find(CHECK)
+    assert problem.unconfirmed_since and not any(other.caused_by == problem.id for other in servers.health.problems)
+
+
 @pytest.mark.parametrize("ends_while_running", [True, False])
-async def test_finding_survives_a_zooscope_restart_and_clears_when_the_limit_is_raised(
+async def test_problem_survives_a_zooscope_restart_and_clears_when_the_limit_is_raised(
     tmp_path: Path, ends_while_running: bool
 ) -> None:
-    async def synchronize(servers: SimulatedServers) -> None:
-        database = Database(HistoryConfig(str(tmp_path), 1 << 30), servers.features.context.hidden)
-        records = RecordStore(database, lambda: servers.now)
-        servers.features.health.persist(records)
-        await records.synchronize()
-        await records.synchronize()
-        database.close().result()
-
     first = start_with_oversized_session()
     if ends_while_running:
         delete(first, PATHS)
-    await synchronize(first)
+    async with persist_health(first, tmp_path):
+        pass
     second = SimulatedServers(1)
     second.tree.apply({"/": Znode()})
-    await synchronize(second)
-    second.run()
+    async with persist_health(second, tmp_path):
+        second.run()
     assert second.outcome(CHECK) == "critical"
     second.features.context.limits = ServerLimits(jute_maxbuffer=4_000_000)
     second.run()

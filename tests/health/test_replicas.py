@@ -10,10 +10,8 @@ from itertools import combinations_with_replacement, product
 import pytest
 from msgspec.structs import replace
 
-from zkbridge.health.replicas import MAX_FINDINGS, Comparison, describe_difference, is_replicated
-from zkbridge.health.scans import ScanMonitor
+from zkbridge.health.replicas import MAX_PROBLEMS, Comparison, describe_difference, is_replicated
 from zkbridge.model.znode import Znode
-from zkbridge.runtime.context import Context
 
 ZNODE = Znode(czxid=1, mzxid=1, data=b"a", data_length=1)
 UPDATED = replace(ZNODE, mzxid=2, version=1, data=b"b")
@@ -71,37 +69,15 @@ def test_znodes_written_locally_by_each_server_are_not_compared() -> None:
     assert is_replicated("/zookeeper/quota/app/zookeeper_limits")
 
 
-def test_findings_are_limited_to_the_znodes_closest_to_the_root() -> None:
+def test_problems_are_limited_to_the_znodes_closest_to_the_root() -> None:
     comparison = Comparison(["1", "2"], {})
     for path in [*(f"/a/{number}" for number in range(1_000)), "/z"]:
         comparison.add_difference(path, "Differs.")
-    findings = comparison.build_result([]).findings
-    assert len(findings) == MAX_FINDINGS
-    assert findings[-1].subject == "/z"
-    assert "1,001 znodes differ" in findings[-1].message
+    summary, *problems = comparison.build_result([]).problems
+    assert len(problems) == MAX_PROBLEMS and problems[-1].subject == "/z"
+    assert "1,001 znodes differ" in summary.message and {problem.caused_by for problem in problems} == {summary.id}
 
 
-def test_findings_remain_while_a_compared_server_is_unavailable() -> None:
-    previous = Comparison(["1", "2", "3"], {})
-    previous.add_difference("/a", "Differs.")
-    for _ in range(2):
-        partial = Comparison(["1", "2"], {"3": "it is unreachable"})
-        partial.keep_unverified(previous)
-        result = partial.build_result([])
-        assert [finding.subject for finding in result.findings] == ["/a"]
-        assert result.skip_reason == "Server 3 was not compared: it is unreachable."
-        previous = partial
-    complete = Comparison(["1", "2", "3"], {})
-    complete.keep_unverified(previous)
-    result = complete.build_result([])
-    assert not result.findings and not result.skip_reason
-
-
-def test_incomplete_comparison_cannot_resolve_alerts_from_before_a_restart() -> None:
-    monitor = ScanMonitor(Context("test", 0))
-    unavailable = {"3": "it is unreachable"}
-    outcomes = []
-    for differences in ({}, {"/a": "Differs."}, {}):
-        monitor.set_comparison(Comparison(["1", "2"], unavailable, differences))
-        outcomes.append(monitor.evaluate(0)[-1].would_report("/a"))
-    assert outcomes == [False, True, True]
+def test_only_a_comparison_of_all_servers_can_resolve_a_difference() -> None:
+    assert not Comparison(["1", "2"], {"3": "it is unreachable"}).build_result([]).would_report("/a")
+    assert Comparison(["1", "2", "3"], {}).build_result([]).would_report("/a")

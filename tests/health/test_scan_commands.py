@@ -6,12 +6,12 @@ import asyncio
 from collections.abc import Callable
 
 import pytest
-from zkbridge.protocol.health import Scan, ScanRequest
 
 from zkbridge.health.scan_commands import COOLDOWN_SECONDS, ScanCommands
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.problems import Scan, ScanRequest
 from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.scan_reads import MAX_BYTES_PER_SECOND, MAX_READS_PER_SECOND, ScanError, Throttle
 

@@ -56,7 +56,7 @@ def test_skip_reason_names_the_missing_server_setting(servers: SimulatedServers)
     assert "`conf`" in servers.skip_reason("settings-mismatch")
 
 
-def test_checks_are_skipped_but_findings_remain_if_server_is_unreachable(servers: SimulatedServers) -> None:
+def test_checks_are_skipped_but_problems_remain_if_server_is_unreachable(servers: SimulatedServers) -> None:
     servers.set_report("3", open_files=990)
     servers.run()
     servers.stop("3")
@@ -81,9 +81,9 @@ def test_counter_increase_is_reported_for_15_minutes(
 ) -> None:
     servers.set_faults("2", **counters)
     servers.run(3)
-    finding = servers.find(check)
-    assert (finding.subject, finding.severity) == ("2", severity)
-    assert text in finding.message
+    problem = servers.find(check)
+    assert (problem.subject, problem.severity) == ("2", severity)
+    assert text in problem.message
     servers.run(1, WINDOW_MS)
     assert servers.outcome(check) == "passed"
 
@@ -103,7 +103,7 @@ def test_first_poll_reports_totals_since_the_server_started() -> None:
     servers = SimulatedServers()
     servers.set_faults("1", longest_fsync_ms=4_000, rejected_connections=9, longest_pause_ms=None)
     servers.run()
-    assert servers.outcome("slow-fsync") == servers.outcome("rejected-connections") == "info"
+    assert servers.outcome("slow-fsync") == servers.outcome("rejected-connections") == "advice"
     assert servers.find("slow-fsync").message.endswith("since it started.")
     assert "a minute of observation" in servers.skip_reason("jvm-pauses")
     servers.run(1, WINDOW_MS)
@@ -131,7 +131,7 @@ def test_rejected_connections_check_ignores_zooscope_probes(servers: SimulatedSe
         assert servers.outcome("rejected-connections") == "passed"
 
 
-def test_file_descriptor_finding_does_not_flap(servers: SimulatedServers) -> None:
+def test_file_descriptor_problem_does_not_flap(servers: SimulatedServers) -> None:
     outcomes = []
     for open_files in (790, 800, 790, 950, 940, 890, 740):
         servers.set_report("1", open_files=open_files)
@@ -140,26 +140,26 @@ def test_file_descriptor_finding_does_not_flap(servers: SimulatedServers) -> Non
     assert outcomes == ["passed", "warning", "warning", "critical", "critical", "warning", "passed"]
 
 
-def test_zxid_rollover_finding_has_an_estimate_and_resolves_in_a_new_epoch(servers: SimulatedServers) -> None:
+def test_zxid_rollover_problem_has_an_estimate_and_resolves_in_a_new_epoch(servers: SimulatedServers) -> None:
     counter = 3_600_000_000
     for _ in range(12):
         counter += 60_000
         servers.set_probe("1", zxid=2 << 32 | counter)
         servers.run(1, 60_000)
-    finding = servers.find("zxid-rollover")
-    assert (finding.severity, finding.subject_name) == ("warning", "epoch 2")
-    assert finding.limit_reached_at == pytest.approx(servers.now + 2**32 - counter, abs=1_000)
+    problem = servers.find("zxid-rollover")
+    assert (problem.severity, problem.subject_name) == ("warning", "epoch 2")
+    assert problem.limit_reached_at == pytest.approx(servers.now + 2**32 - counter, abs=1_000)
     servers.set_probe("1", zxid=3 << 32)
     servers.run()
     assert servers.outcome("zxid-rollover") == "passed"
 
 
-def test_standalone_server_has_only_an_info_finding() -> None:
+def test_standalone_server_has_only_an_info_problem() -> None:
     servers = SimulatedServers(1)
     servers.set_probe("1", zxid=0xFFFFFF00)
     servers.run()
-    assert [(finding.check, finding.severity) for finding in servers.health.findings.values()] == [
-        ("fault-tolerance", "info")
+    assert [(problem.check, problem.severity) for problem in servers.health.problems.values()] == [
+        ("fault-tolerance", "advice")
     ]
 
 
@@ -170,7 +170,7 @@ def test_data_directory_growth_is_reported_until_the_directory_shrinks() -> None
         servers.set_report("1", settings=ServerSettings(servers.now + hours * HOUR_MS, {}, gibibytes * 2**30))
         servers.run(1, hours * HOUR_MS)
         outcomes.append(servers.outcome("data-directory-growth"))
-    assert outcomes == ["skipped", "info", "warning", "passed", "passed", "warning"]
+    assert outcomes == ["skipped", "advice", "warning", "passed", "passed", "warning"]
 
 
 @pytest.mark.parametrize(
@@ -197,7 +197,7 @@ def test_certificate_severity_depends_on_time_left(
         (2, "", "warning", "warning"),
         (4, "", "passed", "warning"),
         (3, "3", "warning", "passed"),
-        (5, "5", "info", "passed"),
+        (5, "5", "advice", "passed"),
     ],
 )
 def test_fault_tolerance_and_even_voters_checks_depend_on_ensemble_size(
@@ -245,7 +245,7 @@ def test_server_checks_are_skipped_if_ensemble_is_unreachable() -> None:
         assert servers.outcome(check) == "skipped", check
 
 
-def test_mismatch_findings_list_the_value_on_each_server(servers: SimulatedServers) -> None:
+def test_mismatch_problems_list_the_value_on_each_server(servers: SimulatedServers) -> None:
     servers.set_probe("3", version="3.8.8")
     servers.set_report("1", settings=ServerSettings(0, {"tickTime": 2_000, "syncLimit": 5}))
     servers.set_report("2", settings=ServerSettings(0, {"tickTime": 3_000}))
@@ -272,7 +272,7 @@ def test_end_of_life_and_vulnerability_checks_by_version(version: str, end_of_li
     servers.set_probe("1", version=version)
     servers.run()
     assert (servers.outcome("end-of-life"), servers.outcome("known-vulnerabilities")) == (end_of_life, vulnerabilities)
-    assert [finding.check for finding in servers.health.findings.values()] == ["fault-tolerance"]
+    assert [problem.check for problem in servers.health.problems.values()] == ["fault-tolerance"]
 
 
 def test_vulnerability_check_is_skipped_if_release_table_is_outdated(servers: SimulatedServers) -> None:
@@ -280,7 +280,7 @@ def test_vulnerability_check_is_skipped_if_release_table_is_outdated(servers: Si
     assert "Upgrade Zooscope" in servers.skip_reason("known-vulnerabilities")
 
 
-def test_session_churn_finding_names_the_client_host() -> None:
+def test_session_churn_problem_names_the_client_host() -> None:
     servers = SimulatedServers(1)
     for second in range(1, 20):
         counters = SessionCounters(True, 10 * second, 10 * second, 1, 0)

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 import pytest
-from zkbridge.protocol.health import Finding, Measurement
 
 from zkbridge.health import tree_index
 from zkbridge.health.check import CheckResult
@@ -19,6 +18,7 @@ from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.base import Sources
+from zkbridge.protocol.problems import Measurement, Problem
 from zkbridge.runtime.context import Context
 
 MINUTE_MS = 60_000
@@ -46,11 +46,11 @@ class Cluster:
             pass
         return {result.check.id: result for result in self.monitor.evaluate(self.now_ms)}
 
-    def find(self, check: str) -> list[Finding]:
-        return list(self.evaluate()[check].findings)
+    def find(self, check: str) -> list[Problem]:
+        return list(self.evaluate()[check].problems)
 
     def get_severities(self, check: str) -> dict[str, str]:
-        return {finding.subject: finding.severity for finding in self.find(check)}
+        return {problem.subject: problem.severity for problem in self.find(check)}
 
     def run(self, minutes: Iterable[int], change: Callable[[int], object]) -> set[str]:
         """Call ``change`` once every two simulated minutes. Return every path that was reported as growing."""
@@ -67,7 +67,7 @@ def make_paths(prefix: str, count: int) -> list[str]:
     return [f"{prefix}{number:04}" for number in range(count)]
 
 
-def test_data_size_finding_does_not_flap_near_a_threshold() -> None:
+def test_data_size_problem_does_not_flap_near_a_threshold() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     severities = []
     for size in (7_400, 7_500, 7_400, 9_500, 9_400, 9_000, 7_100, 7_400):
@@ -82,15 +82,15 @@ def test_data_size_includes_a_long_absolute_path() -> None:
     assert cluster.find("znode-data-size")[0].measurement == Measurement(9_223, "bytes", 10_000, "configured")
 
 
-def test_finding_suggests_setting_jute_maxbuffer_if_data_exceeds_the_default() -> None:
+def test_problem_suggests_setting_jute_maxbuffer_if_data_exceeds_the_default() -> None:
     cluster = Cluster()
     cluster.put("/a", data_length=2_000_000)
     cluster.put("/b", data_length=1_040_000)
     assert cluster.get_severities("znode-data-size") == {"/a": "warning", "/b": "warning"}
-    assert all("Set `jute_maxbuffer`" in finding.message for finding in cluster.find("znode-data-size"))
+    assert all("Set `jute_maxbuffer`" in problem.message for problem in cluster.find("znode-data-size"))
 
 
-def test_only_the_worst_findings_are_reported() -> None:
+def test_only_the_worst_problems_are_reported() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     paths = make_paths("/", 150)
     for number, path in enumerate(paths):
@@ -98,7 +98,7 @@ def test_only_the_worst_findings_are_reported() -> None:
     assert sorted(cluster.get_severities("znode-data-size")) == paths[-20:]
 
 
-def test_existing_finding_is_retained_when_worse_ones_fill_the_list() -> None:
+def test_existing_problem_is_retained_when_worse_ones_fill_the_list() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put("/first", data_length=8_000)
     cluster.evaluate()
@@ -109,7 +109,7 @@ def test_existing_finding_is_retained_when_worse_ones_fill_the_list() -> None:
     assert "/first" not in cluster.get_severities("znode-data-size")
 
 
-def test_warnings_do_not_crowd_out_a_slightly_larger_critical_finding() -> None:
+def test_warnings_do_not_crowd_out_a_slightly_larger_critical_problem() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put(*make_paths("/", 20), data_length=9_300)
     cluster.evaluate()
@@ -126,12 +126,12 @@ def test_very_long_path_is_reported_under_an_ancestor() -> None:
     assert first.message.startswith("`/app/…` holds") and len(repr(first)) < 2_000
 
 
-def test_child_list_finding_estimates_when_the_limit_will_be_reached() -> None:
+def test_child_list_problem_estimates_when_the_limit_will_be_reached() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.run(range(78), lambda minute: cluster.put(*make_paths(f"/a/{minute:02}", 20)))
-    (finding,) = cluster.find("child-list-size")
-    assert finding.measurement == Measurement(7_888, "bytes", 10_000, "configured")
-    assert finding.limit_reached_at == pytest.approx(97.12 * MINUTE_MS)
+    (problem,) = cluster.find("child-list-size")
+    assert problem.measurement == Measurement(7_888, "bytes", 10_000, "configured")
+    assert problem.limit_reached_at == pytest.approx(97.12 * MINUTE_MS)
 
 
 @pytest.mark.parametrize(
@@ -148,8 +148,8 @@ def test_session_close_size_severity_depends_on_the_server_limits(
     cluster = Cluster(limits=limits, chroot="/é")
     cluster.put(*make_paths("/" + "x" * 88, 100), owner=7)
     assert cluster.get_severities("session-close-size") == severities
-    for finding in cluster.find("session-close-size"):
-        assert finding.subject_name == "gateway" and "10,048 bytes" in finding.message
+    for problem in cluster.find("session-close-size"):
+        assert problem.subject_name == "gateway" and "10,048 bytes" in problem.message
 
 
 def test_extra_size_has_the_same_minimum_as_on_the_servers() -> None:
@@ -161,8 +161,8 @@ def test_sequence_counter_is_derived_from_the_overflowed_cversion() -> None:
     cluster.put("/half", cversion=-(2**31), pzxid=1)
     cluster.put("/full", cversion=-12, num_children=10, pzxid=1)
     cluster.put("/zookeeper", cversion=-2, num_children=1)  # One of its two children is hidden.
-    (finding,) = cluster.find("sequence-counter")
-    assert (finding.subject, finding.measurement) == ("/full", Measurement(2**31 - 1, "count", 2**31 - 1, "fixed"))
+    (problem,) = cluster.find("sequence-counter")
+    assert (problem.subject, problem.measurement) == ("/full", Measurement(2**31 - 1, "count", 2**31 - 1, "fixed"))
 
 
 def test_deep_branch_is_reported_once() -> None:
@@ -187,8 +187,8 @@ def test_quota_reports_the_most_urgent_limit(limits: bytes, severity: str, text:
     cluster = Cluster()
     cluster.put("/zookeeper/quota/a/zookeeper_limits", data=limits, data_length=len(limits))
     cluster.put(*make_paths("/a/", 9), data_length=10)
-    (finding,) = cluster.find("quota")
-    assert (finding.severity, finding.message) == (severity, f"`/a` holds {text}")
+    (problem,) = cluster.find("quota")
+    assert (problem.severity, problem.message) == (severity, f"`/a` holds {text}")
 
 
 @pytest.mark.parametrize("data", [b"", b"count=1,byt", b"junk" * 4], ids=["redacted", "truncated", "malformed"])
@@ -220,22 +220,22 @@ def test_checks_are_skipped_if_server_is_read_only() -> None:
     assert not any(result.is_current for result in cluster.evaluate().values())
 
 
-def test_findings_remain_during_an_outage_and_a_scan(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_problems_remain_during_an_outage_and_a_scan(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put("/a", data_length=9_900)
     cluster.context.session = SessionStatus("stale", 0)
     result = cluster.evaluate()["znode-data-size"]
-    assert result.findings and "disconnected" in result.skip_reason and not result.is_partial
+    assert result.problems and "disconnected" in result.skip_reason and not result.is_partial
     cluster.context.session = SessionStatus("live", 0)
     monkeypatch.setattr(tree_index, "ZNODES_PER_STEP", 1)
     children = dict.fromkeys("abc", pack(Znode()))
     cluster.tree.adopt(FreshTree(pack(Znode()), {"/": children}, set()), 2, 2)
     scanning, *_ = cluster.monitor.evaluate(0)
-    assert scanning.findings == result.findings and "still reading" in scanning.skip_reason
+    assert scanning.problems == result.problems and "still reading" in scanning.skip_reason
     assert not cluster.find("znode-data-size")
 
 
-def test_growth_finding_names_the_most_specific_path_and_later_resolves() -> None:
+def test_growth_problem_names_the_most_specific_path_and_later_resolves() -> None:
     cluster = Cluster()
 
     def leak(minute: int) -> None:
@@ -244,15 +244,15 @@ def test_growth_finding_names_the_most_specific_path_and_later_resolves() -> Non
 
     assert cluster.evaluate()["subtree-growth"].skip_reason
     assert cluster.run(range(2, 40), leak) == {"/app/jobs"}
-    (finding,) = cluster.find("subtree-growth")
-    assert finding.message == "`/app/jobs` has grown steadily, by 1,278 znodes in 36 min."
+    (problem,) = cluster.find("subtree-growth")
+    assert problem.message == "`/app/jobs` has grown steadily, by 1,278 znodes in 36 min."
     cluster.run(range(40, 72), lambda minute: None)
     result = cluster.evaluate()["subtree-growth"]
-    assert not result.findings and not result.skip_reason
+    assert not result.problems and not result.skip_reason
 
 
 @pytest.mark.parametrize("is_ephemeral", [True, False], ids=["ephemeral", "transaction stream"])
-def test_growth_finding_names_the_writer(is_ephemeral: bool) -> None:
+def test_growth_problem_names_the_writer(is_ephemeral: bool) -> None:
     cluster = Cluster(chroot="/app")
 
     def leak(minute: int) -> None:

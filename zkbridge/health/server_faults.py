@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from functools import partial
 
@@ -12,7 +13,8 @@ from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem, Severity
 
-# A problem remains active for this long after the fault last occurred.
+# Faults are counted over this period. Their problem is resolved once there has been none for `RECOVERY_MS` more.
+WINDOW_MS = 60_000
 RECOVERY_MS = 15 * 60_000
 
 # The defaults of fsync.warningthresholdms and jvm.pause.info-threshold.ms, above which ZooKeeper logs a message.
@@ -98,14 +100,15 @@ class _ServerFaults:
     """The faults of one server.
 
     Attributes:
-        amounts: What happened between the last two polls: a duration in ms for `_DURATION_CHECKS`, or else a count.
+        recent: The time of each poll in the last `WINDOW_MS`, and what happened since the poll before it. That is a
+            duration in ms for `_DURATION_CHECKS`, and a count for the others.
     """
 
     def __init__(self, first: ServerMetricsReport) -> None:
         self.first = first
         self.last = first
         self.has_reset = False
-        self.amounts: dict[Check, float] = {}
+        self.recent: deque[tuple[Ms, dict[Check, float]]] = deque()
         self._uncounted_probes = 0
 
     def add(self, report: ServerMetricsReport) -> None:
@@ -114,7 +117,7 @@ class _ServerFaults:
         if _has_reset(self.last, report):
             before = FaultCounters()
             self.has_reset = True
-        self.amounts = {
+        amounts = {
             SLOW_FSYNC: _measure_slow_fsync(before, after),
             JVM_PAUSES: _measure_long_pause(before, after),
             UNRECOVERABLE_ERRORS: (after.unrecoverable_errors or 0) - (before.unrecoverable_errors or 0),
@@ -124,6 +127,9 @@ class _ServerFaults:
             ),
         }
         self.last = report
+        self.recent.append((report.at, amounts))
+        while report.at - self.recent[0][0] > WINDOW_MS:
+            self.recent.popleft()
 
     def _exclude_probes(self, rejected: int, probes: int) -> int:
         """Return the number of rejected connections that were not Zooscope's own probes.
@@ -182,8 +188,9 @@ def _build_problem(check: Check, faults: _ServerFaults) -> Problem | None:
         # The damage is permanent, so it does not matter when it happened or whether Zooscope saw it happen.
         amount: float = faults.last.faults.digest_mismatches or 0
         severity, period = "critical", " since it started"
-    elif amount := max(0, faults.amounts.get(check, 0)):
-        severity, period = "warning", ""
+    elif amounts := [by_check[check] for _, by_check in faults.recent if by_check[check] > 0]:
+        amount = max(amounts) if is_duration else sum(amounts)
+        severity, period = "warning", "" if is_duration else " within a minute"
     else:
         # Faults from before Zooscope started may be months old. Mention them only until it has its own observations.
         is_observed = faults.has_reset or faults.last.at - faults.first.at >= RECOVERY_MS

@@ -165,6 +165,7 @@ class TreeMonitor:
     def _mark_if_partial(self, result: CheckResult) -> CheckResult:
         if result.skip_reason:
             return result
+        result = replace(result, is_unknown_subject=lambda path: path in self._tree.unreadable)
         if self._context.chroot and result.check in ENSEMBLE_WIDE_CHECKS:
             return replace(result, skip_reason=CHROOT_REASON, is_partial=True)
         if self._context.hidden.hidden:

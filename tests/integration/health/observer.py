@@ -6,11 +6,10 @@ import asyncio
 import contextlib
 import threading
 
-from zkbridge.protocol.health import Finding, Health, Severity
-
 from tests.support.ensemble import ManagedService, wait_for
 from zkbridge.bridge import Features, read_system_clock
 from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.protocol.problems import Health, Problem, Severity
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.tls import TlsContext
@@ -35,18 +34,18 @@ class HealthObserver(ManagedService):
         self._stopping.set()
         self._thread.join()
 
-    def wait_for_finding(self, check: str, severity: Severity, text: str = "") -> Finding:
-        matches: list[Finding] = []
+    def wait_for_problem(self, check: str, severity: Severity, text: str = "") -> Problem:
+        matches: list[Problem] = []
 
-        def find() -> list[Finding]:
+        def find() -> list[Problem]:
             matches.extend(
-                finding
-                for finding in self.health.findings.values()
-                if (finding.check, finding.severity) == (check, severity) and text in finding.message
+                problem
+                for problem in self.health.problems.values()
+                if (problem.check, problem.severity) == (check, severity) and text in problem.message
             )
             return matches
 
-        wait_for(f"{check} has a {severity} finding", find)
+        wait_for(f"{check} has a {severity} problem", find)
         return matches[0]
 
     def wait_until_passed(self, check: str) -> None:

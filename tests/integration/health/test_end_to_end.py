@@ -1,4 +1,4 @@
-"""Test that a health finding on a real server reaches the WebSocket, the REST API, /metrics and a webhook."""
+"""Test that a health problem on a real server reaches the WebSocket, the REST API, /metrics and a webhook."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from zkbridge.protocol.alert_rules import DEFAULT_RULES
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-FINDING_ID = "znode-data-size:/big"
-MAX_FINDING_DELAY_SECONDS = 5
+PROBLEM_ID = "znode-data-size:/big"
+MAX_PROBLEM_DELAY_SECONDS = 5
 
 
 @pytest.fixture
@@ -42,56 +42,56 @@ def create_large_znode(hosts: str) -> None:
         client.close()
 
 
-async def test_critical_finding_is_reported_everywhere_and_can_be_silenced(
+async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
     monitored_stack: Stack, receiver: Receiver
 ) -> None:
     operator = SignedInUser(monitored_stack.links["operator"])
     viewer = SignedInUser(monitored_stack.links["viewer"])
     async with LiveClient(monitored_stack, "status", "health", "security", "alerts") as page:
 
-        def get_finding() -> dict[str, object]:
-            return dict(page.values["health"].get("findings", {}).get(FINDING_ID, {}))
+        def get_problem() -> dict[str, object]:
+            return dict(page.values["health"].get("problems", {}).get(PROBLEM_ID, {}))
 
         await page.until("a check has passed", lambda: page.values.get("health", {}).get("passed"))
-        assert "critical_findings" not in page.values["status"]
+        assert "critical_problems" not in page.values["status"]
 
         started_at = time.monotonic()
         await asyncio.to_thread(create_large_znode, monitored_stack.hosts)
-        await page.until("the finding is critical", lambda: get_finding().get("severity") == "critical")
+        await page.until("the problem is critical", lambda: get_problem().get("severity") == "critical")
         report = await asyncio.to_thread(viewer.get, "/api/health")
-        assert report["current"] and report["findings"][0]["id"] == FINDING_ID
+        assert report["current"] and report["problems"][0]["id"] == PROBLEM_ID
         metrics = await asyncio.to_thread(operator.get_bytes, "/metrics")
-        assert b'zooscope_health_findings{check="znode-data-size",cluster="tested",severity="critical"} 1.0' in metrics
+        assert b'zooscope_health_problems{check="znode-data-size",cluster="tested",severity="critical"} 1.0' in metrics
         latency_targets.assert_within(
-            "large znode, until its finding is served", time.monotonic() - started_at, MAX_FINDING_DELAY_SECONDS
+            "large znode, until its problem is served", time.monotonic() - started_at, MAX_PROBLEM_DELAY_SECONDS
         )
         await page.until("the alert is delivered", lambda: receiver.find("health", "firing"))
         latency_targets.assert_within(
             "large znode, until its alert is delivered",
             time.monotonic() - started_at,
-            MAX_FINDING_DELAY_SECONDS + DEFAULT_RULES["health"].for_seconds,
+            MAX_PROBLEM_DELAY_SECONDS + DEFAULT_RULES["health"].for_seconds,
         )
-        assert [body["subject"] for body in receiver.find("health", "firing")] == [FINDING_ID]
+        assert [body["subject"] for body in receiver.find("health", "firing")] == [PROBLEM_ID]
 
-        silence = {"finding": FINDING_ID, "reason": "Moving it to object storage", "duration_seconds": 3600}
+        silence = {"problem": PROBLEM_ID, "reason": "Moving it to object storage", "duration_seconds": 3600}
         assert (await asyncio.to_thread(viewer.post, "/api/health/silence", silence))[0] == 403
         assert (await asyncio.to_thread(operator.post, "/api/health/silence", silence))[0] == 200
-        await page.until("the finding is silenced", lambda: "silence" in get_finding())
+        await page.until("the problem is silenced", lambda: "silence" in get_problem())
         await page.until("the alert has ended", lambda: not page.values["alerts"].get("firing"))
         (entry,) = (await asyncio.to_thread(operator.get, "/api/audit?action=health.silence"))["entries"]
-        assert (entry["user"], entry["target"], entry["parameters"]) == ("operator", FINDING_ID, silence)
+        assert (entry["user"], entry["target"], entry["parameters"]) == ("operator", PROBLEM_ID, silence)
 
-        # By default, anyone can write to any znode. The ACL scan reports this as a security finding.
+        # By default, anyone can write to any znode. The ACL scan reports this as a security problem.
         assert (await asyncio.to_thread(operator.post, "/api/health/scan", {"scan": "acls"}))[0] == 200
         async with LiveClient(operator, "security") as operator_page:  # type: ignore[arg-type]
             await operator_page.until(
-                "the scan has a finding",
-                lambda: "world-writable" in repr(operator_page.values.get("security", {}).get("findings")),
+                "the scan has a problem",
+                lambda: "world-writable" in repr(operator_page.values.get("security", {}).get("problems")),
             )
         assert b"world-writable" in await asyncio.to_thread(operator.get_bytes, "/api/health")
         for url in ("/api/health", f"/api/recording?at={time.time() * 1000:.0f}"):
             content = await asyncio.to_thread(viewer.get_bytes, url)
-            assert FINDING_ID.encode() in content and b"world-writable" not in content
+            assert PROBLEM_ID.encode() in content and b"world-writable" not in content
         assert b"world-writable" not in await asyncio.to_thread(operator.get_bytes, "/metrics")
         (error,) = page.frames_of_type("error")
         assert (error["topic"], error["problem"]["code"]) == ("security", "not-permitted")

@@ -16,7 +16,6 @@ from unittest import mock
 
 import pytest
 from kazoo.security import make_acl
-from zkbridge.protocol.health import ScanName
 
 from tests.integration.conftest import Factory
 from tests.integration.health.divergence import diverge
@@ -29,6 +28,7 @@ from zkbridge.lab import java
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.problems import ScanName
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.scan_reads import Throttle
@@ -76,7 +76,7 @@ async def compare(bridge: Bridge) -> CheckResult:
 
 
 def list_subjects(result: CheckResult) -> list[str]:
-    return sorted(finding.subject for finding in result.findings)
+    return sorted(problem.subject for problem in result.problems)
 
 
 async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: Factory) -> None:
@@ -97,7 +97,7 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
     async with run_bridge(leader_address, hidden=PathFilter(["/hidden"])) as bridge:
         result = await compare(bridge)
         assert list_subjects(result) == expected
-        messages = {finding.subject: finding.message for finding in result.findings}
+        messages = {problem.subject: problem.message for problem in result.problems}
         assert f"exists on server {diverged}, but not" in messages["/app/extra"]
         assert messages["/app/missing"].endswith(f"but not on server {diverged}.")
         assert messages["/app/changed"].startswith("The data differs: version 0")
@@ -113,7 +113,7 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
     ensemble.wait_until_serving()
     async with run_bridge(ensemble.hosts) as bridge:
         result = await compare(bridge)
-        assert not result.findings and not result.skip_reason
+        assert not result.problems and not result.skip_reason
 
 
 def write_until(stopping: threading.Event, address: str, root: str) -> int:
@@ -156,7 +156,7 @@ async def test_heavy_writes_are_not_reported_as_differences(ensemble: RunningEns
                 # Continue until a read has raced with a write at least once. Otherwise, the test would prove nothing.
                 while time.monotonic() < deadline or not candidate_count:
                     result = await compare(bridge)
-                    assert not result.findings and not result.skip_reason
+                    assert not result.problems and not result.skip_reason
                     assert not any(writer.done() for writer in writers), [
                         writer.exception() for writer in writers if writer.done()
                     ]
@@ -198,7 +198,7 @@ async def test_canceled_comparison_closes_its_sessions(ensemble: RunningEnsemble
         )
 
 
-async def test_acl_findings_disappear_after_running_the_suggested_commands(ensemble: RunningEnsemble) -> None:
+async def test_acl_problems_disappear_after_running_the_suggested_commands(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/site/solr/security.json", SECRET, makepath=True)
         client.create("/site/my app/a", makepath=True)
@@ -211,9 +211,9 @@ async def test_acl_findings_disappear_after_running_the_suggested_commands(ensem
         assert list_subjects(writable) == ["/", "/my app", "/solr"]
         assert list_subjects(credentials) == ["/solr/security.json"]
         assert "hunter2" not in repr(results)
-        assert not [finding for finding in bridge.features.health.report.findings if finding.startswith("world-")]
+        assert not [problem for problem in bridge.features.health.report.problems if problem.startswith("world-")]
 
-        snippets = [finding.snippet for finding in (*credentials.findings, *writable.findings)]
+        snippets = [problem.snippet for problem in (*credentials.problems, *writable.problems)]
         script = "\n".join([*snippets, "quit\n"]).replace("ZOOSCOPE_USER:PASSWORD", BOB_CREDENTIALS)
         runtime = java.find()
         command = [runtime.java, "-cp", runtime.classpath, "org.apache.zookeeper.ZooKeeperMain", "-server", hosts]
@@ -222,5 +222,5 @@ async def test_acl_findings_disappear_after_running_the_suggested_commands(ensem
 
         results = await scan(bridge, "acls")
         for check in ("world-writable", "world-readable-credentials"):
-            assert not results[check].findings
+            assert not results[check].problems
             assert "unreadable" not in results[check].skip_reason

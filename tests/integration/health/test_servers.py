@@ -1,7 +1,7 @@
 """Test the server health checks against real ZooKeeper servers.
 
 Most tests cause a problem and check that it is reported. They then apply the suggested remedy and check that the
-finding disappears.
+problem disappears.
 """
 
 from __future__ import annotations
@@ -103,13 +103,13 @@ async def test_counters_and_settings_are_parsed(make_ensemble: Factory, words: s
 def test_imminent_zxid_rollover_is_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **{"testingonly.initialZxid": str(2**32 - 100)})
     with HealthObserver(ensemble.hosts) as observer:
-        before = observer.wait_for_finding("zxid-rollover", "critical")
+        before = observer.wait_for_problem("zxid-rollover", "critical")
         with ensemble.client() as client, pytest.raises(ConnectionLoss):
             for _ in range(100):
                 client.set("/", b"")
-        observer.wait_for_finding("unrecoverable-errors", "warning")
+        observer.wait_for_problem("unrecoverable-errors", "warning")
         # initialZxid applies to every new leader, so the next epoch also starts close to the rollover.
-        assert observer.wait_for_finding("zxid-rollover", "critical", "Epoch 2").subject_name != before.subject_name
+        assert observer.wait_for_problem("zxid-rollover", "critical", "Epoch 2").subject_name != before.subject_name
         restart(ensemble, "1", "testingonly.initialZxid=0")
         observer.wait_until_passed("zxid-rollover")
 
@@ -124,7 +124,7 @@ def test_file_descriptor_exhaustion_is_reported(make_ensemble: Factory) -> None:
         observer.wait_until_passed("file-descriptors")
         while server.num_fds() < limit - 10:
             assert request_session(connections.enter_context(connect(ensemble)), 600_000)
-        observer.wait_for_finding("file-descriptors", "critical", f"of its {limit}")
+        observer.wait_for_problem("file-descriptors", "critical", f"of its {limit}")
         for _ in range(20):
             connections.enter_context(connect(ensemble))
         wait_for("the server accepts no connections", lambda: "Too many open files" in read_log(ensemble))
@@ -152,7 +152,7 @@ def test_rejected_connections_are_reported(make_ensemble: Factory) -> None:
     with HealthObserver(ensemble.hosts) as observer:
         observer.wait_until_passed("rejected-connections")
         assert count_granted_sessions() == 10
-        observer.wait_for_finding("rejected-connections", "warning", "rejected 5 connections")
+        observer.wait_for_problem("rejected-connections", "warning", "rejected 5 connections")
         restart(ensemble, "1", "maxClientCnxns=20")
         assert count_granted_sessions() == 15
         observer.wait_until_passed("rejected-connections")
@@ -183,7 +183,7 @@ def test_jvm_pause_is_a_possible_cause_of_session_expiries(make_ensemble: Factor
         ensemble.signal("1", signal.SIGSTOP)
         time.sleep(2.5)  # The length of the pause.
         ensemble.signal("1", signal.SIGCONT)
-        observer.wait_for_finding("jvm-pauses", "warning")
+        observer.wait_for_problem("jvm-pauses", "warning")
         wait_for("the pause is the first cause", lambda: get_first_cause(observer, "sessions-expired") == "jvm-pauses")
 
 
@@ -193,7 +193,7 @@ def get_first_cause(observer: HealthObserver, kind: str) -> str:
 
 
 def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Factory) -> None:
-    """The client closes its session right after the last write, so Zooscope may not have reported a finding yet."""
+    """The client closes its session right after the last write, so Zooscope may not have reported a problem yet."""
     ensemble = make_ensemble(3)
     with HealthObserver(ensemble.hosts) as observer:
         observer.wait_until_passed("quorum-lost")
@@ -210,17 +210,17 @@ def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Fact
         assert cause.check == "session-close-size" and session in cause.message
 
 
-def test_session_churn_finding_identifies_the_client_host(make_ensemble: Factory) -> None:
+def test_session_churn_problem_identifies_the_client_host(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1)
 
     def churn_until_named() -> bool:
         with connected(ensemble.hosts):
             time.sleep(0.05)  # Simulate a short-lived client that does some work.
-        finding = observer.health.findings.get("session-churn:ensemble")
-        return finding is not None and finding.subject_name == HOST
+        problem = observer.health.problems.get("session-churn:ensemble")
+        return problem is not None and problem.subject_name == HOST
 
     with HealthObserver(ensemble.hosts) as observer:
-        wait_for("the finding names the host", churn_until_named, 60)
+        wait_for("the problem names the host", churn_until_named, 60)
 
 
 def test_data_directory_growth_is_reported_until_autopurge_is_enabled(
@@ -236,7 +236,7 @@ def test_data_directory_growth_is_reported_until_autopurge_is_enabled(
                 "there are many snapshots",
                 lambda: client.set("/", b"") and len(list(ensemble.home("1").glob("data/version-2/snap*"))) > 12,
             )
-        observer.wait_for_finding("data-directory-growth", "info", "without a purge")
+        observer.wait_for_problem("data-directory-growth", "advice", "without a purge")
         restart(ensemble, "1", "autopurge.purgeInterval=1")
         observer.wait_until_passed("data-directory-growth")
 
@@ -253,11 +253,11 @@ def test_expiring_certificates_are_reported_until_they_are_renewed(tmp_path: Pat
             server.kill()
             server.launch()
 
-        observer.wait_for_finding("certificate-expiry", "warning")
-        observer.wait_for_finding("client-certificate-expiry", "warning")
+        observer.wait_for_problem("certificate-expiry", "warning")
+        observer.wait_for_problem("client-certificate-expiry", "warning")
         replace_certificate(timedelta(seconds=-1))
         observer.wait_until_skipped("certificate-expiry", "certificate has expired")
-        observer.wait_for_finding("certificate-expiry", "warning")
+        observer.wait_for_problem("certificate-expiry", "warning")
         replace_certificate(timedelta(days=90))
         observer.wait_until_passed("certificate-expiry")
         authority.issue("zooscope", lifetime=timedelta(days=90), validity=timedelta(days=365))
@@ -270,11 +270,11 @@ def test_settings_mismatch_server_failure_and_quorum_loss_are_reported(make_ense
         observer.wait_until_passed("settings-mismatch")
         observer.wait_until_passed("fault-tolerance")
         restart(ensemble, "1", "maxClientCnxns=99")
-        observer.wait_for_finding("settings-mismatch", "warning", "`maxClientCnxns` is 99 on server 1")
+        observer.wait_for_problem("settings-mismatch", "warning", "`maxClientCnxns` is 99 on server 1")
         ensemble.kill("1")
-        observer.wait_for_finding("fault-tolerance", "warning", "Server 1 is down")
+        observer.wait_for_problem("fault-tolerance", "warning", "Server 1 is down")
         ensemble.kill("2")
-        observer.wait_for_finding("quorum-lost", "critical")
+        observer.wait_for_problem("quorum-lost", "critical")
         assert get_first_cause(observer, "quorum-lost") == "fault-tolerance"
         ensemble.launch("2")
         restart(ensemble, "1", "maxClientCnxns=0")
@@ -290,8 +290,8 @@ def test_digest_mismatch_is_reported_until_the_server_is_resynced(make_ensemble:
     diverged = next(server for server in "123" if server != ensemble.leader())
     diverge(ensemble, diverged)
     with HealthObserver(ensemble.hosts) as observer, ensemble.client(timeout=20) as client:
-        finding_id = f"digest-mismatches:{diverged}"
-        wait_for("the mismatch is found", lambda: client.set("/filler", b"") and finding_id in observer.health.findings)
+        problem_id = f"digest-mismatches:{diverged}"
+        wait_for("the mismatch is found", lambda: client.set("/filler", b"") and problem_id in observer.health.problems)
         ensemble.kill(diverged)
         shutil.rmtree(ensemble.home(diverged) / "data/version-2")
         ensemble.launch(diverged)

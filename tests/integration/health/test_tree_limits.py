@@ -1,6 +1,6 @@
 """Test the health checks for size limits, quotas, sequence counters and tree depth against real ZooKeeper servers.
 
-The tests check that a finding appears before a limit is reached, that ZooKeeper really fails beyond the limit, and that
+The tests check that a problem appears before a limit is reached, that ZooKeeper really fails beyond the limit, and that
 the suggested remedies work.
 """
 
@@ -37,13 +37,13 @@ class Dashboard:
         self.api = ApiClient(stack)
 
     def find(self, check: str, subject: str) -> dict[str, Any]:
-        findings = self.api.get("/api/health").get("findings", [])
-        return next((row for row in findings if (row["check"], row["subject"]) == (check, subject)), {})
+        problems = self.api.get("/api/health").get("problems", [])
+        return next((row for row in problems if (row["check"], row["subject"]) == (check, subject)), {})
 
-    def wait_for_finding(self, check: str, subject: str, severity: str, value: int | None = None) -> dict[str, Any]:
+    def wait_for_problem(self, check: str, subject: str, severity: str, value: int | None = None) -> dict[str, Any]:
         def is_reported() -> bool:
-            finding = self.find(check, subject)
-            return finding.get("severity") == severity and value in (None, finding["measurement"]["value"])
+            problem = self.find(check, subject)
+            return problem.get("severity") == severity and value in (None, problem["measurement"]["value"])
 
         wait_for(f"{check} is {severity}", is_reported)
         return self.find(check, subject)
@@ -142,10 +142,10 @@ def test_large_znode_data_is_reported_before_writes_fail(server: RunningEnsemble
     largest = bytes(MAX_BUFFER_BYTES - 121)
     with server.client(20) as client:
         client.create(path, bytes(40_000))
-        dashboard.wait_for_finding("znode-data-size", path, "warning")
+        dashboard.wait_for_problem("znode-data-size", path, "warning")
         client.set(path, largest)
-        finding = dashboard.wait_for_finding("znode-data-size", path, "critical", MAX_BUFFER_BYTES)
-        assert finding["measurement"]["limit_source"] == "configured"
+        problem = dashboard.wait_for_problem("znode-data-size", path, "critical", MAX_BUFFER_BYTES)
+        assert problem["measurement"]["limit_source"] == "configured"
         with pytest.raises(ConnectionLoss):
             client.set(path, largest + b"x")
     restart(server, "-Djute.maxbuffer=60000")
@@ -161,7 +161,7 @@ def test_large_child_list_is_reported_before_listing_fails(server: RunningEnsemb
     paths = [*pad_paths("/wide/", 499, 102), "/wide/" + "x" * 8]
     with server.client(20) as client:
         create_all(client, ["/wide", *paths])
-        dashboard.wait_for_finding("child-list-size", "/wide", "critical", MAX_BUFFER_BYTES)
+        dashboard.wait_for_problem("child-list-size", "/wide", "critical", MAX_BUFFER_BYTES)
         assert not run_java_client(server, "ls", "-s", "/wide")
         client.create("/wide/x")
         assert "is out of range" in run_java_client(server, "ls", "-s", "/wide")
@@ -177,10 +177,10 @@ def test_quota_usage_is_reported_before_creates_fail(server: RunningEnsemble, da
         client.create("/tenant")
         assert not run_java_client(server, "setquota", "-N", "20", "/tenant")
         create_all(client, paths[:15])
-        dashboard.wait_for_finding("quota", "/tenant", "warning", 16)
+        dashboard.wait_for_problem("quota", "/tenant", "warning", 16)
         create_all(client, paths[15:])
-        finding = dashboard.wait_for_finding("quota", "/tenant", "critical", 20)
-        assert (finding["measurement"]["limit"], finding["measurement"]["limit_source"]) == (20, "server")
+        problem = dashboard.wait_for_problem("quota", "/tenant", "critical", 20)
+        assert (problem["measurement"]["limit"], problem["measurement"]["limit_source"]) == (20, "server")
         with pytest.raises(QuotaExceededError):
             client.create("/tenant/more")
         delete_all(client, paths[:1])
@@ -195,21 +195,21 @@ def test_session_that_is_too_large_to_close_is_reported(server: RunningEnsemble,
     with server.client(20) as owner:
         session = session_id(owner)
         create_all(owner, paths[:300], ephemeral=True)
-        dashboard.wait_for_finding("session-close-size", session, "warning")
+        dashboard.wait_for_problem("session-close-size", session, "warning")
         assert dashboard.api.get(f"/api/sessions/{session}")["refusal"]["code"] == "too-large"
         create_all(owner, [*paths[300:], "/x"], ephemeral=True)
-        dashboard.wait_for_finding("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
+        dashboard.wait_for_problem("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
         with server.client(20) as operator:
             delete_all(operator, paths)
         dashboard.wait_until_passed("session-close-size")
         create_all(owner, paths, ephemeral=True)
         restart(server, f"{SMALL_BUFFER_OPTION} -Dzookeeper.closeSessionTxn.enabled=false")
         assert owner.retry(owner.exists, "/x")
-        dashboard.wait_for_finding("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
+        dashboard.wait_for_problem("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
     # With closeSessionTxn disabled, the server closes the session safely. Zooscope is not configured with that
-    # setting, so it keeps reporting the finding.
+    # setting, so it keeps reporting the problem.
     wait_for(
-        "the finding outlasts the session",
+        "the problem outlasts the session",
         lambda: "cannot read at startup" in dashboard.find("session-close-size", session).get("message", ""),
     )
     restart(server, SMALL_BUFFER_OPTION)
@@ -235,11 +235,11 @@ def test_session_with_12000_ephemerals_is_reported_before_closing_it_breaks_the_
             session = session_id(owner)
             owner.create("/services")
             create_all(owner, paths[:9_000], ephemeral=True)
-            finding = dashboard.wait_for_finding("session-close-size", session, "critical", 48 + 9_000 * 207)
-            assert finding["measurement"]["value"] < finding["measurement"]["limit"] == 2_097_150
-            assert finding["measurement"]["limit_source"] == "assumed"
+            problem = dashboard.wait_for_problem("session-close-size", session, "critical", 48 + 9_000 * 207)
+            assert problem["measurement"]["value"] < problem["measurement"]["limit"] == 2_097_150
+            assert problem["measurement"]["limit_source"] == "assumed"
             create_all(owner, paths[9_000:], ephemeral=True)
-            dashboard.wait_for_finding("session-close-size", session, "critical", 48 + 12_000 * 207)
+            dashboard.wait_for_problem("session-close-size", session, "critical", 48 + 12_000 * 207)
             assert "could take the ensemble down" in dashboard.api.get(f"/api/sessions/{session}")["refusal"]["message"]
             assert dashboard.api.post(f"/api/sessions/{session}/expire", {})["problem"]["code"] == "too-large"
             assert ensemble.leader()
@@ -260,12 +260,12 @@ def test_sequence_counter_is_reported_before_it_overflows(make_ensemble: Factory
     set_sequence_number(ensemble.home("1"), "/queue", 2**31 - 2)
     restart(ensemble)
     with run_dashboard(ensemble) as dashboard, ensemble.client(20) as client:
-        dashboard.wait_for_finding("sequence-counter", "/queue", "critical", 2**31 - 2)
+        dashboard.wait_for_problem("sequence-counter", "/queue", "critical", 2**31 - 2)
         assert client.create("/queue/", sequence=True) == "/queue/2147483646"
         assert client.create("/queue/", sequence=True) == "/queue/2147483647"
         with contextlib.suppress(NodeExistsError):
             assert client.create("/queue/", sequence=True) == "/queue/-2147483648"
-        dashboard.wait_for_finding("sequence-counter", "/queue", "critical", 2**31 - 1)
+        dashboard.wait_for_problem("sequence-counter", "/queue", "critical", 2**31 - 1)
         client.delete("/queue", recursive=True)
         assert client.create("/queue/", sequence=True, makepath=True) == "/queue/0000000000"
         dashboard.wait_until_passed("sequence-counter")
@@ -277,7 +277,7 @@ def test_deep_tree_is_reported_before_it_prevents_a_restart(make_ensemble: Facto
     with run_dashboard(ensemble) as dashboard, ensemble.client(20) as client:
         dashboard.wait_until_passed("tree-depth")
         create_all(client, paths[:501])
-        dashboard.wait_for_finding("tree-depth", "/a/a", "warning", 501)
+        dashboard.wait_for_problem("tree-depth", "/a/a", "warning", 501)
     with ensemble.client(20) as client:
         create_all(client, paths[501:1_950])  # Just past the critical threshold.
     restart(ensemble)

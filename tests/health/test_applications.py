@@ -1,0 +1,103 @@
+"""Test the ``application`` check, which turns what the recognizers find into problems."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import msgspec
+
+from tests.applications.cases import A, B
+from tests.applications.test_solr import make_state
+from tests.health.simulated_servers import SimulatedServers, persist_health
+from zkbridge.health.report import MAX_LISTED_PROBLEMS
+from zkbridge.protocol.problems import Problem
+
+STATE = "collections/products/state.json"
+
+
+def start_solr(servers: SimulatedServers, root: str = "/solr", state: bytes = make_state("a")) -> None:
+    """Create the znodes of a Solr cluster with the nodes "a" and "b"."""
+    servers.put(f"{root}/live_nodes/a:8983_solr", b"", A)
+    servers.put(f"{root}/live_nodes/b:8983_solr", b"", B)
+    servers.put(f"{root}/overseer_elect/leader", b"", A)
+    servers.put(f"{root}/{STATE}", state)
+
+
+def stop_solr(servers: SimulatedServers, root: str = "/solr") -> None:
+    servers.delete(f"{root}/live_nodes/a:8983_solr", f"{root}/live_nodes/b:8983_solr", f"{root}/overseer_elect/leader")
+
+
+def wait(servers: SimulatedServers, seconds: int) -> list[Problem]:
+    servers.run(seconds)
+    return servers.health.problems
+
+
+def test_lost_member_is_a_warning_unless_it_returns_quickly() -> None:
+    servers = SimulatedServers()
+    start_solr(servers)
+    servers.delete("/solr/live_nodes/b:8983_solr")
+    assert not wait(servers, 10)
+    servers.put("/solr/live_nodes/b:8983_solr", b"", B)
+    assert not wait(servers, 10)
+    servers.delete("/solr/live_nodes/b:8983_solr")
+    (problem,) = wait(servers, 16)
+    group = servers.value("groups").groups["/solr"]
+    assert (problem.id, problem.severity, problem.subject_name) == ("application:/solr", group.state, group.name)
+    assert problem.severity == "warning" and problem.message.endswith(" ".join(group.problems))
+
+
+def test_malformed_data_neither_passes_nor_resolves_the_problem() -> None:
+    servers = SimulatedServers()
+    start_solr(servers, state=make_state(""))
+    assert wait(servers, 16)[0].severity == "critical"
+    servers.put(f"/solr/{STATE}", b"malformed")
+    assert wait(servers, 20)[0].unconfirmed_since and servers.skip_reason("application")
+    servers.put(f"/solr/{STATE}", make_state("a"))
+    assert not wait(servers, 12) and servers.outcome("application") == "passed"
+
+
+def test_stopped_solr_is_critical_despite_hundreds_of_warnings_and_unparsable_applications() -> None:
+    servers = SimulatedServers()
+    for number in range(MAX_LISTED_PROBLEMS + 1):
+        start_solr(servers, f"/unparsable{number}", b"malformed")
+        start_solr(servers, f"/degraded{number}")
+        servers.delete(f"/degraded{number}/live_nodes/b:8983_solr")
+    start_solr(servers)
+    servers.run(2, 16_000)
+    stop_solr(servers)
+    notified: list[Problem] = []
+    servers.run(1)
+    servers.features.health.evaluated.connect(lambda problems, now_ms: notified.extend(problems))
+    servers.run(1, 16_000)
+    health = servers.health
+    assert (health.status, health.problems[0].id, health.omitted_count) == ("critical", "application:/solr", 2)
+    assert len(notified) == sum(row.count for row in health.counts) == MAX_LISTED_PROBLEMS + 2
+
+
+def test_problem_of_an_application_with_a_huge_path_is_small() -> None:
+    servers = SimulatedServers()
+    roots = [f"/apps/{'x' * 400_000}{number}" for number in range(2)]
+    for root in roots:
+        start_solr(servers, root)
+        stop_solr(servers, root)
+    servers.run(2, 16_000)
+    assert [problem.subject for problem in servers.health.problems] == ["/apps", "/apps"]
+    assert len(msgspec.json.encode([servers.health.problems, servers.value("incidents")])) < 5_000
+    for root in roots:
+        start_solr(servers, root)
+    servers.run(2, 16_000)
+    assert not servers.health.problems
+
+
+async def test_restart_does_not_resolve_an_application_that_can_no_longer_be_recognized(tmp_path: Path) -> None:
+    first = SimulatedServers()
+    async with persist_health(first, tmp_path):
+        first.put("/services/api/1", b'{"name":"api","id":"1","address":"h","port":1}', A)
+        first.delete("/services/api/1")
+        (problem,) = wait(first, 16)
+    second = SimulatedServers()
+    second.put("/services/api")
+    async with persist_health(second, tmp_path):
+        assert [(kept.id, bool(kept.unconfirmed_since)) for kept in wait(second, 20)] == [(problem.id, True)]
+        second.delete("/services/api")
+        assert not wait(second, 12)

@@ -1,0 +1,163 @@
+"""Test how problems become active and are resolved, how they are grouped, and the incidents that they leave."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.health.fake_monitor import OUTAGE, SIZE, SLOW, FakeMonitor, make_problem
+from tests.health.simulated_servers import persist_health
+from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.health import incidents
+from zkbridge.health.check import CheckResult
+from zkbridge.protocol.events import Event
+from zkbridge.protocol.problems import Incident, Problem, Severity
+
+DOWN = OUTAGE.build_problem("critical", "ensemble", "There is no quorum.")
+
+
+def make_slow(severity: Severity = "warning", caused_by: str = "") -> Problem:
+    return SLOW.build_problem(severity, "1", "Server 1 is slow.", caused_by=caused_by)
+
+
+class Cluster(SimulatedCluster):
+    def __init__(self, previous: SimulatedCluster | None = None) -> None:
+        super().__init__(lab=False, **({"now": previous.now + 60_000} if previous else {}))  # type: ignore[arg-type]
+        self.monitor = FakeMonitor(self.features)
+        self.events: list[Event] = []
+        self.context.event_observed.connect(lambda event: event.problem and self.events.append(event))
+
+    def observe(self, seconds: int, *problems: Problem) -> list[Problem]:
+        """Let the checks report ``problems`` for some time, and return the published ones."""
+        self.monitor.report(*problems)
+        return self.wait(seconds)
+
+    def wait(self, seconds: int) -> list[Problem]:
+        return self.advance(seconds * 1_000).features.health.report.problems
+
+    @property
+    def incidents(self) -> list[Incident]:
+        return list(self.value("incidents").incidents)
+
+
+@pytest.fixture
+def cluster() -> Cluster:
+    cluster = Cluster()
+    cluster.wait(1)
+    return cluster
+
+
+def test_condition_must_hold_without_interruption_for_the_pending_period(cluster: Cluster) -> None:
+    assert not cluster.observe(5, make_slow())
+    cluster.observe(1)
+    began_at = cluster.now + 1_000
+    assert not cluster.observe(5, make_slow())
+    (problem,) = cluster.wait(1)
+    assert (problem.state, problem.since) == ("active", began_at)
+
+
+def test_recurrence_during_the_recovery_period_continues_the_incident(cluster: Cluster) -> None:
+    (problem,) = cluster.observe(6, make_slow())
+    assert cluster.observe(3) == cluster.observe(1, make_slow()) == [problem]
+    cleared_at = cluster.now + 1_000
+    assert not cluster.observe(4)
+    (incident,) = cluster.incidents
+    assert (incident.id, incident.since, incident.until) == (problem.incident, problem.since, cleared_at)
+    assert [(event.kind, event.at, event.server, event.incident) for event in cluster.events] == [
+        ("problem-started", problem.since, "1", incident.id),
+        ("problem-resolved", cleared_at, "1", incident.id),
+    ]
+
+
+def test_brief_rise_in_severity_is_ignored_and_the_incident_keeps_a_lasting_one(cluster: Cluster) -> None:
+    steps: list[tuple[int, Severity]] = [
+        (6, "warning"),
+        (4, "critical"),
+        (1, "warning"),
+        (6, "critical"),
+        (4, "warning"),
+    ]
+    severities = [cluster.observe(seconds, make_slow(severity))[0].severity for seconds, severity in steps]
+    assert severities == ["warning", "warning", "warning", "critical", "warning"]
+    assert [incident.problem.severity for incident in cluster.incidents] == ["critical"]
+
+
+def test_advice_has_no_incident_and_ends_that_of_a_warning(cluster: Cluster) -> None:
+    assert not cluster.observe(10, make_slow("advice")) and not cluster.incidents
+    began_at = cluster.now + 1_000
+    assert cluster.observe(6, make_slow())[0].since == began_at
+    assert not cluster.observe(5, make_slow("advice"))
+    assert cluster.value("health").advice[0].incident == "" and cluster.incidents[0].until is not None
+
+
+@pytest.mark.parametrize(
+    "results",
+    [
+        [CheckResult(SLOW, skip_reason="No data.")],
+        [CheckResult(SLOW, skip_reason="No data.", is_partial=True, unchecked_subjects=["1"])],
+        None,
+    ],
+    ids=["skipped", "subject unchecked", "exception"],
+)
+def test_missing_data_never_resolves_a_problem(cluster: Cluster, results: list[CheckResult] | None) -> None:
+    cluster.observe(6, make_slow())
+    cluster.monitor.results = results
+    lost_at = cluster.now + 1_000
+    assert cluster.wait(60)[0].unconfirmed_since == lost_at
+    assert cluster.observe(1, make_slow())[0].unconfirmed_since is None
+
+
+def test_problem_is_resolved_when_its_check_is_removed(cluster: Cluster) -> None:
+    cluster.observe(6, make_slow())
+    cluster.monitor.results = [CheckResult(SIZE)]
+    assert not cluster.wait(1) and cluster.incidents[0].until == cluster.now
+
+
+def test_effect_waits_for_its_cause_and_joins_its_incident(cluster: Cluster) -> None:
+    effect = make_slow(caused_by=DOWN.id)
+    assert not cluster.observe(8, effect, DOWN)
+    cause, grouped = cluster.wait(1)
+    assert (grouped.caused_by, grouped.incident) == (cause.id, cause.incident)
+    cluster.observe(3, effect)
+    assert not cluster.observe(4)
+    assert [[related.id for related in incident.related] for incident in cluster.incidents] == [[effect.id]]
+
+
+def test_effect_that_outlasts_its_cause_gets_its_own_incident(cluster: Cluster) -> None:
+    effect = make_slow(caused_by=DOWN.id)
+    cause, _ = cluster.observe(9, effect, DOWN)
+    assert cluster.observe(4, effect)[0].incident == cause.incident
+    (problem,) = cluster.wait(1)
+    assert not problem.caused_by and {incident.id for incident in cluster.incidents} == {
+        cause.incident,
+        problem.incident,
+    }
+
+
+def test_critical_problem_is_not_grouped_under_a_warning(cluster: Cluster) -> None:
+    warning = make_problem(severity="warning")
+    first, _ = cluster.observe(6, warning, make_slow("critical", caused_by=warning.id))
+    assert (first.check, first.caused_by) == ("slow", "")
+
+
+def test_warnings_do_not_displace_a_critical_incident(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(incidents, "MAX_ENDED_INCIDENTS", 2)
+    cluster.observe(1, make_problem("/critical"))
+    for number in range(4):
+        cluster.observe(1, make_problem(f"/{number}", "warning"))
+    cluster.observe(1)
+    assert [incident.problem.subject for incident in cluster.incidents] == ["/3", "/2", "/critical"]
+
+
+async def test_problem_and_its_incident_continue_after_a_restart(tmp_path: Path) -> None:
+    first = Cluster()
+    async with persist_health(first, tmp_path):
+        first.observe(1, make_problem())
+        (before,) = first.observe(6, make_slow())
+    second = Cluster(first)
+    async with persist_health(second, tmp_path):
+        second.monitor.results = [CheckResult(SLOW, skip_reason="No data yet.")]
+        assert second.wait(30)[0].unconfirmed_since == first.now
+        assert second.observe(1, make_slow()) == [before]
+        assert second.incidents == first.incidents and len(second.incidents) == 2 and not second.events
