@@ -523,7 +523,7 @@ def test_application_with_many_children_is_reevaluated_less_often() -> None:
         detector.refresh(now)
         group = detector.get("/flink")
         assert group is not None
-        messages.append(group.message.partition(". ")[2])
+        messages.append(group.description)
     assert messages == ["5,001 jobs.", "5,001 jobs.", "5,003 jobs.", "5,003 jobs."]
 
 

@@ -24,7 +24,7 @@ PROBLEM = make_problem()
 
 @pytest.fixture
 def cluster() -> SimulatedCluster:
-    return SimulatedCluster(lab=False)
+    return SimulatedCluster(lab=False).advance(1_000)
 
 
 def silence(cluster: SimulatedCluster, duration_seconds: int = 60) -> Silence:

@@ -38,7 +38,8 @@ def test_problem_remains_until_every_server_has_restarted() -> None:
     for server_id in servers.reports:
         servers.run(20)
         assert "cannot read at startup" in servers.find(CHECK).message
-        assert [incident.until for incident in servers.value("incidents").incidents] == [None]
+        incidents = servers.value("incidents").incidents
+        assert [incident.until for incident in incidents if incident.problem.check == CHECK] == [None]
         servers.set_report(server_id, serving_since=servers.now)
     servers.run(2)
     assert servers.outcome(CHECK) == "passed"

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
-from tests.health.simulated_servers import QUIET, SimulatedServers
-from zkbridge.health.server_faults import WINDOW_MS
+from tests.health.simulated_servers import QUIET, SimulatedServers, persist_health
+from zkbridge.health.check import NEEDS_WHITELIST
+from zkbridge.health.server_faults import RECOVERY_MS, WINDOW_MS
 from zkbridge.health.server_resources import DAY_MS, HOUR_MS
 from zkbridge.model.observations import (
     CertificateValidity,
@@ -18,8 +20,6 @@ from zkbridge.model.observations import (
     ServerSettings,
     SessionCounters,
 )
-from zkbridge.protocol.alert_rules import DEFAULT_RULES
-from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.ensemble import MissingMetrics
 
 METRIC_CHECKS = (
@@ -40,27 +40,43 @@ def servers() -> SimulatedServers:
 
 
 def test_healthy_ensemble_passes_and_its_report_does_not_change(servers: SimulatedServers) -> None:
-    for check in (*METRIC_CHECKS, "quorum-lost", "fault-tolerance", "even-voters", "zxid-rollover", "end-of-life"):
+    for check in (
+        *METRIC_CHECKS,
+        "ensemble-unavailable",
+        "fault-tolerance",
+        "even-voters",
+        "zxid-rollover",
+        "end-of-life",
+    ):
         assert servers.outcome(check) == "passed", check
     report = servers.health
     servers.run(10)
     assert servers.health is report
 
 
+def test_checks_that_need_a_longer_whitelist_are_one_item_with_the_line_to_paste(servers: SimulatedServers) -> None:
+    for server_id in servers.reports:
+        missing = (MissingMetrics("mntr", "not allowed", "whitelist"),)
+        servers.set_report(server_id, source="", missing_metrics=missing)
+    servers.stop("3")
+    servers.run()
+    (item,) = [item for item in servers.health.skipped if item.snippet]
+    others = {"settings-mismatch", "data-directory-growth", "session-churn", "session-expiries"}
+    assert {name.check for name in item.checks} == {*METRIC_CHECKS, *others} and item.reason == NEEDS_WHITELIST
+    assert item.snippet.startswith("4lw.commands.whitelist=srvr,mntr,conf")
+
+
 def test_skip_reason_names_the_missing_server_setting(servers: SimulatedServers) -> None:
     servers.set_faults("1", pauses=MetricSummary(0, 0))
-    servers.set_report("2", source="", missing_metrics=(MissingMetrics("mntr", "not allowed", "whitelist"),))
     servers.run()
     assert "jvm.pause.monitor=true" in servers.skip_reason("jvm-pauses")
-    assert all("server 2. Add `mntr`" in servers.skip_reason(check) for check in METRIC_CHECKS)
-    assert "`conf`" in servers.skip_reason("settings-mismatch")
 
 
 def test_checks_are_skipped_but_problems_remain_if_server_is_unreachable(servers: SimulatedServers) -> None:
     servers.set_report("3", open_files=990)
     servers.run()
     servers.stop("3")
-    servers.run(2, WINDOW_MS)
+    servers.run(2, RECOVERY_MS)
     assert servers.outcome("file-descriptors") == "critical"
     for check in (*METRIC_CHECKS, "version-mismatch", "known-vulnerabilities"):
         assert "server 3" in servers.skip_reason(check)
@@ -85,18 +101,39 @@ def test_counter_increase_is_reported_for_15_minutes(
     assert (problem.subject, problem.severity) == ("2", severity)
     assert text in problem.message
     servers.run(1, WINDOW_MS)
+    servers.run(1, RECOVERY_MS - 1_000)
+    assert servers.outcome(check) == severity
+    servers.run()
     assert servers.outcome(check) == "passed"
 
 
-def test_digest_mismatch_remains_until_the_server_restarts(servers: SimulatedServers) -> None:
-    servers.set_faults("2", digest_mismatches=3)
-    servers.run()
-    assert servers.outcome("digest-mismatches") == "critical"
-    servers.run(2, WINDOW_MS)
-    assert servers.outcome("digest-mismatches") == "warning"
-    servers.set_faults("2", digest_mismatches=0)
-    servers.run()
-    assert servers.outcome("digest-mismatches") == "passed"
+async def test_digest_mismatch_outlasts_time_and_a_restart_of_zooscope(
+    servers: SimulatedServers, tmp_path: Path
+) -> None:
+    async with persist_health(servers, tmp_path):
+        servers.set_faults("2", digest_mismatches=3)
+        servers.run(3, DAY_MS)
+    before = servers.find("digest-mismatches")
+    assert before.severity == "critical"
+
+    restarted = SimulatedServers()
+    restarted.now = servers.now
+    restarted.set_faults("2", digest_mismatches=3)
+    # Until Zooscope has read the configuration, it knows the servers only by their addresses.
+    probes, reports = dict(restarted.probes), dict(restarted.reports)
+    for server_id, probe in probes.items():
+        restarted.set_probe(server_id, member=replace(probe.member, id=f"zk{server_id}:2181", has_final_id=False))
+        restarted.set_report(server_id, server=f"zk{server_id}:2181")
+    async with persist_health(restarted, tmp_path):
+        restarted.run(3, HOUR_MS)
+    assert restarted.find("digest-mismatches") == replace(before, unconfirmed_since=servers.now)
+    restarted.probes, restarted.reports = probes, reports
+    restarted.run(3, HOUR_MS)
+    assert restarted.find("digest-mismatches") == before
+
+    restarted.set_faults("2", digest_mismatches=0)
+    restarted.run(2, 60_000)
+    assert restarted.outcome("digest-mismatches") == "passed"
 
 
 def test_first_poll_reports_totals_since_the_server_started() -> None:
@@ -106,16 +143,16 @@ def test_first_poll_reports_totals_since_the_server_started() -> None:
     assert servers.outcome("slow-fsync") == servers.outcome("rejected-connections") == "advice"
     assert servers.find("slow-fsync").message.endswith("since it started.")
     assert "a minute of observation" in servers.skip_reason("jvm-pauses")
-    servers.run(1, WINDOW_MS)
+    servers.run(2, RECOVERY_MS)
     assert {servers.outcome(check) for check in METRIC_CHECKS} == {"passed"}
 
 
 def test_counter_increase_is_measured_from_zero_after_server_restart(servers: SimulatedServers) -> None:
     servers.set_faults("1", rejected_connections=50)
-    servers.run()
+    servers.run(2, WINDOW_MS + 1_000)
     servers.set_report("1", faults=FaultCounters(rejected_connections=2))
     servers.run()
-    assert "rejected 2 connections in the last" in servers.find("rejected-connections").message
+    assert "rejected 2 connections" in servers.find("rejected-connections").message
 
 
 def test_pause_check_ignores_sleep_jitter(servers: SimulatedServers) -> None:
@@ -154,13 +191,11 @@ def test_zxid_rollover_problem_has_an_estimate_and_resolves_in_a_new_epoch(serve
     assert servers.outcome("zxid-rollover") == "passed"
 
 
-def test_standalone_server_has_only_an_info_problem() -> None:
+def test_standalone_server_has_only_advice() -> None:
     servers = SimulatedServers(1)
     servers.set_probe("1", zxid=0xFFFFFF00)
     servers.run()
-    assert [(problem.check, problem.severity) for problem in servers.health.problems.values()] == [
-        ("fault-tolerance", "advice")
-    ]
+    assert [(problem.check, problem.severity) for problem in servers.health.advice] == [("fault-tolerance", "advice")]
 
 
 def test_data_directory_growth_is_reported_until_the_directory_shrinks() -> None:
@@ -191,49 +226,20 @@ def test_certificate_severity_depends_on_time_left(
     assert servers.outcome("certificate-expiry") == servers.outcome("client-certificate-expiry") == outcome
 
 
-@pytest.mark.parametrize(
-    ("size", "down", "tolerance", "voters"),
-    [
-        (2, "", "warning", "warning"),
-        (4, "", "passed", "warning"),
-        (3, "3", "warning", "passed"),
-        (5, "5", "advice", "passed"),
-    ],
-)
-def test_fault_tolerance_and_even_voters_checks_depend_on_ensemble_size(
-    size: int, down: str, tolerance: str, voters: str
-) -> None:
+@pytest.mark.parametrize(("size", "tolerance", "voters"), [(2, "advice", "advice"), (4, "passed", "advice")])
+def test_fault_tolerance_and_even_voters_checks_depend_on_ensemble_size(size: int, tolerance: str, voters: str) -> None:
     servers = SimulatedServers(size)
     servers.run()
-    servers.stop(*down)
-    servers.run(6)
     assert (servers.outcome("fault-tolerance"), servers.outcome("even-voters")) == (tolerance, voters)
 
 
-def test_server_that_was_never_reached_is_reported_without_grace_period() -> None:
-    servers = SimulatedServers()
-    servers.stop("3")
-    servers.run()
-    assert "may have no fault tolerance left" in servers.find("fault-tolerance").message
-
-
-def test_lost_quorum_is_critical_after_grace_period(servers: SimulatedServers) -> None:
+def test_stopped_ensemble_is_one_incident(servers: SimulatedServers) -> None:
     servers.lose_quorum()
-    servers.run(2)
-    assert servers.outcome("quorum-lost") == "skipped"
-    servers.run(4)
-    assert servers.outcome("quorum-lost") == "critical"
-    assert "Servers 2 and 3 are down." in servers.find("quorum-lost").message
+    servers.stop("1")
     servers.run(60)
-    assert sum("quorum" in alert.message for alert in servers.value("alerts").firing.values()) == 1
-
-
-def test_quorum_loss_at_startup_is_critical_without_grace_period() -> None:
-    servers = SimulatedServers()
-    servers.lose_quorum()
-    servers.run()
-    assert servers.outcome("quorum-lost") == "critical"
-    assert servers.health.incidents == []
+    cause, *effects = servers.health.problems
+    assert cause.check == "ensemble-unavailable" and {effect.check for effect in effects} >= {"disconnected"}
+    assert {effect.caused_by for effect in effects} == {cause.id} and len(servers.value("incidents").incidents) == 1
 
 
 def test_server_checks_are_skipped_if_ensemble_is_unreachable() -> None:
@@ -241,7 +247,7 @@ def test_server_checks_are_skipped_if_ensemble_is_unreachable() -> None:
     servers.lose_quorum()
     servers.stop("1")
     servers.run()
-    for check in (*METRIC_CHECKS, "quorum-lost", "fault-tolerance", "zxid-rollover", "end-of-life"):
+    for check in (*METRIC_CHECKS, "zxid-rollover", "end-of-life"):
         assert servers.outcome(check) == "skipped", check
 
 
@@ -257,11 +263,11 @@ def test_mismatch_problems_list_the_value_on_each_server(servers: SimulatedServe
 @pytest.mark.parametrize(
     ("version", "end_of_life", "vulnerabilities"),
     [
-        ("3.6.3", "warning", "skipped"),
-        ("3.7.1", "warning", "warning"),
-        ("3.8.7", "passed", "warning"),
+        ("3.6.3", "advice", "skipped"),
+        ("3.7.1", "advice", "advice"),
+        ("3.8.7", "passed", "advice"),
         ("3.8.8", "passed", "passed"),
-        ("3.9.4.7.3.1", "passed", "warning"),
+        ("3.9.4.7.3.1", "passed", "advice"),
         ("3.10.0", "passed", "passed"),
         ("3.11.0", "skipped", "skipped"),
         ("", "skipped", "skipped"),  # ClickHouse Keeper has no ZooKeeper version.
@@ -272,7 +278,8 @@ def test_end_of_life_and_vulnerability_checks_by_version(version: str, end_of_li
     servers.set_probe("1", version=version)
     servers.run()
     assert (servers.outcome("end-of-life"), servers.outcome("known-vulnerabilities")) == (end_of_life, vulnerabilities)
-    assert [problem.check for problem in servers.health.problems.values()] == ["fault-tolerance"]
+    assert [problem.check for problem in servers.health.advice] == ["fault-tolerance"]
+    assert (servers.health.status, servers.value("incidents").incidents) == ("healthy", [])
 
 
 def test_vulnerability_check_is_skipped_if_release_table_is_outdated(servers: SimulatedServers) -> None:
@@ -291,20 +298,15 @@ def test_session_churn_problem_names_the_client_host() -> None:
     assert servers.find("session-churn").subject_name == "10.0.0.7"
 
 
-@pytest.mark.parametrize("cause", ["down", "no mntr"])
-def test_restored_alert_keeps_firing_while_its_server_provides_no_metrics(cause: str) -> None:
-    servers = SimulatedServers()
-    monitor = servers.features.alerts.monitor
-    monitor.set_rules({"health": DEFAULT_RULES["health"]}, None, servers.now)
-    monitor.restore(
-        [Alert("health", "critical", 0, 0, "", f"file-descriptors:{number}") for number in "23"], servers.now
-    )
-    if cause == "down":
-        servers.stop("3")
-    else:
-        servers.set_report("3", source="", open_files=None, max_files=None)
-    servers.run(15)
-    assert list(servers.value("alerts").firing) == ["health:file-descriptors:3"]
+def test_burst_of_session_expiries_is_reported_but_a_steady_rate_is_not(servers: SimulatedServers) -> None:
+    for minute in range(1, 15):
+        servers.set_faults("1", expired_sessions=6 * minute)
+        servers.set_report("1", serving_since=1, session_counters=SessionCounters(True, 1, 1, 1, 0))
+        servers.run(4, 15_250)
+    assert servers.outcome("session-expiries") == "passed"
+    servers.set_faults("1", expired_sessions=200)
+    servers.run()
+    assert servers.outcome("session-expiries") == "warning"
 
 
 @pytest.mark.parametrize(("mode", "outcome"), [("follower", "skipped"), ("standalone", "passed")])

@@ -220,18 +220,18 @@ def test_checks_are_skipped_if_server_is_read_only() -> None:
     assert not any(result.is_current for result in cluster.evaluate().values())
 
 
-def test_problems_remain_during_an_outage_and_a_scan(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_checks_cannot_resolve_problems_during_an_outage_or_while_indexing(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put("/a", data_length=9_900)
     cluster.context.session = SessionStatus("stale", 0)
     result = cluster.evaluate()["znode-data-size"]
-    assert result.problems and "disconnected" in result.skip_reason and not result.is_partial
+    assert not result.problems and not result.would_report("/a")
     cluster.context.session = SessionStatus("live", 0)
     monkeypatch.setattr(tree_index, "ZNODES_PER_STEP", 1)
     children = dict.fromkeys("abc", pack(Znode()))
     cluster.tree.adopt(FreshTree(pack(Znode()), {"/": children}, set()), 2, 2)
     scanning, *_ = cluster.monitor.evaluate(0)
-    assert scanning.problems == result.problems and "still reading" in scanning.skip_reason
+    assert not scanning.would_report("/a") and "still reading" in scanning.skip_reason
     assert not cluster.find("znode-data-size")
 
 

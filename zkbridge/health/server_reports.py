@@ -120,16 +120,16 @@ class ServerReports:
         """
         probes = self._ensemble.probes
         gaps = {probe.member.id: self._explain_gap(probe, explain, now_ms) for probe in probes}
+        if reason := explain_unknown_members(probes):
+            # A problem about an address would be resolved, and begin again, once the server's ID is known.
+            return CheckResult(check, skip_reason=reason)
         unchecked = {server_id for server_id, reason in gaps.items() if reason}
-        unknown_members = explain_unknown_members(probes)
         return CheckResult(
             check,
             [problem for problem in problems if problem.subject not in unchecked],
-            skip_reason=describe_gaps(gaps) or unknown_members,
+            skip_reason=describe_gaps(gaps),
             is_partial=check.subject_kind == "server",
             unchecked_subjects=unchecked,
-            # Until Zooscope has read the configuration, a server that it does not list may still be a member.
-            is_unknown_subject=lambda server_id: bool(unknown_members) and server_id not in gaps,
         )
 
     def _explain_gap(self, probe: Probe, explain: Callable[[ServerMetricsReport], str], now_ms: Ms) -> str:

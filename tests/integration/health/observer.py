@@ -40,7 +40,7 @@ class HealthObserver(ManagedService):
         def find() -> list[Problem]:
             matches.extend(
                 problem
-                for problem in self.health.problems.values()
+                for problem in (*self.health.problems, *self.health.advice)
                 if (problem.check, problem.severity) == (check, severity) and text in problem.message
             )
             return matches
@@ -48,13 +48,25 @@ class HealthObserver(ManagedService):
         wait_for(f"{check} has a {severity} problem", find)
         return matches[0]
 
+    def get_problem(self, problem_id: str) -> Problem | None:
+        return self._features.health.tracker.get_active(problem_id)
+
     def wait_until_passed(self, check: str) -> None:
-        wait_for(f"{check} passes", lambda: any(passed.check == check for passed in self.health.passed))
+        """Wait until the check runs in full and finds nothing. Its problem may still be in its recovery period."""
+        wait_for(
+            f"{check} passes",
+            lambda: any(
+                result.check.id == check and not result.problems and not result.skip_reason
+                for result in self._features.health.results
+            ),
+        )
 
     def wait_until_skipped(self, check: str, text: str) -> None:
         wait_for(
             f"{check} is skipped with {text!r}",
-            lambda: any(skipped.check == check and text in skipped.reason for skipped in self.health.skipped),
+            lambda: any(
+                name.check == check and text in item.reason for item in self.health.skipped for name in item.checks
+            ),
         )
 
     async def _run(self) -> None:

@@ -16,7 +16,6 @@ from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
-from zkbridge.protocol.alert_rules import DEFAULT_RULES
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
@@ -47,46 +46,46 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
 ) -> None:
     operator = SignedInUser(monitored_stack.links["operator"])
     viewer = SignedInUser(monitored_stack.links["viewer"])
-    async with LiveClient(monitored_stack, "status", "health", "security", "alerts") as page:
+    async with LiveClient(monitored_stack, "status", "health", "security", "incidents") as page:
 
         def get_problem() -> dict[str, object]:
-            return dict(page.values["health"].get("problems", {}).get(PROBLEM_ID, {}))
+            return next((row for row in page.values["health"].get("problems", []) if row["id"] == PROBLEM_ID), {})
 
         await page.until("a check has passed", lambda: page.values.get("health", {}).get("passed"))
-        assert "critical_problems" not in page.values["status"]
+        assert page.values["status"].get("health") != "critical"
 
         started_at = time.monotonic()
         await asyncio.to_thread(create_large_znode, monitored_stack.hosts)
         await page.until("the problem is critical", lambda: get_problem().get("severity") == "critical")
         report = await asyncio.to_thread(viewer.get, "/api/health")
-        assert report["current"] and report["problems"][0]["id"] == PROBLEM_ID
+        assert report["status"] == "critical" and report["problems"][0]["id"] == PROBLEM_ID
         metrics = await asyncio.to_thread(operator.get_bytes, "/metrics")
-        assert b'zooscope_health_problems{check="znode-data-size",cluster="tested",severity="critical"} 1.0' in metrics
+        assert b'zooscope_problems{check="znode-data-size",cluster="tested",severity="critical"} 1.0' in metrics
         latency_targets.assert_within(
             "large znode, until its problem is served", time.monotonic() - started_at, MAX_PROBLEM_DELAY_SECONDS
         )
-        await page.until("the alert is delivered", lambda: receiver.find("health", "firing"))
+        await page.until("the notification is delivered", lambda: receiver.find("znode-data-size", "firing"))
         latency_targets.assert_within(
-            "large znode, until its alert is delivered",
+            "large znode, until its notification is delivered",
             time.monotonic() - started_at,
-            MAX_PROBLEM_DELAY_SECONDS + DEFAULT_RULES["health"].for_seconds,
+            2 * MAX_PROBLEM_DELAY_SECONDS,
         )
-        assert [body["subject"] for body in receiver.find("health", "firing")] == [PROBLEM_ID]
+        assert [body["incident"] for body in receiver.find("znode-data-size", "firing")] == [get_problem()["incident"]]
 
         silence = {"problem": PROBLEM_ID, "reason": "Moving it to object storage", "duration_seconds": 3600}
         assert (await asyncio.to_thread(viewer.post, "/api/health/silence", silence))[0] == 403
         assert (await asyncio.to_thread(operator.post, "/api/health/silence", silence))[0] == 200
         await page.until("the problem is silenced", lambda: "silence" in get_problem())
-        await page.until("the alert has ended", lambda: not page.values["alerts"].get("firing"))
+        await page.until("the status has changed", lambda: page.values["status"].get("health") == "healthy")
         (entry,) = (await asyncio.to_thread(operator.get, "/api/audit?action=health.silence"))["entries"]
         assert (entry["user"], entry["target"], entry["parameters"]) == ("operator", PROBLEM_ID, silence)
 
-        # By default, anyone can write to any znode. The ACL scan reports this as a security problem.
+        # By default, anyone can write to any znode. The ACL scan reports this as security advice.
         assert (await asyncio.to_thread(operator.post, "/api/health/scan", {"scan": "acls"}))[0] == 200
         async with LiveClient(operator, "security") as operator_page:  # type: ignore[arg-type]
             await operator_page.until(
                 "the scan has a problem",
-                lambda: "world-writable" in repr(operator_page.values.get("security", {}).get("problems")),
+                lambda: "world-writable" in repr(operator_page.values.get("security", {}).get("advice")),
             )
         assert b"world-writable" in await asyncio.to_thread(operator.get_bytes, "/api/health")
         for url in ("/api/health", f"/api/recording?at={time.time() * 1000:.0f}"):
@@ -96,4 +95,4 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
         (error,) = page.frames_of_type("error")
         assert (error["topic"], error["problem"]["code"]) == ("security", "not-permitted")
         assert "world-writable" not in repr(page.frames)
-        assert not receiver.find("health", "resolved")
+        assert not receiver.find("znode-data-size", "resolved")

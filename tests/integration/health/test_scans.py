@@ -76,7 +76,7 @@ async def compare(bridge: Bridge) -> CheckResult:
 
 
 def list_subjects(result: CheckResult) -> list[str]:
-    return sorted(problem.subject for problem in result.problems)
+    return sorted(problem.subject for problem in result.problems if problem.subject_kind == "znode")
 
 
 async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: Factory) -> None:
@@ -100,12 +100,13 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
         messages = {problem.subject: problem.message for problem in result.problems}
         assert f"exists on server {diverged}, but not" in messages["/app/extra"]
         assert messages["/app/missing"].endswith(f"but not on server {diverged}.")
-        assert messages["/app/changed"].startswith("The data differs: version 0")
+        assert messages["/app/changed"].startswith("`/app/changed`: The data differs: version 0")
         assert messages["/app/acl"].endswith(f"ACL version 1 on server {diverged}.")
 
         ensemble.kill(diverged)
         result = await compare(bridge)
-        assert list_subjects(result) == expected
+        unconfirmed = [problem for problem in bridge.features.health.report.problems if problem.unconfirmed_since]
+        assert sorted(problem.subject for problem in unconfirmed) == [*expected, "ensemble"]
         assert f"Server {diverged} was not compared" in result.skip_reason
 
     shutil.rmtree(ensemble.home(diverged) / "data/version-2")
@@ -208,10 +209,10 @@ async def test_acl_problems_disappear_after_running_the_suggested_commands(ensem
         results = await scan(bridge, "acls")
         writable = results["world-writable"]
         credentials = results["world-readable-credentials"]
-        assert list_subjects(writable) == ["/", "/my app", "/solr"]
+        assert [problem.sources.paths for problem in writable.problems] == [["/", "/my app", "/solr"]]
         assert list_subjects(credentials) == ["/solr/security.json"]
         assert "hunter2" not in repr(results)
-        assert not [problem for problem in bridge.features.health.report.problems if problem.startswith("world-")]
+        assert "world-" not in repr(bridge.features.health.report)
 
         snippets = [problem.snippet for problem in (*credentials.problems, *writable.problems)]
         script = "\n".join([*snippets, "quit\n"]).replace("ZOOSCOPE_USER:PASSWORD", BOB_CREDENTIALS)

@@ -28,6 +28,7 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wa
 from tests.support.mirror_harness import clock
 from tests.support.secured_server import secured_server
 from tests.zookeeper.certificates import CertificateAuthority
+from zkbridge.health import server_faults
 from zkbridge.lab.servers import HOST
 from zkbridge.model.observations import ServerMetricsReport, format_hex
 from zkbridge.protocol.clusters import Tls
@@ -137,7 +138,7 @@ def read_log(ensemble: RunningEnsemble) -> str:
     return (ensemble.home("1") / "log").read_text(errors="replace")
 
 
-def test_rejected_connections_are_reported(make_ensemble: Factory) -> None:
+def test_rejected_connections_are_reported(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     ensemble = make_ensemble(1, maxClientCnxns="10")
 
     def count_granted_sessions() -> int:
@@ -153,6 +154,7 @@ def test_rejected_connections_are_reported(make_ensemble: Factory) -> None:
         observer.wait_until_passed("rejected-connections")
         assert count_granted_sessions() == 10
         observer.wait_for_problem("rejected-connections", "warning", "rejected 5 connections")
+        monkeypatch.setattr(server_faults, "WINDOW_MS", 0)
         restart(ensemble, "1", "maxClientCnxns=20")
         assert count_granted_sessions() == 15
         observer.wait_until_passed("rejected-connections")
@@ -174,7 +176,7 @@ async def test_zooscope_and_the_server_count_the_same_number_of_rejected_probes(
     assert rejected == after.rejected_probes - before.rejected_probes > 3
 
 
-def test_jvm_pause_is_a_possible_cause_of_session_expiries(make_ensemble: Factory) -> None:
+def test_jvm_pause_and_session_expiries_are_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **{"jvm.pause.monitor": "true"})
     with HealthObserver(ensemble.hosts) as observer, contextlib.ExitStack() as connections:
         observer.wait_until_passed("digest-mismatches")
@@ -184,19 +186,13 @@ def test_jvm_pause_is_a_possible_cause_of_session_expiries(make_ensemble: Factor
         time.sleep(2.5)  # The length of the pause.
         ensemble.signal("1", signal.SIGCONT)
         observer.wait_for_problem("jvm-pauses", "warning")
-        wait_for("the pause is the first cause", lambda: get_first_cause(observer, "sessions-expired") == "jvm-pauses")
+        observer.wait_for_problem("session-expiries", "warning")
 
 
-def get_first_cause(observer: HealthObserver, kind: str) -> str:
-    incidents = [incident for incident in observer.health.incidents if incident.kind == kind]
-    return next((cause.check for incident in incidents for cause in incident.possible_causes), "")
-
-
-def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Factory) -> None:
-    """The client closes its session right after the last write, so Zooscope may not have reported a problem yet."""
+def test_oversized_session_is_listed_during_the_outage_that_follows_its_end(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     with HealthObserver(ensemble.hosts) as observer:
-        observer.wait_until_passed("quorum-lost")
+        observer.wait_until_passed("ensemble-unavailable")
         with ensemble.client(timeout=20) as client:
             session = format_hex(client.client_id[0])
             for batch in range(24):
@@ -204,10 +200,9 @@ def test_oversized_session_is_the_likely_cause_of_the_outage(make_ensemble: Fact
                 for number in range(500):
                     transaction.create(f"/{batch * 500 + number:0202}", ephemeral=True)
                 transaction.commit()
-        wait_for("there is a cause", lambda: get_first_cause(observer, "quorum-lost"), 60)
-        (incident,) = [incident for incident in observer.health.incidents if incident.kind == "quorum-lost"]
-        cause = incident.possible_causes[0]
-        assert cause.check == "session-close-size" and session in cause.message
+            observer.wait_for_problem("session-close-size", "critical")
+        wait_for("the ensemble is unavailable", lambda: observer.get_problem("ensemble-unavailable:ensemble"), 60)
+        assert observer.get_problem(f"session-close-size:{session}")
 
 
 def test_session_churn_problem_identifies_the_client_host(make_ensemble: Factory) -> None:
@@ -216,7 +211,7 @@ def test_session_churn_problem_identifies_the_client_host(make_ensemble: Factory
     def churn_until_named() -> bool:
         with connected(ensemble.hosts):
             time.sleep(0.05)  # Simulate a short-lived client that does some work.
-        problem = observer.health.problems.get("session-churn:ensemble")
+        problem = observer.get_problem("session-churn:ensemble")
         return problem is not None and problem.subject_name == HOST
 
     with HealthObserver(ensemble.hosts) as observer:
@@ -264,22 +259,14 @@ def test_expiring_certificates_are_reported_until_they_are_renewed(tmp_path: Pat
         observer.wait_until_passed("client-certificate-expiry")
 
 
-def test_settings_mismatch_server_failure_and_quorum_loss_are_reported(make_ensemble: Factory) -> None:
+def test_settings_mismatch_is_reported_until_the_settings_agree(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     with HealthObserver(ensemble.hosts) as observer:
         observer.wait_until_passed("settings-mismatch")
-        observer.wait_until_passed("fault-tolerance")
         restart(ensemble, "1", "maxClientCnxns=99")
-        observer.wait_for_problem("settings-mismatch", "warning", "`maxClientCnxns` is 99 on server 1")
-        ensemble.kill("1")
-        observer.wait_for_problem("fault-tolerance", "warning", "Server 1 is down")
-        ensemble.kill("2")
-        observer.wait_for_problem("quorum-lost", "critical")
-        assert get_first_cause(observer, "quorum-lost") == "fault-tolerance"
-        ensemble.launch("2")
+        observer.wait_for_problem("settings-mismatch", "advice", "`maxClientCnxns` is 99 on server 1")
         restart(ensemble, "1", "maxClientCnxns=0")
-        for check in ("quorum-lost", "fault-tolerance", "settings-mismatch"):
-            observer.wait_until_passed(check)
+        observer.wait_until_passed("settings-mismatch")
 
 
 def test_digest_mismatch_is_reported_until_the_server_is_resynced(make_ensemble: Factory) -> None:
@@ -291,7 +278,7 @@ def test_digest_mismatch_is_reported_until_the_server_is_resynced(make_ensemble:
     diverge(ensemble, diverged)
     with HealthObserver(ensemble.hosts) as observer, ensemble.client(timeout=20) as client:
         problem_id = f"digest-mismatches:{diverged}"
-        wait_for("the mismatch is found", lambda: client.set("/filler", b"") and problem_id in observer.health.problems)
+        wait_for("the mismatch is found", lambda: client.set("/filler", b"") and observer.get_problem(problem_id))
         ensemble.kill(diverged)
         shutil.rmtree(ensemble.home(diverged) / "data/version-2")
         ensemble.launch(diverged)

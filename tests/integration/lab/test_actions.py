@@ -64,8 +64,8 @@ async def test_stopping_the_leader_is_shown_within_half_a_second(
             "the new node has joined", lambda: browser.values["diagram"]["nodes"].get(response["id"], {}).get("znode")
         )
         await browser.until("a health check has passed", lambda: browser.values.get("health", {}).get("passed"))
-        findings = browser.values["health"].get("findings", {}).values()
-        assert [finding for finding in findings if finding["severity"] == "critical"] == []
+        problems = browser.values["health"].get("problems", [])
+        assert [problem for problem in problems if problem["severity"] == "critical"] == []
 
 
 async def test_killing_the_leader_is_shown_when_its_session_has_expired(

@@ -18,7 +18,7 @@ from tests.integration.real.comparison import (
 )
 from tests.integration.real.programs import Programs, find_program
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
@@ -161,7 +161,7 @@ async def test_replica_status_matches_clickhouse_before_and_after_a_server_is_ki
         await wait_for_agreement(page, PATH, lambda: clickhouse.fetch_state(active=2))
         await wait_for_message(page, PATH, r"2 tables, all 4 replicas active\.")
         await wait_for_tables(stack, clickhouse)
-        await assert_no_critical_findings(stack)
+        await assert_no_critical_problems(stack)
         await asyncio.to_thread(clickhouse.fill_queue, "ch-2", "ch-1", 3)
         await wait_for_equal_rows(lambda: {"0", "3"}, lambda: {size for _, size in clickhouse.fetch_rows("queue_size")})
         await wait_for_tables(stack, clickhouse)

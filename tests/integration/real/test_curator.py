@@ -13,7 +13,7 @@ from tests.benchmarks.curator import make_curator_command
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement
 from tests.integration.real.programs import Programs
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
 from tests.support.tracing import run_tracing
 
@@ -82,7 +82,7 @@ async def test_reported_state_matches_curator_before_and_after_failover(
             state = await wait_for_agreement(page, f"/curator/{recipe}", fetch_state)
             leaders.append(state.leader)
         assert leaders[0] and leaders[1]
-        await assert_no_critical_findings(stack)
+        await assert_no_critical_problems(stack)
         await asyncio.to_thread(programs.kill, leaders[0])
         (other,) = {"ann", "bob"} - {leaders[0]}
         for recipe in RECIPES:

@@ -11,7 +11,7 @@ import yaml
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
 from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
 from zkbridge.lab.java import find
 from zkbridge.launcher.readiness import free_ports
@@ -84,7 +84,7 @@ async def test_reported_state_matches_flink_before_and_after_failover(stack: Sta
     async with LiveClient(stack, "groups", "summary") as page:
         before = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
         await wait_for_message(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
-        await assert_no_critical_findings(stack)
+        await assert_no_critical_problems(stack)
         await asyncio.to_thread(flink.kill, flink.find_leader())
         after = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
         await wait_for_message(page, PATH, rf"{after.leader} is the leading JobManager\.")

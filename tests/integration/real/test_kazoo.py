@@ -17,7 +17,7 @@ from kazoo.exceptions import KazooException
 
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_summary
 from tests.support.ensemble import RunningEnsemble
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
 
 NAMES = ("ann", "bob")
@@ -87,7 +87,7 @@ async def test_zooscope_and_kazoo_report_the_same_members_and_leaders(
             assert not groups[path]["layout"] and not groups[path].get("leader"), (
                 f"{path} must have no layout or leader"
             )
-        await assert_no_critical_findings(stack)
+        await assert_no_critical_problems(stack)
         (other,) = clients.keys() - {election.leader}
         await asyncio.to_thread(clients[election.leader].stop)
         for recipe in RECIPES:

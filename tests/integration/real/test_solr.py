@@ -19,7 +19,7 @@ import pytest
 from tests.integration.real.comparison import read_table, wait_for_equal_rows
 from tests.integration.real.programs import Programs, find_program
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.solr_tables import COLUMNS, STATES, Rows, derive_health, list_expected_rows, to_comparable
 from tests.support.stack import ROOT, LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
@@ -136,9 +136,9 @@ def _get_shown_tables(stack: Stack, path: str) -> dict[str, Rows]:
     return {table: to_comparable(table, read_table(stack, path, table)) for table in COLUMNS}
 
 
-def _list_alerts(page: LiveClient, rule: str) -> list[str]:
-    """Return the severities of the rule's firing alerts."""
-    return [alert["severity"] for alert in page.values["alerts"].get("firing", {}).values() if alert["rule"] == rule]
+def _list_severities(page: LiveClient) -> list[str]:
+    """Return the severities of the application problems."""
+    return [row["severity"] for row in page.values["health"].get("problems", []) if row["check"] == "application"]
 
 
 async def _wait_for_agreement(
@@ -170,11 +170,11 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
     await asyncio.to_thread(solr.create_collection, "plain", replicationFactor=2)
     await asyncio.to_thread(solr.create_collection, "prs", replicationFactor=2, perReplicaState="true")
     with Stack(ensemble.hosts + CHROOT) as chrooted_stack:
-        async with LiveClient(stack, "groups", "alerts") as page, LiveClient(chrooted_stack, "groups") as chrooted_page:
+        async with LiveClient(stack, "groups", "health") as page, LiveClient(chrooted_stack, "groups") as chrooted_page:
             pages = {CHROOT: page, "/live_nodes": chrooted_page}
             first_overseer = (await _wait_for_agreement(solr, pages, "healthy")).overseer
             assert list(chrooted_page.values["groups"]["groups"]) == ["/live_nodes"]
-            await assert_no_critical_findings(stack)
+            await assert_no_critical_problems(stack)
 
             await asyncio.to_thread(solr.stop, first_overseer)
             assert (await _wait_for_agreement(solr, pages, "warning")).inactive_replicas == 4
@@ -192,7 +192,7 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
 
             await asyncio.to_thread(solr.start, overseer)
             await _wait_for_agreement(solr, pages, "healthy")
-            await page.until("the alert is resolved", lambda: not _list_alerts(page, "application"))
+            await page.until("the problem is resolved", lambda: not _list_severities(page), 30)
             await asyncio.to_thread(solr.kill, overseer)
             await _wait_for_agreement(solr, pages, "critical", leaderless_shards=4)
-            await page.until("the alert fires", lambda: _list_alerts(page, "application") == ["critical"], 30)
+            await page.until("the problem is critical", lambda: _list_severities(page) == ["critical"], 30)

@@ -13,7 +13,7 @@ import pytest
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
 from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
-from tests.support.findings import assert_no_critical_findings
+from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
@@ -91,7 +91,7 @@ async def test_shown_state_matches_spark_before_and_after_failover(stack: Stack,
         await wait_for_message(
             page, PATH, r"Session \S+ is the leading master, session \S+ is next in line\. 2 workers\."
         )
-        await assert_no_critical_findings(stack)
+        await assert_no_critical_problems(stack)
         await asyncio.to_thread(spark.programs.kill, before.leader)
         await wait_for_agreement(page, PATH, lambda: spark.fetch_state(masters=1), spark.name_session)
         await wait_for_message(page, PATH, r"Session \S+ is the leading master\. 2 workers\.")

@@ -1,4 +1,4 @@
-"""Assertions about the health check findings of a running Zooscope instance."""
+"""Assertions about the problems of a running Zooscope instance."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from tests.support.stack import LiveClient, Stack
 HEARTBEATS_TO_WAIT = 3
 
 
-async def assert_no_critical_findings(stack: Stack) -> None:
+async def assert_no_critical_problems(stack: Stack) -> None:
     """Wait until the health checks have evaluated the current state, and assert that nothing is critical."""
     async with LiveClient(stack, "health") as client:
         await client.until("a check has passed", lambda: client.values.get("health", {}).get("passed"))
         await client.until(
             "the checks have run again", lambda: len(client.frames_of_type("heartbeat")) >= HEARTBEATS_TO_WAIT
         )
-        findings = client.values["health"].get("findings", {}).values()
-    assert [finding for finding in findings if finding["severity"] == "critical"] == []
+        problems = client.values["health"].get("problems", [])
+    assert [problem for problem in problems if problem["severity"] == "critical"] == []
