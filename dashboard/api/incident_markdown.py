@@ -10,6 +10,7 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.charts import MetricSeriesList, SeriesKind
 from zkbridge.protocol.overview import IncidentReport
 from zkbridge.protocol.problems import Incident
+from zkbridge.protocol.sessions import EndedSession, EndedSessions
 
 KEY_FIGURES: dict[SeriesKind, str] = {
     "rate": "Changes per second",
@@ -25,7 +26,7 @@ KEY_FIGURES: dict[SeriesKind, str] = {
 _MARKUP = re.compile(r"(?P<code>`[^`|\\<]+`)|[\\`*_\[\]<>|~&#$@]|:(?=//)|(?<=www)\.")
 
 
-def format_incident(cluster_title: str, report: IncidentReport) -> str:
+def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSessions) -> str:
     problem = report.incident.problem
     period = _format_interval(report.since, report.until)
     events = ((_format_interval(event.earliest, event.at), event.message, event.source) for event in report.events)
@@ -37,6 +38,12 @@ def format_incident(cluster_title: str, report: IncidentReport) -> str:
         "have happened earlier. An interval contains the time at which it happened.",
         _format_table(("Time (UTC)", "Event", "Source"), events),
         "There were too many events to list them all." if report.has_more_events else "",
+        "## Sessions that ended",
+        _format_table(
+            ("Ended (UTC)", "Session", "Name", "Client", "Cause", "Last contact (UTC)", "Evidence"),
+            map(_describe_session, reversed(ended.sessions)),
+        ),
+        "Only the latest sessions are listed." if ended.has_more else "",
         "## Key figures",
         f"These cover the same period, in intervals of {_format_duration(report.charts.step)}. "
         "Intervals without a measurement, such as while a server was unreachable, are not included.",
@@ -81,6 +88,19 @@ def _describe_incident(incident: Incident, now_ms: Ms) -> Iterator[str]:
             for related in incident.related
         )
         yield _format_table(("First observed (UTC)", "Severity", "Problem"), rows)
+
+
+def _describe_session(session: EndedSession) -> Sequence[str]:
+    cause = f"ended by {session.user}" if session.user else session.cause or "unknown"
+    return (
+        _format_interval(session.earliest, session.at),
+        session.id,
+        session.name,
+        session.client or "unknown",
+        f"probably {cause}" if session.estimated else cause,
+        _format_time(session.last_seen_at) if session.last_seen_at else "unknown",
+        session.evidence,
+    )
 
 
 def _list_figures(charts: MetricSeriesList) -> Iterator[Sequence[str]]:

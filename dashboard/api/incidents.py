@@ -20,12 +20,14 @@ from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind, Events
 from zkbridge.protocol.overview import IncidentReport
 from zkbridge.protocol.problems import Incidents
+from zkbridge.protocol.sessions import EndedSessions
 
 router = Router(tags=["health"])
 
 MARKDOWN = "text/markdown; charset=utf-8"
 
 MAX_INCIDENTS_PER_PAGE = 1_000
+MAX_EXPORTED_SESSIONS = 200
 
 # A fault precedes its detection, and servers rejoin after the quorum is back, so a report covers this much more time
 # on both sides of the incident.
@@ -57,9 +59,11 @@ async def get_incident(request: ApiRequest, id: str) -> HttpResponse:
 async def export_incident(request: ApiRequest, id: str) -> HttpResponse:
     """The document is a starting point for a post-mortem. It also lists the sessions that ended."""
     report = await _read_report(request, id)
+    query = {"since": report.since, "until": report.until, "limit": MAX_EXPORTED_SESSIONS}
+    ended = msgspec.convert(await query_bridge(request, "sessions.ended", query), EndedSessions)
     cluster = clusters.get_cluster(request)
     return HttpResponse(
-        await asyncio.to_thread(format_incident, cluster.title or cluster.name, report),
+        await asyncio.to_thread(format_incident, cluster.title or cluster.name, report, ended),
         content_type=MARKDOWN,
         headers={
             "Content-Disposition": content_disposition_header(True, f"{cluster.name}-incident-{report.incident.id}.md"),
