@@ -6,7 +6,6 @@ This uses the features of the bridge, but it neither reads nor writes the bridge
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
@@ -35,9 +34,11 @@ RETRY_MS = 3_000
 # Give up if no further znodes have been read for this long, for example because the connection keeps breaking.
 STALL_TIMEOUT_MS = 60_000
 
-# How long to wait for the data of applications, and for enough probes to tell the state of every server. Whatever is
-# still missing then is reported as unknown.
-SETTLE_TIMEOUT_SECONDS = 15
+# One failed probe proves nothing, so a server that is not serving is probed for this long before it is reported.
+SERVER_TIMEOUT_MS = 3_000
+
+# How long to wait for the data of applications. Those that still lack data are then reported as unknown.
+APPLICATION_TIMEOUT_MS = 30_000
 
 NEEDS_MONITORING_REASON = (
     "Lost data, members that have left an application, and silences need continuous monitoring. Run `zooscope serve`."
@@ -84,10 +85,9 @@ class Doctor:
             for name in scans:
                 await self._scan(name)
             connection_error = await self._wait_for_tree()
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(SETTLE_TIMEOUT_SECONDS):
-                while not self._is_settled():  # noqa: ASYNC110 - Many inputs affect this, and there is no signal for it.
-                    await asyncio.sleep(POLL_INTERVAL_SECONDS)
+        state = self._features.ensemble.state
+        await _wait_until(lambda: state.is_steady(read_system_clock()), SERVER_TIMEOUT_MS)
+        await _wait_until(lambda: self._features.applications.detector.is_settled, APPLICATION_TIMEOUT_MS)
         await self._health.finish_indexing()
         self._health.evaluate(read_system_clock())
         if any(result.skip_reason == INTERNAL_ERROR_REASON for result in self._health.results):
@@ -97,9 +97,6 @@ class Doctor:
         if connection_error is not None and health.status != "critical":
             raise _to_error(connection_error)
         return _skip_data_loss_check(health)
-
-    def _is_settled(self) -> bool:
-        return self._features.applications.detector.is_settled
 
     async def _wait_for_tree(self) -> ErrorInfo | None:
         """Wait until the tree has been read, or else return why it cannot be. Raise if the settings are at fault."""
@@ -130,6 +127,12 @@ class Doctor:
             self._on_progress(f"Running the {SCAN_TITLES[name]}", read_count, len(self.context.tree))
 
         await create_scanners(self.context, self._connection, self._health.scan_monitor)[name](add_progress)
+
+
+async def _wait_until(condition: Callable[[], bool], timeout_ms: float) -> None:
+    deadline_ms = read_system_clock() + timeout_ms
+    while not condition() and read_system_clock() < deadline_ms:  # noqa: ASYNC110 - No signal reports these conditions.
+        await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
 
 def _skip_data_loss_check(health: Health) -> Health:
