@@ -50,7 +50,7 @@ def run(options: argparse.Namespace) -> list[Path]:
         faults = [choose_fault(generator, fault) for fault in options.only] or plan_faults(generator, options.faults)
         runs.append((directory / configuration, configuration, options.seed, faults))
         asyncio.run(build_archive(configuration))
-    with ProcessPoolExecutor(options.jobs, get_context("spawn")) as pool:
+    with ProcessPoolExecutor(options.jobs, get_context("fork")) as pool:
         return [future.result() for future in [pool.submit(run_configuration, *arguments) for arguments in runs]]
 
 
