@@ -17,9 +17,9 @@ import msgspec
 
 from tests.faults.checks import find_violations
 from tests.faults.ensemble import CONFIGURATIONS, Ensemble
-from tests.faults.injector import run_faults
+from tests.faults.injector import run_configuration
 from tests.faults.plan import choose_fault, plan_faults
-from tests.faults.record import Fault, Record
+from tests.faults.record import Record
 from tests.faults.report import format_report, format_timeline
 
 
@@ -34,12 +34,6 @@ async def build_archive(configuration: str) -> None:
                 await ensemble.close()
 
 
-def run_configuration(directory: Path, configuration: str, seed: int, faults: list[Fault]) -> Path:
-    directory.mkdir(parents=True)
-    asyncio.run(run_faults(directory, Record(configuration, seed), faults))
-    return directory / "record.json"
-
-
 def run(options: argparse.Namespace) -> list[Path]:
     """Run each configuration in its own process, and return the paths of the records."""
     directory = options.output.resolve() / f"{time.strftime('%Y%m%d-%H%M%S')}-seed-{options.seed}"
@@ -50,7 +44,8 @@ def run(options: argparse.Namespace) -> list[Path]:
         faults = [choose_fault(generator, fault) for fault in options.only] or plan_faults(generator, options.faults)
         runs.append((directory / configuration, configuration, options.seed, faults))
         asyncio.run(build_archive(configuration))
-    with ProcessPoolExecutor(options.jobs, get_context("fork")) as pool:
+    # Forked processes would inherit the same free ports.
+    with ProcessPoolExecutor(options.jobs, get_context("spawn")) as pool:
         return [future.result() for future in [pool.submit(run_configuration, *arguments) for arguments in runs]]
 
 

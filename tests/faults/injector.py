@@ -283,3 +283,9 @@ async def run_faults(
         record.error = traceback.format_exc()
     finally:
         (directory / "record.json").write_bytes(msgspec.json.encode(record))
+
+
+def run_configuration(directory: Path, configuration: str, seed: int, faults: list[Fault]) -> Path:
+    directory.mkdir(parents=True)
+    asyncio.run(run_faults(directory, Record(configuration, seed), faults))
+    return directory / "record.json"
