@@ -182,7 +182,10 @@ class Ensemble:
         command = [java.find().java, *JVM_OPTIONS, *options, f"-Djdk.net.hosts.file={home / 'hosts'}"]
         command += ["-cp", self._classpath, MAIN_CLASS, str(home / "zoo.cfg")]
         with log.open("wb") as output:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)  # noqa: ASYNC220
+            # In the test's process group, the shell's job control could resume a paused server.
+            process = subprocess.Popen(  # noqa: ASYNC220
+                command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+            )
         self._processes[server] = process, log
         while await self.send_command(server, "srvr") is None:
             assert process.poll() is None, f"server {server} did not start; see {log}"

@@ -286,6 +286,7 @@ async def run_faults(
 
 
 def run_configuration(directory: Path, configuration: str, seed: int, faults: list[Fault]) -> Path:
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the servers, as after Ctrl-C.
     directory.mkdir(parents=True)
     asyncio.run(run_faults(directory, Record(configuration, seed), faults))
     return directory / "record.json"
