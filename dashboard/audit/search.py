@@ -67,7 +67,7 @@ class Visibility:
     """The part of the audit log that a user can read.
 
     It consists of the entries for ``cluster`` and the entries that belong to no cluster. Entries that mention a hidden
-    path or cluster are excluded. Entries about security findings are included only if ``has_security_access`` is set.
+    path or cluster are excluded. Entries about security advice are included only if ``has_security_access`` is set.
     """
 
     cluster: str

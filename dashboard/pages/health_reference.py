@@ -1,6 +1,6 @@
 """/health/reference: the documentation of the health checks.
 
-Health findings link to this page. It is served locally so that the links work without internet access.
+Problems link to this page. It is served locally so that the links work without internet access.
 """
 
 from django.conf import settings
