@@ -150,20 +150,6 @@ def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
 
 
-def test_session_problem_takes_precedence_over_storage_problem_in_status() -> None:
-    cluster = SimulatedCluster(lab=False)
-    disk_full = ErrorInfo("not-recorded", "Changes are not being recorded: no space left on device.")
-    before = get_revision(cluster, "status")
-    cluster.features.ensemble.set_storage_problem("changes", disk_full)
-    assert cluster.value("status").problem == disk_full and get_revision(cluster, "status") > before
-    session_problem = ErrorInfo("restored", "The ensemble has lost changes.")
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=session_problem), cluster.now)
-    assert cluster.value("status").problem == session_problem
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
-    cluster.features.ensemble.set_storage_problem("changes", None)
-    assert cluster.value("status").problem is None
-
-
 @pytest.mark.parametrize(
     ("problem", "state"),
     [

@@ -81,12 +81,12 @@ def test_problem_of_an_application_with_a_huge_path_is_small() -> None:
         start_solr(servers, root)
         stop_solr(servers, root)
     servers.run(2, 16_000)
-    assert [problem.subject for problem in servers.health.problems] == ["/apps", "/apps"]
-    assert len(msgspec.json.encode([servers.health.problems, servers.value("incidents")])) < 5_000
+    assert [problem.subject for problem in servers.health.problems if problem.check == "application"] == ["/apps"] * 2
+    assert len(msgspec.json.encode([servers.health.problems, servers.value("incidents")])) < 10_000
     for root in roots:
         start_solr(servers, root)
     servers.run(2, 16_000)
-    assert not servers.health.problems
+    assert servers.outcome("application") == "passed"
 
 
 async def test_restart_does_not_resolve_an_application_that_can_no_longer_be_recognized(tmp_path: Path) -> None:

@@ -41,7 +41,7 @@ def test_problem_remains_until_every_server_has_restarted() -> None:
         incidents = servers.value("incidents").incidents
         assert [incident.until for incident in incidents if incident.problem.check == CHECK] == [None]
         servers.set_report(server_id, serving_since=servers.now)
-    servers.run(2)
+    servers.run(12)
     assert servers.outcome(CHECK) == "passed"
 
 
@@ -76,5 +76,5 @@ async def test_problem_survives_a_zooscope_restart_and_clears_when_the_limit_is_
         second.run()
     assert second.outcome(CHECK) == "critical"
     second.features.context.limits = ServerLimits(jute_maxbuffer=4_000_000)
-    second.run()
+    second.run(12)
     assert second.outcome(CHECK) == "passed"

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
-from zkbridge.health.check import MAX_PATH_CHARS, Check, CheckResult, format_path, shorten_path
+from zkbridge.health.check import Check, CheckResult, are_sources_small, format_path, shorten_path
 from zkbridge.health.tree_monitor import explain_unusable_tree
 from zkbridge.model.text import format_count
 from zkbridge.model.visibility import Visibility
@@ -17,9 +17,6 @@ from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.problems import Problem, Severity
 from zkbridge.runtime.context import Context
-
-# A problem lists the znodes that its message is derived from. If there are more, the message omits the details.
-MAX_SOURCES = 200
 
 APPLICATION = Check(
     "application",
@@ -104,5 +101,4 @@ class ApplicationMonitor:
         data = self._applications.detector.get_data_sources(group.path)
         data = {path for path in data if self._visibility.access(path).shows_data}
         sources = Sources.of([group.path, *names.values()], data) | (group.sources or Sources())
-        paths = [*sources.paths, *sources.data]
-        return sources if len(paths) <= MAX_SOURCES and max(map(len, paths)) <= MAX_PATH_CHARS else None
+        return sources if are_sources_small(sources) else None

@@ -34,6 +34,7 @@ WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp"
 # megabyte, but problems must stay small because they are rebuilt every second and copied into incidents and events.
 MAX_PATH_CHARS = 500
 MAX_TEXT_CHARS = 2_000
+MAX_SOURCES = 200
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
 _LIMIT_SOURCES = {
@@ -46,6 +47,15 @@ _LIMIT_SOURCES = {
 def shorten_path(path: Path) -> Path:
     """Return ``path`` if it fits in `MAX_PATH_CHARS`. Otherwise, return its nearest ancestor that fits."""
     return path if len(path) <= MAX_PATH_CHARS else parent_of(path[: MAX_PATH_CHARS + 1])
+
+
+def are_sources_small(sources: Sources) -> bool:
+    """Return whether a problem may carry ``sources``. If not, it must omit the text that is derived from them.
+
+    Shortening the paths instead would let that text pass a visibility check that it should fail.
+    """
+    paths = [*sources.paths, *sources.data]
+    return len(paths) <= MAX_SOURCES and all(len(path) <= MAX_PATH_CHARS for path in paths)
 
 
 def format_path(path: Path) -> str:

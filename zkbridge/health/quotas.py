@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from zkbridge.health.check import CheckResult, format_path
+from zkbridge.health.check import CheckResult, are_sources_small, format_path
 from zkbridge.health.thresholds import Thresholds
 from zkbridge.health.tree_checks import QUOTA
 from zkbridge.health.tree_index import QUOTA_LIMITS_NAME, QuotaUsage
@@ -60,14 +60,18 @@ class QuotaCheck:
             for root, rating in thresholds.rate({root: used.fraction for root, used in usages.items()}, now_ms).items():
                 value, limit, unit = usages[root]
                 amount = format_count(value, "znode") if unit == "count" else f"{format_count(value, 'byte')} of data"
-                problem = QUOTA.build_problem(
-                    rating.severity,
-                    root,
-                    f"{format_path(root)} holds {amount}. Its {kind} quota is {limit:,}.",
-                    measurement=Measurement(value, unit, limit, "server"),
-                    limit_reached_at=rating.limit_reached_at,
-                    sources=Sources.of([root], data=[_get_limits_path(root)]),
-                )
+                sources = Sources.of([root], data=[_get_limits_path(root)])
+                if are_sources_small(sources):
+                    problem = QUOTA.build_problem(
+                        rating.severity,
+                        root,
+                        f"{format_path(root)} holds {amount}. Its {kind} quota is {limit:,}.",
+                        measurement=Measurement(value, unit, limit, "server"),
+                        limit_reached_at=rating.limit_reached_at,
+                        sources=sources,
+                    )
+                else:
+                    problem = QUOTA.build_problem(rating.severity, root, f"{format_path(root)} is near its quota.")
                 problems.setdefault(root, problem)
         unreadable = {root for root, limits in limits_by_root.items() if limits is None}
         skip_reason = UNREADABLE_REASON if unreadable else ""

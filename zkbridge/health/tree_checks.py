@@ -36,6 +36,8 @@ SESSION_CLOSE_SIZE = Check(
     remedy="Do not restart this client or expire its session. Delete its ephemeral znodes in batches first. Otherwise "
     "set this on all servers with a rolling restart, and then `close_session_txn = false` in Zooscope:",
     snippet="-Dzookeeper.closeSessionTxn.enabled=false",
+    # When a session ends, its size shrinks before Zooscope can tell that it has ended.
+    recovery_ms=10_000,
 )
 
 SEQUENCE_COUNTER = Check(

@@ -8,7 +8,14 @@ from dataclasses import replace
 from heapq import nlargest
 from typing import TypeVar
 
-from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path, shorten_path
+from zkbridge.health.check import (
+    MAX_PROBLEMS_PER_CHECK,
+    Check,
+    CheckResult,
+    are_sources_small,
+    format_path,
+    shorten_path,
+)
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck
 from zkbridge.health.report import INTERNAL_ERROR_REASON
@@ -241,7 +248,7 @@ class TreeMonitor:
         sizes = {session: close_session_bytes([]) + size for session, size in list_sizes.items()}
         for session, rating in self._session_thresholds.rate(_to_fractions(sizes, limit), now_ms).items():
             session_id = format_hex(session)
-            name = self._get_session_name(session_id)
+            name, name_sources = self._find_name(session_id)
             paths = self._tree.owners[session]
             example_parent = parent_of(next(iter(paths)))
             yield SESSION_CLOSE_SIZE.build_problem(
@@ -253,8 +260,12 @@ class TreeMonitor:
                 subject_name=name,
                 measurement=Measurement(sizes[session], "bytes", *limit),
                 limit_reached_at=rating.limit_reached_at,
-                sources=Sources.of([shorten_path(example_parent)]) | self._get_name_sources(session_id),
+                sources=Sources.of([shorten_path(example_parent)]) | name_sources,
             )
+
+    def _find_name(self, session_id: Hex) -> tuple[str, Sources]:
+        sources = self._get_name_sources(session_id)
+        return (self._get_session_name(session_id), sources) if are_sources_small(sources) else ("", Sources())
 
     def _check_growth(self, now_ms: Ms) -> CheckResult:
         self._growth.sample(now_ms)
@@ -269,10 +280,10 @@ class TreeMonitor:
             sources = Sources.of([shorten_path(path)])
             if writer:
                 session_id = format_hex(writer)
-                name = self._get_session_name(session_id)
+                name, name_sources = self._find_name(session_id)
                 client = f"{name} (session {session_id})" if name else f"session {session_id}"
                 message += f" Most of the recent ones were created by {client}."
-                sources |= self._get_name_sources(session_id)
+                sources |= name_sources
             yield SUBTREE_GROWTH.build_problem(
                 "warning", path, message, measurement=Measurement(znodes, "count"), sources=sources
             )

@@ -105,6 +105,7 @@ def test_imminent_zxid_rollover_is_reported(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(1, **{"testingonly.initialZxid": str(2**32 - 100)})
     with HealthObserver(ensemble.hosts) as observer:
         before = observer.wait_for_problem("zxid-rollover", "critical")
+        observer.wait_until_passed("unrecoverable-errors")
         with ensemble.client() as client, pytest.raises(ConnectionLoss):
             for _ in range(100):
                 client.set("/", b"")
