@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import ast
 import functools
+import subprocess
+import sys
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -208,6 +210,19 @@ def test_web_process_imports_only_the_protocol_and_ipc() -> None:
 def test_lab_is_imported_only_by_the_commands_that_run_it() -> None:
     importers = {module for module, _ in find_imports(["dashboard"], ["zkbridge.lab"])}
     assert importers == {f"dashboard.management.commands.{name}" for name in ("bridge", "demo", "scenario")}
+
+
+def test_production_does_not_load_the_lab() -> None:
+    """The ``bridge`` command also runs the lab's bridge, so it must import the lab only on demand."""
+    code = """
+import importlib, sys, django
+django.setup()
+for name in ("serve", "bridge", "doctor"):
+    importlib.import_module(f"dashboard.management.commands.{name}")
+assert "zkbridge.bridge" in sys.modules
+print([name for name in sys.modules if name.startswith("zkbridge.lab")])
+"""
+    assert subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).strip() == "[]"
 
 
 def test_bridge_does_not_import_django() -> None:

@@ -100,7 +100,7 @@ def test_initial_summary_entry_is_closed_once_the_mirror_is_live() -> None:
 
 
 def test_initial_summary_entry_includes_a_service_registry_of_persistent_znodes() -> None:
-    cluster = SimulatedCluster(lab=False, live=False)
+    cluster = SimulatedCluster(live=False)
     cluster.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     assert cluster.summary == ["1 member is in /base/db."]
@@ -134,7 +134,7 @@ def test_headline_is_self_contained_when_two_servers_are_lost() -> None:
 @pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "was seen serving")])
 def test_server_recovery_is_reported_after_a_looking_phase(role: str, phrase: str) -> None:
     """Once the server recovers, the headline must no longer say that it stopped responding."""
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.probe(s3=role)
     cluster.advance(10_000).probe(s3="")
     assert cluster.advance(30_000).headline.startswith("Server 3 stopped responding")

@@ -9,7 +9,8 @@ import pytest
 
 from tests.lab.narrative.support import lose_quorum, restore_quorum
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import SessionStatus
+from zkbridge.lab.narrative import types as ev
+from zkbridge.model.observations import Member, Probe, ServerMode, SessionStatus
 
 RECOVERY_PREFIX = (
     "Server 2 was started again (1), server 1 became the ensemble leader within 800 ms, in epoch 7 (2), the quorum "
@@ -85,3 +86,32 @@ def test_returning_leader_is_reported_as_reelected_only_if_the_epoch_changed(epo
     assert ("elected a leader 4 times" in headline) == has_epoch_changed
     assert ("the leader responded again 4 times" in headline) != has_epoch_changed
     assert ("still leads the ensemble" in headline) != has_epoch_changed
+
+
+def test_hung_leader_is_not_reported_as_returning_after_another_server_was_elected() -> None:
+    """A leader that resumes claims its old epoch for a moment."""
+    cluster = SimulatedCluster().start_nodes(1)
+
+    def probe(**servers: tuple[ServerMode, int]) -> None:
+        for _ in range(3):
+            cluster.now += 1_000
+            probes = tuple(
+                Probe(Member(name[1], "127.0.0.1", 2180 + int(name[1])), cluster.now, mode, zxid=epoch << 32 or None)
+                for name, (mode, epoch) in servers.items()
+            )
+            cluster.inputs.probes.send(probes, cluster.now)
+
+    probe(s1=("follower", 5), s2=("", 0), s3=("follower", 5))
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    probe(s1=("looking", 0), s2=("", 0), s3=("looking", 0))
+    probe(s1=("follower", 5), s2=("", 0), s3=("leader", 6))
+    probe(s1=("follower", 6), s2=("leader", 5), s3=("leader", 6))
+    probe(s1=("follower", 6), s2=("follower", 6), s3=("leader", 6))
+    kinds = [(type(event), event.subject) for event in cluster.lab.correlator.log.sorted_events()]
+    assert [entry for entry in kinds if entry[0] in (ev.ServerDown, ev.ServerLeading, ev.ServerServing)] == [
+        (ev.ServerLeading, "server-2"),
+        (ev.ServerDown, "server-2"),
+        (ev.ServerLeading, "server-3"),
+    ]
+    # Polling dates both the hang and the election, so their distance is no bound on the length of the failover.
+    assert "server 3 became the ensemble leader, in epoch 6" in cluster.headline

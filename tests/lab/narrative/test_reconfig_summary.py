@@ -32,7 +32,7 @@ THREE_VOTERS = {"s1": "follower", "s2": "leader", "s3": "follower"}
 
 
 def test_membership_changes_report_their_effect_on_the_quorum() -> None:
-    cluster = SimulatedCluster(lab=False).start_nodes(1)
+    cluster = SimulatedCluster().start_nodes(1)
     headlines = []
     for modes in (
         {**THREE_VOTERS, "s4": "follower"},
@@ -103,13 +103,13 @@ def test_failed_join_is_reported_as_rolled_back() -> None:
 
 
 def test_election_is_reported_after_the_leader_is_removed() -> None:
-    cluster = SimulatedCluster(lab=False).start_nodes(1)
+    cluster = SimulatedCluster().start_nodes(1)
     probe(cluster, s1="follower", s3="looking")
     cluster.now += 1_000
     probe(cluster, 6, s1="leader", s3="follower")
     assert cluster.headline == (
         "Server 2 left the ensemble: 2 voters, quorum of 2, fault tolerance drops from 1 to 0 (1). Server 1 became "
-        "the ensemble leader within 1.0 s, in epoch 6 (2)."
+        "the ensemble leader, in epoch 6 (2)."
     )
 
 

@@ -234,23 +234,6 @@ def test_only_live_nodes_are_reported_as_leader(
     assert scenario(SimulatedCluster()) == sentences
 
 
-def test_two_quick_failovers_of_an_external_application_share_one_entry() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.probe()
-    for number in range(3):
-        cluster.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    cluster.advance(5000)
-    cluster.delete("/app/leader/c_0000000000")
-    cluster.advance(1500)
-    cluster.delete("/app/leader/c_0000000001")
-    cluster.advance(1000)
-    assert cluster.summary[1:] == [
-        "host-0:80 left /app/leader (1), host-1:80 leads /app/leader (2), left /app/leader (3), and host-2:80 leads "
-        "/app/leader (4)."
-    ]
-
-
 def test_entries_stay_short_when_many_nodes_fail() -> None:
     cluster = SimulatedCluster().start_nodes(14)
     for number in range(1, 13):

@@ -24,7 +24,7 @@ from tests.lab.narrative.support import (
     take_over,
     watch_new_predecessor,
 )
-from tests.support.simulated_cluster import START_MS, SimulatedCluster
+from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.base import ErrorInfo
@@ -353,12 +353,13 @@ def quorum_lost(cluster: SimulatedCluster) -> str:
     cluster.advance(400)
     cluster.probe(s2="", s3="looking")
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
-    return cluster.headline
+    # Without a record of the exits, the loss is known only once the last server has been looking for a while.
+    return cluster.advance(2_000).headline
 
 
 def quorum_regained(cluster: SimulatedCluster) -> str:
     quorum_lost(cluster)
-    cluster.advance(12_000)
+    cluster.advance(10_000)
     cluster.probe(6, s1="follower", s3="leader")
     cluster.advance(500)
     return cluster.headline
@@ -712,7 +713,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         two_servers_killed_including_the_one_used_by_bridge,
         "Server 1 and server 2 were killed (1), the ensemble lost its quorum (2), server 3 became the ensemble "
-        "leader within 8.0 s, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
+        "leader, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
     ),
     (
         server_started,
@@ -908,7 +909,7 @@ def test_session_end_is_detected_if_its_deletions_arrive_in_separate_batches() -
 
 
 def test_each_group_is_reported_by_name() -> None:
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.probe()
     for group in ("/app/leader", "/jobs/leader"):
         for number in range(2):
@@ -921,33 +922,17 @@ def test_each_group_is_reported_by_name() -> None:
     cluster.delete("/app/leader/c_0000000000")
     cluster.delete("/jobs/leader/c_0000000000")
     assert cluster.advance(1_000).summary[-2:] == [
-        "app-0:80 left /app/leader (1) and app-1:80 leads /app/leader (2).",
-        "job-0:80 left /jobs/leader (1) and job-1:80 leads /jobs/leader (2).",
+        "c_0000000000 of app-0:80 was deleted (1) and app-1:80 leads /app/leader (2).",
+        "c_0000000000 of job-0:80 was deleted (1) and job-1:80 leads /jobs/leader (2).",
     ]
 
 
 def test_initial_entry_shows_the_connection_problem() -> None:
-    cluster = SimulatedCluster(lab=False, live=False)
+    cluster = SimulatedCluster(live=False)
     problem = ErrorInfo("refused", "127.0.0.1:2181 refused the connection.")
     cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
     assert cluster.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
     assert cluster.summary_entries[0].open
-
-
-def test_writes_made_by_zooscope_are_omitted() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.probe()
-    for number in range(2):
-        cluster.put(f"/zooscope/zooscope-{number:010d}", b"host-%d" % number, owner=number + 7)
-    cluster.put("/zooscope/alerts", b"{}")
-    cluster.advance(20_000)
-    before = cluster.summary
-    cluster.put("/zooscope/alerts", b'{"firing":[]}')
-    cluster.put("/settings", b"new")
-    assert cluster.advance(5_000).summary == before
-    assert [burst.path for burst in cluster.value("activity").bursts.values() if burst.start > START_MS] == [
-        "/settings"
-    ]
 
 
 def test_summary_retains_fifty_entries() -> None:
@@ -972,7 +957,7 @@ def test_records_from_before_the_bridge_started_create_no_entries() -> None:
 
 
 def test_handovers_of_different_locks_are_reported_separately() -> None:
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.probe()
     locks = ("/a", "/b", "/c")
     for lock in locks:
@@ -986,7 +971,7 @@ def test_handovers_of_different_locks_are_reported_separately() -> None:
 
 
 def test_frequent_lock_handovers_are_aggregated() -> None:
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.probe()
     cluster.put("/lock/x-1-0000000000", owner=1)
     cluster.advance(5000)
@@ -1001,84 +986,8 @@ def test_frequent_lock_handovers_are_aggregated() -> None:
     )
 
 
-def test_external_cluster_is_summarized_from_the_tree_alone() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.probe()
-    for number in range(3):
-        cluster.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
-        cluster.put(f"/app/live/m{number}", owner=number + 7, notify=False)
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    cluster.advance(5000)
-    assert cluster.summary == [
-        "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions own ephemeral znodes in /app/live. The "
-        "ensemble of 3 servers is led by server 2 (2)."
-    ]
-    cluster.delete("/app/leader/c_0000000000", "/app/live/m0")
-    cluster.advance(5000)
-    cluster.delete("/app/leader/c_0000000001")
-    cluster.advance(5000)
-    cluster.put("/app/leader/c_0000000003", b"host-3:80", owner=77)
-    assert cluster.summary[1:] == [
-        "host-0:80's session ended (1) and host-1:80 leads /app/leader (2).",
-        "host-1:80 left /app/leader (1) and host-2:80 leads /app/leader (2).",
-        "host-3:80 joined /app/leader (1).",
-    ]
-    assert [(node.name, node.state, node.slot) for node in cluster.diagram.nodes.values()] == [
-        ("host-0:80", "dead", 0),
-        ("host-1:80", "dead", 1),
-        ("host-2:80", "alive", 2),
-        ("host-3:80", "alive", 3),
-    ]
-
-
-def test_most_severe_concurrent_incident_is_the_headline() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.probe()
-    for name in ("orders", "stock"):
-        cluster.put(f"/service/{name}/initialize", b"7")
-        for number in range(2):
-            owner = len(name) * 10 + number
-            cluster.put(f"/service/{name}/members/pg{number}", b"{}", owner=owner)
-        cluster.put(f"/service/{name}/leader", b"pg0", owner=len(name) * 10)
-    cluster.advance(20_000)
-    cluster.delete("/service/orders/leader", "/service/orders/members/pg0")
-    cluster.delete("/service/stock/leader", "/service/stock/members/pg0")
-    cluster.put("/service/stock/leader", b"pg1", owner=51)
-    cluster.advance(5_000)
-    assert "pg1 became the primary of stock" in cluster.summary[-2]
-    assert cluster.headline == "pg0's session ended (1). orders has no primary."
-
-    # As long as "orders" has no leader, newer events in other applications must not replace it in the headline.
-    cluster.put("/service/stock/members/pg2", b"{}", owner=52)
-    cluster.advance(5_000)
-    assert "orders" in cluster.headline
-    cluster.put("/service/orders/leader", b"pg1", owner=61)
-    cluster.advance(20_000)
-    cluster.put("/service/stock/members/pg3", b"{}", owner=53)
-    cluster.advance(5_000)
-    assert "pg3 joined" in cluster.headline
-
-
-def test_initial_entry_lists_leaderless_applications_first() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.probe()
-    for owner, name in enumerate(("billing", "mail", "orders", "stock", "users"), 1):
-        cluster.put(f"/service/{name}/initialize", b"7", notify=False)
-        cluster.put(f"/service/{name}/members/pg1", b"{}", owner=owner, notify=False)
-        if name != "stock":
-            cluster.put(f"/service/{name}/leader", b"pg1", owner=owner, notify=False)
-    for owner in (1, 2):
-        cluster.put(f"/legacy/{owner}", owner=owner, notify=False)
-    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    cluster.advance(5000)
-    assert cluster.headline == (
-        "stock has no primary. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "
-        "2 more applications. The ensemble of 3 servers is led by server 2 (3)."
-    )
-
-
 def test_many_joins_are_aggregated() -> None:
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.probe()
     cluster.advance(20_000)
     for number in range(4):
@@ -1106,16 +1015,15 @@ def test_recursive_delete_is_reported_at_and_under_its_root() -> None:
     assert cluster.headline.startswith("4 znodes were deleted at and under /app (1).")
 
 
-@pytest.mark.parametrize("lab", [True, False])
-def test_classroom_group_is_omitted_only_in_the_lab(lab: bool) -> None:
-    cluster = SimulatedCluster(lab=lab).advance(5_000)
+def test_classroom_group_is_omitted() -> None:
+    cluster = SimulatedCluster().advance(5_000)
     before = cluster.summary
     for number in range(3):
         cluster.put(f"/class/c_{number:010d}", f"phone-{number}".encode(), owner=number + 7)
     cluster.advance(3_000)
     cluster.delete("/class/c_0000000000")
     cluster.advance(3_000)
-    assert (cluster.summary == before) is lab
+    assert cluster.summary == before
     assert "/class" in cluster.value("groups").groups
 
 

@@ -188,3 +188,16 @@ def test_cost_of_an_event_does_not_grow_with_the_number_of_held_locks() -> None:
     assert time.thread_time() - started < 1.0
     assert [span.end for span in spans.for_group("/locks/3999")] == [2.0, 2.0]
     assert [span.end for span in spans.for_group("/locks/4000")] == [None, None]
+
+
+def test_faults_and_expiries_become_time_travel_markers() -> None:
+    cluster = SimulatedCluster().start_nodes(2)
+    markers = cluster.features.history.markers
+    assert "fault" not in [marker.kind for marker in markers.collect(cluster.now)]
+    killed_at = cluster.now
+    cluster.report("node-2", "exited", signal=9)
+    cluster.advance(4_000).expire("node-2")
+    assert [(marker.kind, marker.at) for marker in markers.collect(cluster.now)] == [
+        ("fault", killed_at),
+        ("session", cluster.now),
+    ]

@@ -29,10 +29,10 @@ from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord, is_node
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.observations import Probe
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path
-from zkbridge.protocol.ensemble import SERVING_ROLES, Quorum, Role
+from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, Quorum, Role, Server
+from zkbridge.protocol.events import Event as FactualEvent
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.protocol.znodes import Change, get_sequence_number
@@ -49,7 +49,8 @@ _CLOCK_SKEW_MS = 1_000
 # An expiry request counts as the cause if the session ends within this time.
 _EXPIRY_REQUEST_WINDOW_MS = 30_000
 
-# If a majority of the servers respond but have no leader for longer than this, the quorum is considered lost.
+# If a majority of the servers respond but have no leader for longer than this, the quorum is described as lost.
+# A shorter interruption is just an election.
 _MAX_ELECTION_MS = 5_000
 
 # The maximum size of each lookup table. Entries for live sessions and znodes are kept even if that exceeds the limit.
@@ -118,12 +119,8 @@ class EventCorrelator:
         self.last_leader_since = started_at
         # The event for the current loss of the quorum, or None if there is no such loss.
         self.quorum_loss: ev.QuorumLost | None = None
-        # The event for the latest recovery of the quorum. It is kept only until the new epoch is known.
-        self._quorum_recovery: ev.QuorumRestored | None = None
-        # The last epoch in which a leader was observed.
-        self._epoch = 0
-        # The epoch in which each server was last seen leading. An entry is removed when the server takes another role.
-        self._led_epochs: dict[str, int | None] = {}
+        # The last known role of each server, by subject.
+        self._roles: dict[str, Role] = {}
         # The event for the bridge's current disconnection from ZooKeeper, or None while it is connected.
         self.disconnection: Event | None = None
         self.previous_bridge_exit: Event | None = None
@@ -670,88 +667,66 @@ class EventCorrelator:
 
     # The ensemble
 
-    def on_role_changes(
-        self, role_changes: Iterable[tuple[str, Role, Role]], probes: Iterable[Probe], epoch: int | None, now: Ms
-    ) -> None:
-        """Log changes of server roles, given as (server ID, old role, new role). ``epoch`` is the leader's epoch."""
-        probes_by_id = {probe.member.id: probe for probe in probes}
-        for server_id, old_role, new_role in role_changes:
-            subject = f"server-{server_id}"
-            probe = probes_by_id.get(server_id)
-            is_initial = old_role == "unknown" and (new_role != "down" or subject not in self._known_servers)
-            has_recovered = new_role in SERVING_ROLES and subject in self._down_servers
-            if new_role in SERVING_ROLES:
-                self._known_servers.add(subject)
-                self._down_servers.discard(subject)
-            elif new_role == "down":
-                self._down_servers.add(subject)
-            if new_role in ("looking", "following", "observing"):
-                self._led_epochs.pop(server_id, None)
-            is_role_change = old_role != "unknown" and new_role != "observing"
-            if not (has_recovered or is_role_change or new_role in ("leading", "looking", "down")):
-                continue
-            at = probe.at if probe is not None else now
-            match new_role:
-                case "leading" if epoch is not None and self._led_epochs.get(server_id) == epoch:
-                    # Every election starts a new epoch, so this leader was only slow or unreachable.
-                    self._add(ev.ServerServing, at, subject, is_inferred=is_initial, is_leader=True)
-                case "leading":
-                    self._led_epochs[server_id] = epoch
-                    self._add(ev.ServerLeading, at, subject, is_inferred=is_initial, epoch=epoch)
-                case "following":
-                    self._add(ev.ServerFollowing, at, subject, is_inferred=is_initial, was_down=has_recovered)
-                case "observing" | "standalone":
-                    self._add(ev.ServerServing, at, subject, is_inferred=is_initial)
-                case "looking":
-                    self._add(ev.ServerLooking, at, subject, is_inferred=is_initial)
-                case "down":
-                    cause = ("server_fault", subject) if self.log.get(("server_fault", subject)) else None
-                    self._add(
-                        ev.ServerDown,
-                        at,
-                        subject,
-                        cause=cause,
-                        is_inferred=is_initial,
-                        error=probe.reason if probe else "",
-                    )
+    def on_ensemble(self, ensemble: Ensemble, election: FactualEvent | None, now: Ms) -> None:
+        """Log what has changed about the servers and the quorum.
 
-    def on_quorum(self, quorum: Quorum, leader: str, epoch: int | None, lost_at: Ms | None, now: Ms) -> None:
-        """Track the quorum and the ensemble's leader. ``lost_at`` is None while there is a quorum."""
-        if leader and leader != self.last_leader_id:
-            self.last_leader_id = leader
+        Args:
+            election: The ``leader-elected`` event that was reported since the previous call, if any.
+        """
+        if ensemble.answered:
+            if self.log.get(("reachable", "")) is None:
+                self._add(ev.EnsembleReached, now, key=("reachable", ""), is_inferred=True)
+            for server in ensemble.servers.values():
+                self._on_server(server, ensemble.epoch, election, now)
+        if ensemble.leader and ensemble.leader != self.last_leader_id:
+            self.last_leader_id = ensemble.leader
             self.last_leader_since = now
-        self.quorum = quorum
-        self.leader_id = leader
+        self.leader_id = ensemble.leader
+        quorum = self.quorum = ensemble.quorum
+        lost_at = ensemble.lost_since
         if quorum.has_quorum:
             self._had_quorum = True
             if self.quorum_loss is not None:
-                self._quorum_recovery = self._add(ev.QuorumRestored, now, cause=("quorum", ""))
-                self.quorum_loss.duration_ms = self._quorum_recovery.ms_since_cause
+                self.quorum_loss.duration_ms = self._add(ev.QuorumRestored, now, cause=("quorum", "")).ms_since_cause
                 self.quorum_loss = None
-        elif (
-            self._had_quorum
-            and lost_at is not None
-            and quorum.size
-            and (quorum.up < quorum.required or now - lost_at > _MAX_ELECTION_MS)
-        ):
+        elif self._had_quorum and lost_at and (quorum.up < quorum.required or now - lost_at > _MAX_ELECTION_MS):
             self._had_quorum = False
             self.quorum_loss = self._add(ev.QuorumLost, lost_at, key=("quorum", ""))
-        if epoch is not None:
-            if leader in self._led_epochs and self._led_epochs[leader] is None:
-                self._led_epochs[leader] = epoch
-            recovery = self._quorum_recovery
-            self._quorum_recovery = None
-            # A leader that loses its quorum steps down, and its successor starts a new epoch. If the epoch is
-            # unchanged, the servers may only have been unreachable. A standalone server never changes its epoch.
-            if (
-                recovery is not None
-                and isinstance(recovery.cause, ev.QuorumLost)
-                and epoch == self._epoch
-                and quorum.size > 1
-            ):
-                recovery.is_unconfirmed = True
-                recovery.cause.is_unconfirmed = True
-            self._epoch = epoch
+
+    def _on_server(self, server: Server, epoch: int | None, election: FactualEvent | None, now: Ms) -> None:
+        subject = f"server-{server.id}"
+        # A "down" server is described as not responding, which is true even if its role is unknown.
+        role = "down" if server.contact == "lost" else server.role
+        previous = self._roles.get(subject)
+        if election is not None and election.server == server.id and self.last_leader_id:
+            self._add(ev.ServerLeading, election.at, subject, epoch=election.epoch)
+            previous = "leading"
+        if role == "unknown":
+            return
+        self._roles[subject] = role
+        was_down = subject in self._down_servers
+        if role in SERVING_ROLES:
+            self._known_servers.add(subject)
+            self._down_servers.discard(subject)
+        if role == previous:
+            return
+        at = server.since if role == server.role and not server.since_or_earlier else now
+        is_initial = previous is None
+        match role:
+            case "leading" if not self.last_leader_id:
+                self._add(ev.ServerLeading, at, subject, is_inferred=is_initial, epoch=epoch)
+            case "leading":  # There was no election, so this leader was only slow or unreachable.
+                self._add(ev.ServerServing, at, subject, is_inferred=is_initial, is_leader=True)
+            case "following" if not is_initial:
+                self._add(ev.ServerFollowing, at, subject, was_down=was_down)
+            case "observing" | "standalone" if was_down:
+                self._add(ev.ServerServing, at, subject)
+            case "looking":
+                self._add(ev.ServerLooking, at, subject, is_inferred=is_initial)
+            case "down":
+                self._down_servers.add(subject)
+                cause = ("server_fault", subject) if self.log.get(("server_fault", subject)) else None
+                self._add(ev.ServerDown, at, subject, cause=cause, is_inferred=is_initial, error=server.reason)
 
     def on_reconfiguration(self, change: MembershipChange, at: Ms) -> None:
         """Log a reconfiguration of the ensemble."""
@@ -819,11 +794,6 @@ class EventCorrelator:
                 event.at = at
                 event.zxid = zxid
                 event.is_inferred = False
-
-    def on_server_response(self, at: Ms) -> None:
-        """Log the first response from a ZooKeeper server. Later calls have no effect."""
-        if self.log.get(("reachable", "")) is None:
-            self._add(ev.EnsembleReached, at, key=("reachable", ""), is_inferred=True)
 
     def on_workload(self, report: ev.WorkloadReport, leader_id: str, worker_count: int) -> None:
         self._add(ev.WorkloadUpdated, report.at, report=report, leader=leader_id, worker_count=worker_count)

@@ -107,8 +107,6 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
 _DELETION_DISCOVERED = EventTemplate("deleted", "Zooscope found {znode} of {who} deleted")
 _DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
 _LOCK_ACQUIRED = EventTemplate("leads", "{who} holds {group}", "{group} changed holders {n} times")
-_QUORUM_UNREACHABLE = EventTemplate("other", "no quorum was seen")
-_QUORUM_REACHABLE = EventTemplate("other", "the same leader was seen again after {since}")
 _INITIAL_LEADER = EventTemplate("leading", "{who} leads the ensemble{detail}")
 _LEADER_RESPONDING = EventTemplate("following", "{who} responded again{later}", "the leader responded again {n} times")
 
@@ -180,10 +178,6 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
             return _DELETION_DISCOVERED
         case ev.LeaderElected() if group is not None and group.kind == "lock":
             return _LOCK_ACQUIRED
-        case ev.QuorumLost(is_unconfirmed=True):
-            return _QUORUM_UNREACHABLE
-        case ev.QuorumRestored(is_unconfirmed=True):
-            return _QUORUM_REACHABLE
         case ev.LinkPartitioned():
             return _PARTITION_TEMPLATES[event.direction]
         case ev.ServerLeading(is_inferred=True):
@@ -287,8 +281,6 @@ def format_detail(event: Event) -> str:
         case ev.RollingRestartFinished():
             return _format_rolling_restart(event.server_ids)
         case ev.QuorumLost() if event.duration_ms is not None:
-            if event.is_unconfirmed:
-                return f"No quorum was seen for {format_duration(event.duration_ms)}, but the leader did not change."
             return f"There was no quorum for {format_duration(event.duration_ms)}."
         case ev.WorkloadUpdated():
             return _format_workload(event)
@@ -517,9 +509,10 @@ class ClauseWriter:
     def _write_max_delay(self, events: Sequence[Event]) -> None:
         """Append the time since the event of the previous clause, worded as "within ...".
 
-        The time is only an upper bound, because polling detects a change some time after it happened.
+        The time is only an upper bound, because polling detects a change some time after it happened. It is
+        omitted unless the previous event is an action, whose time is exact.
         """
-        if delay := self._format_delay(events[0]):
+        if isinstance(self._previous_event, ev.FAULT_EVENTS) and (delay := self._format_delay(events[0])):
             self.sentence.text(f" within {delay}")
 
     def _format_delay(self, event: Event) -> str:

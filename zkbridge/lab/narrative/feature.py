@@ -16,12 +16,12 @@ from zkbridge.lab.narrative.summary import InitialState, SummaryBuilder
 from zkbridge.lab.narrative.timeline import TimelineBuilder
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import ProcessRecord, is_node
-from zkbridge.model.observations import Probe, SessionStatus, parse_hex
+from zkbridge.model.observations import SessionStatus, parse_hex
 from zkbridge.protocol.base import Hex, Ms, Path
-from zkbridge.protocol.ensemble import Role
+from zkbridge.protocol.events import Event as FactualEvent
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import Timeline
-from zkbridge.protocol.recording import RecordedMarker
+from zkbridge.protocol.recording import MarkerKind, RecordedMarker
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.signals import Phase, Signal
@@ -64,22 +64,23 @@ class NarrativeFeature:
         self._changed_groups: dict[Path, Group | None] = {}
         self._deferred_changes: list[Change] = []
         self._previous_session = context.session
+        self._election_id = ""
+        self._new_election: FactualEvent | None = None
 
         inputs = context.inputs
         ensemble = features.ensemble
         correlator.log.listeners.append(self._on_event)
         features.applications.groups_changed.connect(self._on_groups)
-        ensemble.roles_changed.connect(self._on_roles)
+        context.event_observed.connect(self._on_factual_event)
+        ensemble.roles_changed.connect(lambda _, now_ms: self._on_ensemble(now_ms))
         ensemble.reconfigured.connect(correlator.on_reconfiguration)
         ensemble.restart_finished.connect(correlator.on_rolling_restart)
         inputs.changes.connect(self._on_changes)
         inputs.session.connect(self._on_session)
-        inputs.probes.connect(self._on_probes)
         inputs.watches.connect(self.diagram.on_listed_watches)
-        for signal in (inputs.changes, inputs.session, inputs.probes, inputs.commit_test):
-            signal.connect(lambda _, now_ms: self._report_quorum(now_ms), Phase.LATE)
+        for signal in (inputs.probes, inputs.commit_test):
+            signal.connect(lambda _, now_ms: self._on_ensemble(now_ms))
         inputs.tick.connect(self._on_tick, Phase.LATE)
-        self._report_quorum(context.started_at)
 
         topics = context.topics
         reveals = features.applications.get_data_sources
@@ -108,7 +109,6 @@ class NarrativeFeature:
         if is_node(record.process_id):
             self._describe_nodes()
             self.diagram.on_node(self._correlator.get_process(record.process_id))
-        self._report_quorum(now_ms)
         self.changed.send()
 
     def dismiss(self, node_id: str) -> bool:
@@ -131,13 +131,18 @@ class NarrativeFeature:
         self._summary_changed.send()
         self.changed.send()
         correlator = self._correlator
-        is_first_start = isinstance(event, ev.ProcessStarted) and event.mode is ev.StartMode.FIRST
-        is_fault = isinstance(event, ev.FAULT_EVENTS) and not (is_first_start or is_implied(event))
-        if is_fault and event.at >= correlator.started_at:
+        kind = self._get_marker_kind(event)
+        if kind is not None and event.at >= correlator.started_at and not event.is_inferred:
             text = format_sentence(event, correlator)
-            self._features.history.markers.add(
-                RecordedMarker(event.at, "fault", text, event.group, event_sources(event, correlator))
-            )
+            marker = RecordedMarker(event.at, kind, text, event.group, event_sources(event, correlator))
+            self._features.history.markers.add(marker)
+
+    def _get_marker_kind(self, event: Event) -> MarkerKind | None:
+        """Return the kind of time travel marker for an event, unless the event log supplies its marker."""
+        if isinstance(event, ev.SessionEnded) and session_end_cause(event) in ("expired", "ended"):
+            return None if self._features.context.session.uses_transaction_stream else "session"
+        is_first_start = isinstance(event, ev.ProcessStarted) and event.mode is ev.StartMode.FIRST
+        return "fault" if isinstance(event, ev.FAULT_EVENTS) and not (is_first_start or is_implied(event)) else None
 
     def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
         # The correlator needs the groups together with the znode changes that explain them, which arrive next.
@@ -183,8 +188,7 @@ class NarrativeFeature:
         previous = self._previous_session
         self._previous_session = status
         self._initial_state.problem = status.problem.message if status.problem is not None else ""
-        if self._features.ensemble.state.has_responded:
-            self._correlator.on_server_response(status.since)
+        self._on_ensemble(now_ms)
         if status.is_serving and (not previous.is_serving or previous.epoch != status.epoch):
             is_initial = self._initial_state.live_since is None
             if is_initial:
@@ -195,24 +199,18 @@ class NarrativeFeature:
         elif previous.is_serving and not status.is_serving:
             self._correlator.on_disconnected(status.since)
 
-    def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
-        if self._features.ensemble.state.has_responded:
-            self._correlator.on_server_response(now_ms)
+    def _on_factual_event(self, event: FactualEvent) -> None:
+        # An election is reported again when the leader supplies more details.
+        if event.kind == "leader-elected" and event.id != self._election_id:
+            self._election_id = event.id
+            self._new_election = event
 
-    def _on_roles(self, role_changes: Sequence[tuple[str, Role, Role]], now_ms: Ms) -> None:
-        state = self._features.ensemble.state
-        if state.has_responded:
-            self._correlator.on_server_response(now_ms)
-            self._correlator.on_role_changes(role_changes, state.probes, state.epoch(), now_ms)
-            self.changed.send()
-
-    def _report_quorum(self, now_ms: Ms) -> None:
-        state = self._features.ensemble.state
-        self._correlator.on_quorum(state.quorum(), state.leader, state.epoch(), state.quorum_lost_at, now_ms)
+    def _on_ensemble(self, now_ms: Ms) -> None:
+        election, self._new_election = self._new_election, None
+        self._correlator.on_ensemble(self._features.ensemble.state.value(now_ms), election, now_ms)
 
     def _on_tick(self, now_ms: Ms) -> None:
         self._report_tree((), now_ms)
-        self._report_quorum(now_ms)
         if self.diagram.shows_fired_watch(now_ms):
             self.diagram_changed.send()
         self.summary.refresh(now_ms)

@@ -791,7 +791,7 @@ class SummaryBuilder:
         has_leader_failed = f"server-{correlator.last_leader_id}" in failed and (
             not correlator.leader_id or f"server-{correlator.leader_id}" in undetected
         )
-        if has_leader_failed or not (correlator.leader_id or quorum.has_quorum):
+        if has_leader_failed or not (correlator.leader_id or quorum.has_quorum or quorum.uncertain):
             sentence.text(" Writes are blocked until the ensemble elects a new leader.")
             return True
         was_elected = any(

@@ -295,17 +295,12 @@ class RollingRestartFinished(Action, kw_only=True):
     server_ids: tuple[str, ...]
 
 
-class QuorumEvent(Event, kw_only=True):
-    # True if the epoch did not change during the outage. The quorum may then have been intact, but unreachable.
-    is_unconfirmed: bool = False
-
-
-class QuorumLost(QuorumEvent, kw_only=True):
+class QuorumLost(Event, kw_only=True):
     # None until the quorum is restored.
     duration_ms: float | None = None
 
 
-class QuorumRestored(QuorumEvent):
+class QuorumRestored(Event):
     pass
 
 
