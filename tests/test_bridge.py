@@ -65,7 +65,6 @@ async def test_bridge_without_a_lab_handles_all_but_the_lab_commands(config: Bri
     handlers = Bridge(config).services.dispatcher.handlers
     prefixes = {name.partition(".")[0] for name in COMMANDS.keys() - handlers.keys()}
     assert prefixes == {"node", "server", "link", "lab", "scenario", "workload", "participant", "classroom"}
-    assert "node.dismiss" in handlers
 
 
 def test_lab_profile_omits_hidden_groups() -> None:

@@ -6,19 +6,18 @@ A "topic" is a value that browsers subscribe to. Its "revision" increases when t
 from __future__ import annotations
 
 from typing import Literal
-from unittest import mock
 
 import msgspec
 import pytest
 
+from tests.events.support import read_events
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.lab.narrative.correlator import EventCorrelator
+from zkbridge.lab.narrative import summary as summary_module
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
-from zkbridge.overview import summary as summary_module
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
@@ -178,7 +177,7 @@ def test_connect_string_with_one_follower_does_not_report_quorum_loss() -> None:
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(5_000)
     assert cluster.value("status").state == "stale"
-    assert not any("quorum" in sentence for sentence in cluster.summary[1:])
+    assert not read_events(cluster, "quorum-lost")
 
 
 def test_outdated_probes_do_not_report_quorum_loss() -> None:
@@ -286,7 +285,7 @@ def test_specific_session_problem_is_not_replaced_by_failed_probes() -> None:
 
 
 def test_burst_of_locks_renders_only_the_retained_summary_entries(monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = SimulatedCluster(lab=False)
+    cluster = SimulatedCluster()
     cluster.advance(60_000)
     rendered = set()
     monkeypatch.setattr(summary_module.SummaryBuilder, "_render", lambda self, chain, now: rendered.add(chain.id))
@@ -297,16 +296,9 @@ def test_burst_of_locks_renders_only_the_retained_summary_entries(monkeypatch: p
     assert 0 < len(rendered) <= summary_module.MAX_ENTRIES + 1
 
 
-def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
+def test_summary_and_timeline_are_empty_outside_the_lab() -> None:
     cluster = SimulatedCluster(lab=False)
-    cluster.advance(60_000)
-    cluster.notify_changes(
-        [cluster.put(f"/g/{index}/m{owner}", owner=owner, notify=False) for index in range(100) for owner in (1, 2)]
-    )
+    cluster.probe()
+    cluster.put("/election/c_0000000000", owner=0x77)
     cluster.advance(5_000)
-    with mock.patch.object(
-        EventCorrelator, "get_application", autospec=True, side_effect=EventCorrelator.get_application
-    ) as get_application:
-        cluster.notify_changes([cluster.put(f"/w/{number}", notify=False) for number in range(100)])
-        cluster.advance(1_000)
-    assert get_application.call_count < 2_000
+    assert not (cluster.summary or cluster.timeline.events or cluster.timeline.spans)

@@ -6,6 +6,7 @@ from itertools import permutations
 
 import pytest
 
+from tests.events.support import read_events
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.applications.names import MAX_NAMES, ClientNames
 from zkbridge.protocol.groups import Group, GroupKind, Member
@@ -52,11 +53,10 @@ def test_all_topics_use_the_same_name_after_the_session_ends() -> None:
     assert cluster.value("diagram?group=/locks").nodes["0x1"].name == "pg1"
     cluster.advance(10_000).delete(*sorted(cluster.tree.owners[1]))
     cluster.advance(1_000)
-    assert cluster.headline.startswith("pg1's session ended")
+    assert {event.name for event in read_events(cluster, "member-left", "application-leader-lost")} == {"pg1"}
     assert [item.name for item in cluster.value("sessions").ended.values()] == ["pg1"]
     assert [node.name for node in cluster.diagram.nodes.values()] == ["pg1"]
     assert [item.leader for item in cluster.value("groups").leader_history[db]] == ["pg1", ""]
-    assert "pg1" in [lane.name for lane in cluster.timeline.lanes]
     assert {item.owner_name for item in cluster.value("changes").changes.values() if item.owner} == {"pg1"}
 
 

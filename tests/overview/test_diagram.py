@@ -123,7 +123,7 @@ def test_cause_changes_to_session_expired_when_a_probe_confirms_the_expiry() -> 
     assert probe_and_get_cause(7, 8) == ""
     cluster.advance(SESSION_TIMEOUT_MS + 500).delete(first)
     assert cluster.value("diagram?group=%2Flocks").nodes["0x7"].cause == "znode deleted"
-    assert probe_and_get_cause(8) == "session expired"
+    assert probe_and_get_cause(8) == "session probably expired"
 
 
 @pytest.mark.parametrize("owner", [0, 11], ids=["by a persistent znode", "by another session"])

@@ -12,7 +12,6 @@ import pytest
 
 from tests.support.dispatching import make_dispatcher
 from zkbridge.history.point_in_time import build_partial_tree
-from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_hex
@@ -112,7 +111,7 @@ class ExpiryHarness:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *outcomes: object, hidden: PathFilter = NO_FILTER) -> None:
         self.attempts: list[tuple[int, str, int]] = []
-        self.records: list[ProcessRecord] = []
+        self.records: list[tuple[int, str]] = []
         self.client = FakeClient()
         self.tree = FakeTree()
         self.registry = FakeRegistry()
@@ -143,10 +142,10 @@ class ExpiryHarness:
             self.client, self.registry, self.tree, self.record_action, catch_up, members, hidden=hidden
         )  # type: ignore[arg-type]
 
-    def record_action(self, record: ProcessRecord) -> None:
+    def record_action(self, session: int, user: str, at: float) -> None:
         if self.is_disk_full:
-            raise OSError(28, "No space left on device")
-        self.records.append(record)
+            raise CommandError("failed", "This action cannot be recorded.")
+        self.records.append((session, user))
 
     async def expire(self, session: int, **params: Any) -> Any:
         return await make_dispatcher(self.commands).execute(
@@ -164,13 +163,7 @@ async def test_expire_records_the_action_and_uses_the_bridges_server(monkeypatch
     ended = await harness.expire(A, ephemeral_count=2)
     assert (ended.id, ended.server, ended.ephemeral_count) == (format_hex(A), "b:2", 2)
     assert harness.attempts == [(A, "b:2", 4_000)]
-    (record,) = harness.records
-    assert (record.kind, record.action, record.actor, record.session) == (
-        "requested",
-        "session.expire",
-        "ann",
-        format_hex(A),
-    )
+    assert harness.records == [(A, "ann")]
 
 
 async def test_expire_tries_the_clients_server_last(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import gzip
 import json
-import re
 import time
 from collections.abc import Iterator
 
@@ -158,30 +157,22 @@ async def test_failover_is_described_in_the_terms_of_the_application(
         ann.create(f"{db}/leader", b"pg1", ephemeral=True)
 
     await asyncio.to_thread(create_znodes)
-    async with LiveClient(stack, "groups", "summary", "sessions") as page:
+    async with LiveClient(stack, "groups", "events", "sessions") as page:
 
         def leaders() -> list[str]:
             return [term["leader"] for term in page.values.get("groups", {}).get("leader_history", {}).get(db, [])]
 
-        def headline() -> str:
-            summary = page.values["summary"]
-            return "".join(part["text"] for part in summary["entries"][summary["order"][-1]]["parts"])
-
-        def is_settled() -> bool:
-            entries = page.values.get("summary", {}).get("entries", {}).values()
-            return "orders-db" in str(entries) and not any(entry.get("open") for entry in entries)
+        def latest_events() -> list[tuple[str, str]]:
+            events = page.values["events"].get("events", [])
+            return [(event["kind"], event.get("name")) for event in events if event.get("application") == db]
 
         await page.until("pg1 leads", lambda: leaders()[-1:] == ["pg1"])
-        # Wait until the summary entry about the joins is closed. Otherwise, the failover would be added to that entry.
-        await page.until("the summary has settled", is_settled)
         await asyncio.to_thread(ann.stop)
         await page.until("there is no leader", lambda: leaders()[-2:] == ["pg1", ""])
         await asyncio.to_thread(bob.create, f"{db}/leader", b"pg2", ephemeral=True)
         await page.until("pg2 leads", lambda: leaders()[-3:] == ["pg1", "", "pg2"])
-        pattern = r"(pg1's session ended|pg1 closed its session) 1 and pg2 became the primary of orders-db .+ later 2\."
-        # The summary includes these sentences only if no server lists its sessions.
-        pattern += r"( The election took .+ If the previous leader crashed, .+)?"
-        await page.until("the summary reports the failover", lambda: re.fullmatch(pattern, headline()))
+        await page.until("the election is reported", lambda: ("application-leader-elected", "pg2") in latest_events())
+        assert ("member-left", "pg1") in latest_events()
         (missing,) = page.values["groups"]["groups"][db]["missing"]
         assert missing["name"] == "pg1" and missing["since"]
 

@@ -13,6 +13,7 @@ from urllib.request import Request, urlopen
 
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import LiveClient, Stack
+from zkbridge.protocol.events import EventKind
 
 
 class ApplicationState(NamedTuple):
@@ -85,16 +86,13 @@ async def wait_for_message(page: LiveClient, path: str, pattern: str) -> None:
     await _wait_for_match(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
 
 
-async def wait_for_summary(page: LiveClient, pattern: str) -> None:
-    """Wait until an entry of the ``summary`` topic matches ``pattern``."""
+async def wait_for_event(page: LiveClient, kind: EventKind, name: str) -> None:
+    """Wait for an event about a member whose name matches the pattern ``name``."""
 
-    def entries() -> list[str]:
-        summary = page.values["summary"]
-        return [
-            "".join(part["text"] for part in summary["entries"][entry_id]["parts"]) for entry_id in summary["order"]
-        ]
+    def list_names() -> list[str]:
+        return [event.get("name", "") for event in page.values["events"].get("events", []) if event["kind"] == kind]
 
-    await _wait_for_match(page, pattern, entries)
+    await _wait_for_match(page, name, list_names)
 
 
 async def _wait_for_match(page: LiveClient, pattern: str, get_texts: Callable[[], list[str]]) -> None:

@@ -13,8 +13,8 @@ from tests.integration.real.comparison import (
     read_table,
     wait_for_agreement,
     wait_for_equal_rows,
+    wait_for_event,
     wait_for_message,
-    wait_for_summary,
 )
 from tests.integration.real.programs import Programs, find_program
 from tests.support.ensemble import RunningEnsemble, wait_for
@@ -157,7 +157,7 @@ async def test_replica_status_matches_clickhouse_before_and_after_a_server_is_ki
 ) -> None:
     for name in ("ch-1", "ch-2"):
         await asyncio.to_thread(clickhouse.start, name)
-    async with LiveClient(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "events") as page:
         await wait_for_agreement(page, PATH, lambda: clickhouse.fetch_state(active=2))
         await wait_for_message(page, PATH, r"2 tables, all 4 replicas active\.")
         await wait_for_tables(stack, clickhouse)
@@ -168,7 +168,7 @@ async def test_replica_status_matches_clickhouse_before_and_after_a_server_is_ki
         await asyncio.to_thread(clickhouse.kill, "ch-1")
         await wait_for_agreement(page, PATH, lambda: clickhouse.fetch_state(active=1))
         await wait_for_message(page, PATH, r"2 tables\. 2 replicas of ch-1 are not active\.")
-        await wait_for_summary(page, r"ch-1's session (ended|expired).*")
+        await wait_for_event(page, "member-left", "ch-1")
         await asyncio.to_thread(clickhouse.insert, "ch-2", "visits", 2)
         await wait_for_tables(stack, clickhouse)
         rows = await asyncio.to_thread(read_table, stack, PATH, "replicas")

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_event, wait_for_message
 from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.problems import assert_no_critical_problems
@@ -81,11 +81,11 @@ def flink(ensemble: RunningEnsemble) -> Iterator[Flink]:
 async def test_reported_state_matches_flink_before_and_after_failover(stack: Stack, flink: Flink) -> None:
     for name in ("jobmanager-1", "jobmanager-2"):
         flink.start(name)
-    async with LiveClient(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "events") as page:
         before = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
         await wait_for_message(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
         await assert_no_critical_problems(stack)
         await asyncio.to_thread(flink.kill, flink.find_leader())
         after = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
         await wait_for_message(page, PATH, rf"{after.leader} is the leading JobManager\.")
-        await wait_for_summary(page, f"{before.leader}.*{after.leader} became the leading JobManager of shop.*")
+        await wait_for_event(page, "application-leader-elected", after.leader)

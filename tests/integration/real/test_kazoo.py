@@ -15,7 +15,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_summary
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_event
 from tests.support.ensemble import RunningEnsemble
 from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack
@@ -77,7 +77,7 @@ async def test_zooscope_and_kazoo_report_the_same_members_and_leaders(
 ) -> None:
     for name, client in clients.items():
         await asyncio.to_thread(join_recipes, client, name)
-    async with LiveClient(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "events") as page:
         for recipe in RECIPES:
             election = await wait_for_agreement(
                 page, f"/kazoo/{recipe}", partial(fetch_state, clients["ann"], recipe, members=2)
@@ -92,4 +92,4 @@ async def test_zooscope_and_kazoo_report_the_same_members_and_leaders(
         await asyncio.to_thread(clients[election.leader].stop)
         for recipe in RECIPES:
             await wait_for_agreement(page, f"/kazoo/{recipe}", partial(fetch_state, clients[other], recipe, members=1))
-        await wait_for_summary(page, rf".*{election.leader}'s session .*{other} holds /kazoo/election.*")
+        await wait_for_event(page, "application-leader-elected", other)

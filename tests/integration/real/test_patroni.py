@@ -15,8 +15,8 @@ from tests.integration.real.comparison import (
     read_table,
     wait_for_agreement,
     wait_for_equal_rows,
+    wait_for_event,
     wait_for_message,
-    wait_for_summary,
 )
 from tests.integration.real.programs import Programs, find_program
 from tests.support import postgres
@@ -117,7 +117,7 @@ def patroni(ensemble: RunningEnsemble) -> Iterator[Patroni]:
 async def test_zooscope_agrees_with_patronictl(stack: Stack, patroni: Patroni) -> None:
     for name in ("pg1", "pg2", "pg3"):
         patroni.start(name)
-    async with LiveClient(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "events") as page:
         before = await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=3))
         await wait_for_message(page, PATH, rf"{before.leader} is the primary\.")
         await wait_for_equal_rows(patroni.fetch_rows, lambda: get_shown_rows(stack))
@@ -125,14 +125,14 @@ async def test_zooscope_agrees_with_patronictl(stack: Stack, patroni: Patroni) -
         await asyncio.to_thread(patroni.programs.kill, before.leader)
         after = await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=2))
         await wait_for_message(page, PATH, rf"{after.leader} is the primary\. {before.leader} is missing\.")
-        await wait_for_summary(page, f"{before.leader}.*{after.leader}.* became the primary of orders-db.*")
+        await wait_for_event(page, "application-leader-elected", after.leader)
         await wait_for_equal_rows(patroni.fetch_rows, lambda: get_shown_rows(stack))
         first_row, *_ = await asyncio.to_thread(read_table, stack, PATH, "members")
         assert (first_row["status"], first_row["cells"]) == ("Missing", {"member": before.leader})
         patroni.start(before.leader)
         await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=3))
         await wait_for_message(page, PATH, rf"{after.leader} is the primary\.")
-        await wait_for_summary(page, rf"(.*\W)?{before.leader} joined orders-db.*")
+        await wait_for_event(page, "member-joined", before.leader)
         await asyncio.to_thread(patroni.control, "edit-config", "--force", "--set", "synchronous_mode=true")
         await wait_for_equal_rows(lambda: {*ROLES.values()}, lambda: {role for _, role, *_ in patroni.fetch_rows()})
         await wait_for_equal_rows(patroni.fetch_rows, lambda: get_shown_rows(stack))

@@ -10,7 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_event, wait_for_message
 from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.problems import assert_no_critical_problems
@@ -86,7 +86,7 @@ async def test_shown_state_matches_spark_before_and_after_failover(stack: Stack,
         spark.start_master(name)
     for name in ("worker-1", "worker-2"):
         spark.start_worker(name)
-    async with LiveClient(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "events") as page:
         before = await wait_for_agreement(page, PATH, lambda: spark.fetch_state(masters=2), spark.name_session)
         await wait_for_message(
             page, PATH, r"Session \S+ is the leading master, session \S+ is next in line\. 2 workers\."
@@ -95,4 +95,4 @@ async def test_shown_state_matches_spark_before_and_after_failover(stack: Stack,
         await asyncio.to_thread(spark.programs.kill, before.leader)
         await wait_for_agreement(page, PATH, lambda: spark.fetch_state(masters=1), spark.name_session)
         await wait_for_message(page, PATH, r"Session \S+ is the leading master\. 2 workers\.")
-        await wait_for_summary(page, ".* became the leading master of spark.*")
+        await wait_for_event(page, "application-leader-elected", ".*")

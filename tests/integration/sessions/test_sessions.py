@@ -215,7 +215,7 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 @pytest.fixture
 async def live_client(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[LiveClient]:
-    async with LiveClient(stack, "sessions", "status", "summary") as live_client:
+    async with LiveClient(stack, "sessions", "status") as live_client:
 
         def has_sessions() -> bool:
             value = live_client.values.get("sessions", {})
@@ -267,9 +267,6 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         wait_for("the client reconnects", lambda: "LOST" in first.states() and first.kazoo.connected)
         _, repeated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {})
         assert repeated["problem"]["code"] == "no-such-session"
-        await live_client.until(
-            "the summary reports the expiry", lambda: f"was expired by {name}" in str(live_client.values.get("summary"))
-        )
         for client in session_clients[1:]:
             assert "LOST" not in client.states(), client.states()
 

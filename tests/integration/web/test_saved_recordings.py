@@ -168,7 +168,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             first.delete(root, recursive=True)
     finally:
         stack.stop()
-    for expected in ("public-member", '"topic":"summary"', '"topic":"timeline"'):
+    for expected in ("public-member", '"topic":"events"', '"topic":"diagram"'):
         assert expected in text, f"{expected} is missing from the file:\n{text}"
     for secret in (
         SECRET_NAME.encode(),

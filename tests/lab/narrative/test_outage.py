@@ -5,12 +5,14 @@ In the expected sentences, a number such as "(1)" is a mark that links to the di
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from tests.lab.narrative.support import lose_quorum, restore_quorum
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.lab.narrative import types as ev
-from zkbridge.model.observations import Member, Probe, ServerMode, SessionStatus
+from zkbridge.model.observations import Member, Probe, SessionStatus
 
 RECOVERY_PREFIX = (
     "Server 2 was started again (1), server 1 became the ensemble leader within 800 ms, in epoch 7 (2), the quorum "
@@ -92,7 +94,7 @@ def test_hung_leader_is_not_reported_as_returning_after_another_server_was_elect
     """A leader that resumes claims its old epoch for a moment."""
     cluster = SimulatedCluster().start_nodes(1)
 
-    def probe(**servers: tuple[ServerMode, int]) -> None:
+    def probe(**servers: tuple[Any, int]) -> None:
         for _ in range(3):
             cluster.now += 1_000
             probes = tuple(
