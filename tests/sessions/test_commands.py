@@ -144,7 +144,7 @@ class ExpiryHarness:
 
     def record_action(self, session: int, user: str, at: float) -> None:
         if self.is_disk_full:
-            raise CommandError("failed", "This action cannot be recorded.")
+            raise CommandError("failed", "No space left on device.")
         self.records.append((session, user))
 
     async def expire(self, session: int, **params: Any) -> Any:

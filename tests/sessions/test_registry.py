@@ -18,7 +18,7 @@ from zkbridge.protocol.sessions import EndedSession, ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.sessions.ended import RECENT_MS, EndedSessionLog
 from zkbridge.sessions.expiry_impact import roles_by_session
-from zkbridge.sessions.registry import (
+from zkbridge.sessions.registry import RequestRate, TrackedSession, WatchCounts, (
     MAX_REPORT_AGE_MS,
     SessionRegistry,
     describe_fingerprint_change,
@@ -394,3 +394,29 @@ def test_preview_names_no_successor_for_a_read_lock() -> None:
 
 def test_preview_reports_that_an_unknown_session_does_not_exist() -> None:
     assert expiry_preview(SimulatedCluster(), A) == ExpiryPreview(format_hex(A), False)
+
+
+def test_request_rate_is_averaged_over_a_window() -> None:
+    """``cons`` is polled only every 2.5 s, so some samples repeat the previous count."""
+    rate = RequestRate("1", since=START_MS, start_count=1_000, last_count=1_000)
+    for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
+        rate.update(count, START_MS + second * 1_000)
+        assert rate.per_second is None
+    rate.update(1_600, START_MS + 6_000)
+    assert rate.per_second == 100
+    rate.update(1_600, START_MS + 12_000)
+    assert rate.per_second == 100, "the rate must not drop to zero while the sample could still be a repeat"
+    rate.update(1_600, START_MS + 16_000)
+    assert rate.per_second == 0
+
+
+def test_watch_count_is_known_only_for_sessions_that_were_included_in_the_count() -> None:
+    counts = WatchCounts(START_MS, frozenset("1"), {A: 3})
+    tracked = [
+        TrackedSession(A, server="1"),
+        TrackedSession(B, server="1"),
+        TrackedSession(A, server="2"),
+        TrackedSession(A, START_MS + 1, server="1"),
+    ]
+    assert [counts.count_for(session) for session in tracked] == [3, 0, None, None]
+    assert WatchCounts().count_for(tracked[0]) is None

@@ -64,29 +64,3 @@ def test_list_and_timeline_agree_on_the_end_cause() -> None:
         cluster.probe()
         assert cluster.value("sessions").ended[format_hex(cluster.sessions[node])].cause == cause
         assert label in {event.label for event in cluster.timeline.events.values() if event.lane == node}
-
-
-def test_request_rate_is_averaged_over_a_window() -> None:
-    """``cons`` is polled only every 2.5 s, so some samples repeat the previous count."""
-    rate = RequestRate("1", since=START_MS, start_count=1_000, last_count=1_000)
-    for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
-        rate.update(count, START_MS + second * 1_000)
-        assert rate.per_second is None
-    rate.update(1_600, START_MS + 6_000)
-    assert rate.per_second == 100
-    rate.update(1_600, START_MS + 12_000)
-    assert rate.per_second == 100, "the rate must not drop to zero while the sample could still be a repeat"
-    rate.update(1_600, START_MS + 16_000)
-    assert rate.per_second == 0
-
-
-def test_watch_count_is_known_only_for_sessions_that_were_included_in_the_count() -> None:
-    counts = WatchCounts(START_MS, frozenset("1"), {A: 3})
-    tracked = [
-        TrackedSession(A, server="1"),
-        TrackedSession(B, server="1"),
-        TrackedSession(A, server="2"),
-        TrackedSession(A, START_MS + 1, server="1"),
-    ]
-    assert [counts.count_for(session) for session in tracked] == [3, 0, None, None]
-    assert WatchCounts().count_for(tracked[0]) is None
