@@ -18,9 +18,12 @@ from zkbridge.protocol.sessions import EndedSession, ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.sessions.ended import RECENT_MS, EndedSessionLog
 from zkbridge.sessions.expiry_impact import roles_by_session
-from zkbridge.sessions.registry import RequestRate, TrackedSession, WatchCounts, (
+from zkbridge.sessions.registry import (
     MAX_REPORT_AGE_MS,
+    RequestRate,
     SessionRegistry,
+    TrackedSession,
+    WatchCounts,
     describe_fingerprint_change,
 )
 
