@@ -3,7 +3,7 @@
 A run directory holds the files of one run of Zooscope. The run's supervisor keeps the directory locked until it exits.
 
     .run/<name>/  lock  processes  lab.json  records.jsonl[.fifo]  logs/  server-N/  web/  *.sock
-    .run/kept-<port>/  held  web/  alerts/
+    .run/kept-<port>/  held  web/  history/
 
 The lock file contains the supervisor's pid. The operating system releases the lock even if the supervisor crashes, so
 an unlocked directory is abandoned. `remove_abandoned` kills the processes listed in such a directory, then deletes it.

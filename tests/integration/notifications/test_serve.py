@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from kazoo.client import KazooClient
 
 from tests.applications.test_solr import make_state
 from tests.support.cli import Command, manage
@@ -67,6 +68,33 @@ def start(
         command.destroy()
 
 
+def create_solr_cluster(client: KazooClient, root: str, leader: str) -> None:
+    """Create a Solr cluster whose node "b" is down. That is critical if it leads the shard, and a warning otherwise."""
+    client.create(f"{root}/collections/products/state.json", make_state(leader), makepath=True)
+    for name in ("live_nodes/a:8983_solr", "overseer_elect/leader"):
+        client.create(f"{root}/{name}", ephemeral=True, makepath=True)
+
+
+def test_critical_problem_is_sent_after_a_flood_of_warnings(
+    ensemble: RunningEnsemble, start: Callable[[], Command], receiver: Receiver, tmp_path: Path
+) -> None:
+    config = tmp_path / "zooscope.toml"
+    config.write_text(config.read_text().replace('"critical"', '"warning"'))
+    with ensemble.client() as client:
+        for number in range(200):
+            create_solr_cluster(client, f"/solr-{number}", leader="a")
+        start()
+
+        def count_warnings() -> int:
+            return sum(1 + body["omitted"] for _, body in receiver.received if body["alert"] == "application")
+
+        wait_for("every warning is accounted for", lambda: count_warnings() == 200, 90)
+        assert len(receiver.received) < 20
+        create_solr_cluster(client, "/solr-last", leader="b")
+        wait_for("the critical problem is sent", lambda: receiver.received[-1][1]["severity"] == "critical", 60)
+        assert receiver.received[-1][1]["subject"] == "/solr-last"
+
+
 def test_edited_rule_keeps_its_receiver_across_a_restart(
     ensemble: RunningEnsemble, start: Callable[[], Command], receiver: Receiver, chat: Receiver
 ) -> None:
@@ -115,9 +143,7 @@ def test_broken_application_with_a_huge_path_does_not_stop_notifications(
         wait_for("the bridge is elected", lambda: client.exists("/zooscope") and client.get_children("/zooscope"))
         before = client.get("/zooscope")[1]
         for number, root in enumerate(("/" + "x" * 400_000, "/solr"), 1):
-            client.create(f"{root}/collections/products/state.json", make_state("b"), makepath=True)
-            for name in ("live_nodes/a:8983_solr", "overseer_elect/leader"):
-                client.create(f"{root}/{name}", ephemeral=True, makepath=True)
+            create_solr_cluster(client, root, leader="b")
             wait_for("the problem is sent", lambda: len(receiver.find("application", "firing")) == number, 60)  # noqa: B023
         assert client.get("/zooscope")[1] == before, "the bridge must have kept its session, and written nothing"
     assert all(len(json.dumps(body)) < 4_000 for _, body in receiver.received)

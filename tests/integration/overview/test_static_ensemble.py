@@ -34,7 +34,7 @@ class StaticEnsemble(RunningEnsemble):
 
 @pytest.fixture
 def static(tmp_path: Path) -> Iterator[StaticEnsemble]:
-    # Raise syncLimit so that the alert fires before the followers give up on the suspended leader.
+    # Raise syncLimit so that the outage is reported before the followers give up on the suspended leader.
     ensemble = StaticEnsemble(tmp_path, 3, syncLimit="12")
     try:
         ensemble.start()
@@ -53,7 +53,7 @@ def frames_as_text(page: LiveClient) -> str:
 async def test_servers_are_identified_without_false_outages(static: StaticEnsemble) -> None:
     # The order of the connect string must not be mistaken for the server IDs.
     stack = Stack(",".join(reversed(static.hosts.split(","))))
-    topics = ("status", "ensemble", "servers", "summary", "alerts", "charts?span=10m")
+    topics = ("status", "ensemble", "servers", "summary", "health", "charts?span=10m")
     with stack:
         async with LiveClient(stack, *topics) as page:
 
@@ -72,12 +72,10 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
             for claim in (": no quorum", "has no quorum", "lost its quorum", "elected another leader", ":2181"):
                 assert claim not in frames_as_text(page), claim
 
-            assert not page.values["alerts"].get("firing")
+            def list_checks() -> list[str]:
+                return [problem["check"] for problem in page.values["health"].get("problems", [])]
 
-            def has_no_leader_alert() -> bool:
-                return any(
-                    "has no leader" in alert["message"] for alert in page.values["alerts"].get("firing", {}).values()
-                )
+            assert list_checks() == []
 
             leader = static.leader()
             static.signal(leader, signal.SIGSTOP)
@@ -88,7 +86,7 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
                 15,
             )
             assert page.values["status"]["state"] == "no-quorum"
-            await page.until("the alert fires", has_no_leader_alert, 15)
+            await page.until("the outage is reported", lambda: "ensemble-unavailable" in list_checks(), 15)
             surviving_ids = {"1", "2", "3"} - {leader}
             await page.until(
                 "a new leader is elected", lambda: page.values["ensemble"].get("leader") in surviving_ids, 60
