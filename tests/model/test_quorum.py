@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.model.support import ensembles, is_quorum
+from zkbridge.lab.partitions import largest_connected_set
 from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import Member
 from zkbridge.model.quorum import QuorumRule, VotingGroup
@@ -118,7 +119,7 @@ def test_largest_connected_set_accounts_for_network_partitions(
     up: str, leader: str, partitions: set[frozenset[str]], expected: str
 ) -> None:
     rule = QuorumRule("12345" if "4" in up else "123")
-    connected = rule.largest_connected_set(up, leader, partitions)
+    connected = largest_connected_set(rule, up, leader, partitions)
     if expected:
         assert connected == frozenset(expected)
     else:
@@ -127,4 +128,4 @@ def test_largest_connected_set_accounts_for_network_partitions(
 
 def test_largest_connected_set_respects_weights() -> None:
     rule = QuorumRule("123", [VotingGroup("1", {"1": 3, "2": 1, "3": 1}, "123")])
-    assert rule.largest_connected_set("123", "2", partitions_between("12", "13")) == frozenset("1")
+    assert largest_connected_set(rule, "123", "2", partitions_between("12", "13")) == frozenset("1")

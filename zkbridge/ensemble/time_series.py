@@ -11,7 +11,7 @@ from math import isfinite
 
 import msgspec
 
-from zkbridge.ensemble.state import MAX_LATENCY_AGE_MS, MAX_REPORT_GAP_MS
+from zkbridge.ensemble.latency import MAX_LATENCY_AGE_MS, MAX_REPORT_GAP_MS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, Line

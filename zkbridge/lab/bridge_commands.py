@@ -11,9 +11,16 @@ from functools import partial
 from typing import Literal
 
 from zkbridge.lab.client import LabClient, LabError
+from zkbridge.lab.partitions import (
+    ServerPair,
+    describe_quorum_loss,
+    directed_links,
+    largest_connected_set,
+    server_pairs,
+)
 from zkbridge.lab.records import ProcessRecord, is_node
 from zkbridge.lab.server_commands import LabServerCommands
-from zkbridge.model.quorum import QuorumRule, ServerPair, describe_quorum_loss, directed_links, server_pairs
+from zkbridge.model.quorum import QuorumRule
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
@@ -260,8 +267,8 @@ class LabCommands:
         leader = ensemble.leader
         rule = QuorumRule.from_members(ensemble.servers.values())
         others = serving - {server.id}
-        remaining = rule.largest_connected_set(others, leader, partitions)
-        has_quorum_now = rule.has_quorum(rule.largest_connected_set(serving, leader, partitions))
+        remaining = largest_connected_set(rule, others, leader, partitions)
+        has_quorum_now = rule.has_quorum(largest_connected_set(rule, serving, leader, partitions))
         if server.id in serving and has_quorum_now and not rule.has_quorum(remaining):
             qualifier = " and connected to each other" if rule.has_quorum(others) else ""
             raise CommandError(

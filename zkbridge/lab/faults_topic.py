@@ -11,9 +11,9 @@ from collections.abc import Iterable, Mapping
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.narrative import process
+from zkbridge.lab.partitions import ENSEMBLE, describe_quorum_loss, directed_links, largest_connected_set, server_pairs
 from zkbridge.lab.records import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.observations import ResourceUsage
-from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LinkFault
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
@@ -155,7 +155,7 @@ class LabTopicState:
         if cache_key != self._warnings_cache_key:
             rule = ensemble_state.rule
             serving = ensemble_state.serving()
-            has_quorum = rule.has_quorum(rule.largest_connected_set(serving, ensemble_state.leader, partitions))
+            has_quorum = rule.has_quorum(largest_connected_set(rule, serving, ensemble_state.leader, partitions))
             warnings = {
                 f"{origin}>{to}": describe_quorum_loss(
                     rule,

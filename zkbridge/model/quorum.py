@@ -1,4 +1,4 @@
-"""Quorum arithmetic: which servers form a quorum, how many can fail, and what a partition would do.
+"""Quorum arithmetic: which servers form a quorum, and how many can fail.
 
 ZooKeeper has two rules. By default, a quorum is a majority of the voters. A hierarchical quorum (``group.N=`` and
 ``weight.N=`` in ``/zookeeper/config``) needs a majority of the groups, and a group counts if more than half of its
@@ -14,9 +14,6 @@ from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.ensemble import Quorum, QuorumGroup, QuorumSummary
 
 Unit = Literal["servers", "groups", "votes"]
-
-
-ServerPair = frozenset[str]  # Two server ids.
 
 
 class Voter(Protocol):
@@ -127,29 +124,6 @@ class QuorumRule:
     def has_quorum(self, up: Collection[str]) -> bool:
         return self.size > 0 and self.count_units(up) >= self.required
 
-    def largest_connected_set(
-        self, up: Collection[str], leader: str, partitions: Collection[ServerPair]
-    ) -> frozenset[str]:
-        """Return the servers in ``up`` that can keep working together despite ``partitions``.
-
-        If the servers that can reach the leader form a quorum, the result is those servers. If they do not, the result
-        is the largest set of servers that can all reach each other, which may be able to elect a new leader.
-        """
-        alive = frozenset(up)
-
-        def can_reach(first: str, second: str) -> bool:
-            return first == second or frozenset((first, second)) not in partitions
-
-        leader_side = frozenset(server_id for server_id in alive if leader in alive and can_reach(leader, server_id))
-        if self.has_quorum(leader_side):
-            return leader_side
-        cliques = [frozenset[str]()]
-        for server_id in sorted(alive):
-            cliques += [
-                clique | {server_id} for clique in cliques if all(can_reach(server_id, other) for other in clique)
-            ]
-        return max(cliques, key=lambda clique: (self.has_quorum(clique), self.count_units(clique), len(clique)))
-
     def smallest_blocking_set(self, up: Collection[str]) -> tuple[str, ...]:
         """Return a smallest subset of ``up`` whose failure would break the quorum, or () if there is no quorum."""
         if not self.has_quorum(up):
@@ -185,58 +159,6 @@ class QuorumRule:
     def zero_weight_voters(self) -> tuple[str, ...]:
         weights = {server_id: group.weights[server_id] for group in self._counted_groups for server_id in group.voters}
         return tuple(server_id for server_id in self.voters if not weights.get(server_id))
-
-
-# When used as one end of a link, this name stands for every server.
-ENSEMBLE = "ensemble"
-
-_SERVER_PREFIX = "server-"
-
-
-def directed_links(origin: str, target: str, bidirectional: bool, servers: list[str]) -> list[tuple[str, str]]:
-    """Return the links from ``origin`` to ``target`` as (source, destination) pairs. Either can be `ENSEMBLE`."""
-    origins = servers if origin == ENSEMBLE else [origin]
-    targets = servers if target == ENSEMBLE else [target]
-    links = [(source, destination) for source in origins for destination in targets if source != destination]
-    if bidirectional:
-        links += [(destination, source) for source, destination in links]
-    return list(dict.fromkeys(links))
-
-
-def server_pairs(links: Iterable[tuple[str, str]]) -> frozenset[ServerPair]:
-    """Return the pairs of server ids that ``links`` connect. Links that involve a lab client are ignored."""
-    return frozenset(
-        frozenset(end.removeprefix(_SERVER_PREFIX) for end in link) for link in links if all(map(_is_server, link))
-    )
-
-
-def describe_quorum_loss(
-    rule: QuorumRule,
-    serving: Collection[str],
-    leader: str,
-    partitions: Collection[ServerPair],
-    new_partitions: Collection[ServerPair],
-) -> str:
-    """Explain why adding ``new_partitions`` would cause a loss of quorum.
-
-    Return '' if the quorum would survive or is already lost.
-
-    Two servers communicate only while both directions work, so a one-way partition has the same effect as a full one.
-    """
-    if not rule.has_quorum(rule.largest_connected_set(serving, leader, partitions)):
-        return ""
-    connected = rule.largest_connected_set(serving, leader, {*partitions, *new_partitions})
-    if rule.has_quorum(connected):
-        return ""
-    reachable = rule.count_units(connected)
-    return (
-        f"At most {reachable} of {rule.size} {rule.unit} could still reach each other, and a quorum needs "
-        f"{rule.required}. Writes would fail until the partition heals."
-    )
-
-
-def _is_server(end: str) -> bool:
-    return end.startswith(_SERVER_PREFIX)
 
 
 def compute_quorum(

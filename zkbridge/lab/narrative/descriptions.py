@@ -14,10 +14,10 @@ from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.lab.narrative.sentence import Sentence, format_plain
 from zkbridge.lab.narrative.types import Event
+from zkbridge.lab.partitions import ENSEMBLE
 from zkbridge.lab.records import format_slowdown, is_node
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.quorum import ENSEMBLE
 from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.groups import Group
