@@ -1,6 +1,7 @@
 """Monitor and administer the servers of the ensemble.
 
-- `state` derives the server roles and the state of the quorum from the results of polling the servers.
+- `evidence` derives the role of each server from the results of polling, and `state` the state of the quorum.
+- `terms`, `events` and `data_loss` record what has happened.
 - `servers_topic`, `status_topic` and `time_series` compute topics that browsers subscribe to.
 - `reconfig` changes the ensemble's membership.
 - `rolling_restart` and `restart_commands` restart the servers one at a time.

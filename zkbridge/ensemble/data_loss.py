@@ -12,11 +12,11 @@ from itertools import islice
 
 import msgspec
 
-from zkbridge.mirror.data_loss import DATA_LOSS_HINT, find_lost_changes
+from zkbridge.mirror.data_loss import find_lost_changes
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.protocol.base import ErrorInfo, Ms, Path
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
@@ -59,10 +59,6 @@ class DataLossTracker:
         context.inputs.session.connect(self._on_session)
         context.inputs.changes.connect(self._on_changes)
         context.inputs.tick.connect(self._on_tick)
-
-    @property
-    def error(self) -> ErrorInfo | None:
-        return ErrorInfo("restored", "The ensemble has lost committed data.", DATA_LOSS_HINT) if self.current else None
 
     def persist(self, records: RecordStore) -> None:
         def list_losses() -> dict[str, Record[DataLoss]]:

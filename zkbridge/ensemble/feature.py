@@ -15,7 +15,7 @@ from zkbridge.ensemble.restart_commands import RestartCommands
 from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, add_foreign_addresses, build_status, mark_stale
+from zkbridge.ensemble.status_topic import ChangeRates, OverheadMeter, build_status, mark_stale
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import (
     CommitTest,
@@ -117,7 +117,6 @@ class EnsembleFeature:
                 raise CommandError("invalid-state", "There is nothing to accept: Zooscope has detected no lost data.")
             self.data_loss.accept(request.actor, services.clock())
             connection.mirror.accept_data_loss()
-            self._status_changed.send()
             return Message()
 
         dispatcher.register(calls.ENSEMBLE_ACCEPT, accept_data_loss)
@@ -192,11 +191,9 @@ class EnsembleFeature:
             self._overhead_meter.value,
             now_ms,
         )
-        problem = add_foreign_addresses(status.problem or self.data_loss.error, self.state.foreign_addresses)
         return msgspec.structs.replace(
             mark_stale(status, context.session, self._history_end),
             chroot=context.chroot,
-            problem=problem,
             health=self._health,
         )
 

@@ -5,15 +5,12 @@ The status depends on the state of the bridge's ZooKeeper session and on whether
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 import msgspec
 
 from zkbridge.model.observations import MirrorOverhead, SessionStatus, format_hex
-from zkbridge.model.text import format_list
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.ensemble import Quorum
-from zkbridge.protocol.status import SEPARATE_INSTALLATIONS_HINT, SERVED_STATES, Overhead, Status
+from zkbridge.protocol.status import SERVED_STATES, Overhead, Status
 from zkbridge.zookeeper.diagnosis import PRECISE_CODES, REJECTED_CREDENTIALS_CODES
 
 RATE_WINDOW_SECONDS = 60
@@ -119,28 +116,6 @@ def mark_stale(status: Status, session: SessionStatus, history_end: tuple[int, M
         return status
     zxid, at = history_end
     return msgspec.structs.replace(status, zxid=format_hex(zxid), stale_since=at)
-
-
-def describe_foreign_addresses(addresses: Sequence[str]) -> str:
-    verb = "leads" if len(addresses) == 1 else "lead"
-    return (
-        f"The connect string names separate installations: {format_list(list(addresses))} {verb} to servers that do "
-        "not share the data shown here. Zooscope does not fail over to them."
-    )
-
-
-def add_foreign_addresses(problem: ErrorInfo | None, addresses: Sequence[str]) -> ErrorInfo | None:
-    """Add a warning that the connect string names separate ZooKeeper installations.
-
-    Foreign addresses are the entries of the connect string that lead to another installation. If there is already a
-    problem, the warning is appended to its message, so that the user learns why Zooscope does not fail over.
-    """
-    if not addresses:
-        return problem
-    message = describe_foreign_addresses(addresses)
-    if problem is None:
-        return ErrorInfo("separate-installations", message, SEPARATE_INSTALLATIONS_HINT)
-    return ErrorInfo(problem.code, f"{problem.message} {message}", problem.hint)
 
 
 MS_PER_SECOND = 1_000.0

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.ensemble.status_topic import describe_foreign_addresses
 from zkbridge.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.health.server_reports import NO_SERVERS, format_servers
-from zkbridge.model.text import capitalize_name, format_count
+from zkbridge.model.text import capitalize_name, format_count, format_list
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES
 from zkbridge.protocol.problems import Measurement, Problem
@@ -199,7 +198,11 @@ class QuorumMonitor:
 
     def _check_installations(self) -> CheckResult:
         if addresses := self._state.foreign_addresses:
-            problem = SEPARATE_INSTALLATIONS.build_problem("critical", ENSEMBLE, describe_foreign_addresses(addresses))
+            message = (
+                f"The connect string names separate installations: the servers at {format_list(addresses)} do not "
+                "share the data shown here. Zooscope does not fail over to them."
+            )
+            problem = SEPARATE_INSTALLATIONS.build_problem("critical", ENSEMBLE, message)
             return CheckResult(SEPARATE_INSTALLATIONS, [problem])
         return CheckResult(SEPARATE_INSTALLATIONS, skip_reason="" if self._context.session.is_serving else _NO_TREE)
 

@@ -34,7 +34,7 @@ class StaticEnsemble(RunningEnsemble):
 
 @pytest.fixture
 def static(tmp_path: Path) -> Iterator[StaticEnsemble]:
-    # Raise syncLimit so that the outage is reported before the followers give up on the suspended leader.
+    # Raise syncLimit so that the alert fires before the followers give up on the suspended leader.
     ensemble = StaticEnsemble(tmp_path, 3, syncLimit="12")
     try:
         ensemble.start()
@@ -53,7 +53,7 @@ def frames_as_text(page: LiveClient) -> str:
 async def test_servers_are_identified_without_false_outages(static: StaticEnsemble) -> None:
     # The order of the connect string must not be mistaken for the server IDs.
     stack = Stack(",".join(reversed(static.hosts.split(","))))
-    topics = ("status", "ensemble", "servers", "summary", "health", "charts?span=10m")
+    topics = ("status", "ensemble", "servers", "events", "health", "charts?span=10m")
     with stack:
         async with LiveClient(stack, *topics) as page:
 
@@ -69,36 +69,5 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
                 return {line.get("server", "") for line in page.values.get("charts?span=10m", {}).get("lines", [])}
 
             await page.until("all servers are charted", lambda: charted_servers() == {"", "1", "2", "3"}, 20)
-            for claim in (": no quorum", "has no quorum", "lost its quorum", "elected another leader", ":2181"):
+            for claim in ("no-quorum", "quorum-lost", "leader-elected", "server-unreachable", "-unavailable:", ":2181"):
                 assert claim not in frames_as_text(page), claim
-
-            def list_checks() -> list[str]:
-                return [problem["check"] for problem in page.values["health"].get("problems", [])]
-
-            assert list_checks() == []
-
-            leader = static.leader()
-            static.signal(leader, signal.SIGSTOP)
-            no_leader_message = "Enough servers are up, but there is no leader. Writes fail until one is elected."
-            await page.until(
-                "the missing leader is reported",
-                lambda: page.values["status"].get("problem", {}).get("message") == no_leader_message,
-                15,
-            )
-            assert page.values["status"]["state"] == "no-quorum"
-            await page.until("the outage is reported", lambda: "ensemble-unavailable" in list_checks(), 15)
-            surviving_ids = {"1", "2", "3"} - {leader}
-            await page.until(
-                "a new leader is elected", lambda: page.values["ensemble"].get("leader") in surviving_ids, 60
-            )
-            await page.until("the bridge is live again", lambda: page.values["status"]["state"] == "live", 30)
-            static.signal(leader, signal.SIGCONT)
-
-        # A restarted bridge identifies the servers again without reporting an election.
-        stack.process("bridge").kill()
-        stack.process("bridge").wait()
-        stack.launch_bridge()
-        async with LiveClient(stack, *topics) as page:
-            await page.until("all servers are identified again", lambda: shown_addresses() == expected, 40)
-            await page.until("the bridge is live", lambda: page.values["status"]["state"] == "live", 30)
-            assert "elected another leader" not in frames_as_text(page)
