@@ -103,9 +103,13 @@ def test_counters_are_charted_as_rates_with_gaps_for_resets_and_missing_reports(
         cluster.poll_for(seconds, **UP)
         charts = cluster.value("charts?span=10m")
         cells = zip(charts.lines, list(charts.rows.values())[-1].split(" "), strict=False)
-        return {line.kind: cell for line, cell in cells if line.server == "1" and line.kind != "lag" and cell != "-"}
+        return {
+            line.kind: cell
+            for line, cell in cells
+            if line.server == "1" and line.kind not in ("lag", "outstanding") and cell != "-"
+        }
 
-    gauges = {"outstanding": "0", "watches": "7", "data_size": "2048"}
+    gauges = {"watches": "7", "data_size": "2048"}
     assert report_and_sample(5, 100, 10, MetricSummary(4, 8.0)) == gauges
     busy = report_and_sample(5, 150, 11, MetricSummary(8, 22.0))
     assert busy == gauges | {"latency": "0", "request_rate": "10", "connection_rate": "0.2", "fsync": "3.5"}

@@ -106,7 +106,8 @@ class QuorumMonitor:
         state = self._state
         outage = state.outage
         if state.verdict == "holds":
-            return CheckResult(ENSEMBLE_UNAVAILABLE)
+            is_in_doubt = any(record.failed_tests for record in state.evidence.servers.values())
+            return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason="A test write has timed out." if is_in_doubt else "")
         is_lab_starting = self._context.profile.is_managed and not state.evidence.last_leader
         if outage is None or is_lab_starting:
             return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason=NO_SERVERS)
@@ -154,10 +155,12 @@ class QuorumMonitor:
     def _build_server_problem(self, server_id: str, now_ms: Ms) -> Problem:
         quorum = self._state.quorum()
         message = self._describe_failure(server_id, now_ms)
+        is_missing = self._state.evidence.leader_counts(server_id, now_ms) is False
         if self._state.role(server_id) in SERVING_ROLES:
             message += " The other servers show that it is still in the quorum."
         elif quorum.has_quorum and not quorum.fault_tolerance and server_id in self._state.voters():
-            message += " Without it, the ensemble has no fault tolerance left."
+            is_out = self._state.evidence.servers[server_id].probe.mode or is_missing
+            message += f" The ensemble {'has' if is_out else 'may have'} no fault tolerance left."
         caused_by = ENSEMBLE_UNAVAILABLE.get_problem_id(ENSEMBLE)
         return SERVER_UNAVAILABLE.build_problem("warning", server_id, message, caused_by=caused_by)
 
