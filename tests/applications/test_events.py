@@ -1,4 +1,4 @@
-"""Test that the event summary describes failovers in each application's own terms and omits internal activity."""
+"""Test the events, the missing members and the expiry previews of applications, and the cost of following them."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ import pytest
 
 from tests.applications.cases import CASES, A, B, C, Case
 from tests.applications.support import start_cluster
-from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
+from tests.events.support import read_events
+from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster
 from zkbridge.applications import detector
 from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.text import capitalize_name
 from zkbridge.model.znode import Znode
-from zkbridge.overview import timeline
 from zkbridge.protocol.groups import Group
 
 
@@ -45,20 +46,17 @@ LEADER_CASES = [case for case in CASES if any(name.startswith("*") for name in c
 
 
 @pytest.mark.parametrize("case", LEADER_CASES, ids=[case.title for case in LEADER_CASES])
-def test_failover_is_described_in_the_terms_of_the_application(case: Case) -> None:
+def test_failover_is_reported_in_the_terms_of_the_application(case: Case) -> None:
     cluster = start_cluster(case)
-    before = get_group(cluster, case).leader_name
+    before = get_group(cluster, case)
     cluster.delete(*sorted(cluster.tree.owners[A]))
-    later = "" if get_group(cluster, case).leader_name else " 1.2 s later"
-    cluster.advance(1_200)
-    take_over(cluster, case)
-    current = get_group(cluster.advance(20_000), case)
-    end = f"(1) and {current.leader_name} became the {current.role} of {current.name}{later} (2)."
-    if later:
-        end += " The election took 1.2 s. If the previous leader crashed, detection took additional time,"
-        end += " which is unknown and not included."
-    before = capitalize_name(before)
-    assert cluster.summary[1:] in ([f"{before}'s session ended {end}"], [f"{before} left {current.name} {end}"])
+    take_over(cluster.advance(1_200), case)
+    after = get_group(cluster.advance(20_000), case)
+    events = read_events(cluster, "application-leader-lost", "application-leader-elected")
+    assert [(event.kind, event.name, event.role) for event in events if event.application == case.path] == [
+        ("application-leader-lost", before.leader_name, before.role),
+        ("application-leader-elected", after.leader_name, after.role),
+    ]
 
 
 def test_primary_that_recreates_its_member_znode_is_not_reelected() -> None:
@@ -73,50 +71,8 @@ def test_primary_that_recreates_its_member_znode_is_not_reelected() -> None:
     cluster.put(member, data, owner=A)
     cluster.advance(20_000)
     assert get_group(cluster, case).leader == member
-    assert not any("became" in entry for entry in cluster.summary), cluster.summary
+    assert not read_events(cluster, "application-leader-elected", "member-left")
     assert len(cluster.value("groups").leader_history[case.path]) == 1
-
-
-@pytest.mark.parametrize("owner", [B, C], ids=["with its session", "with another session"])
-def test_leave_and_rejoin_is_reported_as_a_restart(owner: int) -> None:
-    """Patroni deletes and recreates its member znode on every start."""
-    (patroni,) = (case for case in CASES if case.title == "Patroni")
-    for absence_ms, expected in (
-        (300, ["pg2 joined orders-db again (1). pg1 is still the primary of orders-db."]),
-        (
-            20_000,
-            [
-                "pg2 left orders-db (1). pg1 is still the primary of orders-db.",
-                "pg2 joined orders-db again after 20.0 s (1).",
-            ],
-        ),
-    ):
-        cluster = start_cluster(patroni)
-        member = f"{patroni.path}/members/pg2"
-        cluster.delete(member)
-        cluster.advance(absence_ms)
-        cluster.put(member, patroni.before[member][1], owner=owner)
-        cluster.advance(10_000)
-        assert cluster.summary[1:] == expected
-
-
-@pytest.mark.parametrize(
-    ("names", "expected"),
-    [
-        (["pg4"] * 4, "pg4 joined orders-db"),
-        (["pg4", "pg5", "pg6"], "pg4, pg5 and pg6 joined orders-db"),
-        (["pg4", "pg5", "pg6", "pg7"], "4 members joined orders-db"),
-    ],
-)
-def test_summary_names_at_most_three_joining_members(names: list[str], expected: str) -> None:
-    """A Patroni member recreates its znode several times during startup."""
-    (patroni,) = (case for case in CASES if case.title == "Patroni")
-    cluster = start_cluster(patroni)
-    for owner, name in enumerate(names, 0x500):
-        member = f"{patroni.path}/members/{name}"
-        cluster.put(member, b"{}", owner)
-        cluster.advance(100).delete(member)
-    assert cluster.advance(10_000).headline.startswith(expected)
 
 
 def test_new_leader_at_the_same_path_is_reported() -> None:
@@ -128,7 +84,7 @@ def test_new_leader_at_the_same_path_is_reported() -> None:
     cluster.notify_changes([*deletions, cluster.put(lock, b"\x0a\x03nn2", owner=8, notify=False)])
     cluster.advance(1_000)
     assert cluster.value("diagram").leader == "0x8"
-    assert cluster.headline.startswith("nn1 left ns (1) and nn2 became the active"), cluster.headline
+    assert [event.name for event in read_events(cluster, "application-leader-elected")] == ["nn1", "nn2"]
 
 
 def count_calls(run: Callable[[], object]) -> int:
@@ -194,9 +150,11 @@ def test_joins_and_leaves_are_reported_for_a_throttled_group(monkeypatch: pytest
     for path in members:
         cluster.delete(path)
     cluster.advance(10_000)
-    assert cluster.summary[1:] == [
-        "pg5 joined orders-db (1) and pg6 joined orders-db (2).",
-        "pg5 left orders-db (1) and pg6 left orders-db (2). pg1 is still the primary of orders-db.",
+    assert [(event.kind, event.name) for event in read_events(cluster, "member-joined", "member-left")] == [
+        ("member-joined", "pg5"),
+        ("member-joined", "pg6"),
+        ("member-left", "pg5"),
+        ("member-left", "pg6"),
     ]
 
 
@@ -214,16 +172,6 @@ def test_large_application_is_not_evaluated_on_every_change() -> None:
 
     cluster.advance(10_000)
     assert count_calls(lambda: write(50)) < 5 * count_calls(lambda: cluster.advance(1_000) and write(1))
-
-
-def test_timeline_starts_after_the_last_evicted_span(monkeypatch: pytest.MonkeyPatch) -> None:
-    (kafka,) = (case for case in CASES if case.title == "Kafka")
-    monkeypatch.setattr(timeline, "MAX_CLOSED_SPANS", 20)
-    cluster = start_cluster(kafka)
-    started_at = cluster.now
-    flap(cluster, 400)
-    leading = sorted(span.start for span in cluster.timeline.spans.values() if span.kind == "leading")
-    assert started_at < cluster.timeline.start <= leading[1] < cluster.timeline.start + 20
 
 
 LOSS_MESSAGES = {
@@ -261,23 +209,6 @@ def test_unrelated_problem_does_not_change_the_expiry_impact() -> None:
     assert loss.message == LOSS_MESSAGES["Kafka"]
 
 
-def test_closed_and_expired_sessions_are_distinguished_by_listing_connections() -> None:
-    """The deletions alone do not show why a session ended."""
-    patroni, hbase = (next(case for case in CASES if case.title == title) for title in ("Patroni", "HBase"))
-    for case, title in ((patroni, "orders-db"), (hbase, "hbase")):
-        for idle_ms, template in ((0, "{} closed its session (1)"), (SESSION_TIMEOUT_MS, "{}'s session expired (1)")):
-            cluster = start_cluster(case)
-            name = get_group(cluster, case).leader_name
-            last_seen = cluster.now
-            probe_sessions(cluster, make_session_seen(A, last_seen))
-            cluster.now += idle_ms
-            probe_sessions(cluster, make_session_seen(A, last_seen))
-            cluster.delete(*sorted(cluster.tree.owners[A]))
-            cluster.advance(100)
-            probe_sessions(cluster)
-            assert cluster.headline.startswith(template.format(name)), (title, cluster.headline)
-
-
 def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     """When a znode becomes unreadable, a name read from it must disappear even from past events and leader terms."""
     cluster = SimulatedCluster(lab=False)
@@ -287,15 +218,16 @@ def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     cluster.advance(20_000)
     cluster.delete(candidates[0])
     cluster.advance(20_000)
-    topics = ("summary", "groups", "timeline", "diagram", "sessions")
-    assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:4])
+    topics = ("events", "groups", "diagram", "sessions")
+    assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:3])
     assert candidates[1] in cluster.features.applications.detector.data_sources
     znode = cluster.tree.get(candidates[1])
     assert znode is not None
     cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
+    cluster.inputs.revocation.send(Revocation([candidates[1]], []), cluster.now)
     cluster.notify_changes([ChangeEntry("acl", candidates[1], cluster.now)])
     assert not [topic for topic in topics if "secret-8" in str(cluster.value(topic))]
-    assert "session 0x8" in cluster.headline
+    assert cluster.value("groups").leader_history["/jobs"][-1].leader == "session 0x8"
 
 
 def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
@@ -356,4 +288,5 @@ def test_unnamed_member_is_named_after_its_host() -> None:
     assert names == ["10.0.0.7", "10.0.0.8", f"session {format_hex(C)}"]
     cluster.delete(*sorted(cluster.tree.owners[A]))
     cluster.advance(10_000)
-    assert cluster.headline.endswith("10.0.0.7 left spark (2), and 10.0.0.8 became the leading master of spark (3).")
+    events = read_events(cluster, "member-left", "application-leader-elected")
+    assert [event.name for event in events] == ["10.0.0.7", "10.0.0.8"]

@@ -472,8 +472,8 @@ class SessionRegistry:
                 return "expired", "It had no connection, and ended when its timeout ran out."
             return "closed", "It ended before its timeout ran out."
         if not tracked.connected or tracked.last_seen_at is None or not tracked.timeout:
-            if self.lists_connections:
-                return "", "Zooscope never saw its connection."
+            if self.lists_connections or tracked.client:
+                return "", "Zooscope does not know its last contact with a server."
             return "", (
                 "Its last ephemeral znode was deleted, but the session may still exist. For its address, its last "
                 "contact and a probable cause, add `cons` to `4lw.commands.whitelist`."

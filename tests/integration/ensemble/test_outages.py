@@ -34,7 +34,7 @@ class Observer:
         self.state = bridge.features.ensemble.state
 
     def events(self, kind: str) -> list[Event]:
-        events = self.bridge.features.event_log.log.read(ReadEvents()).events
+        events = self.bridge.features.events.log.read(ReadEvents()).events
         return [event for event in reversed(events) if event.kind == kind]
 
     @property

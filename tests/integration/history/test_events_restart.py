@@ -21,12 +21,11 @@ from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import LeaderTerm, Servers
+from zkbridge.protocol.events import Event, Events
 from zkbridge.protocol.groups import Groups, Leadership
-from zkbridge.protocol.narrative import Summary, Timeline
 from zkbridge.storage.records import SAVE_INTERVAL_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]
@@ -36,7 +35,7 @@ GROUP = "/service/orders"
 LOCK = f"{GROUP}/leader"
 
 CHARTS_TOPIC = "charts?span=10m"
-TOPICS = ("status", "summary", "timeline", "groups", "servers", CHARTS_TOPIC)
+TOPICS = ("status", "events", "groups", "servers", CHARTS_TOPIC)
 
 
 @dataclass
@@ -44,19 +43,16 @@ class View:
     """The events, leader terms and chart data that a browser currently shows."""
 
     is_live: bool
-    sentences: list[str]
-    timeline: Timeline
+    events: list[Event]
     group_terms: list[Leadership]
     ensemble_terms: list[LeaderTerm]
     chart_rows: dict[str, str]
 
     @classmethod
     def from_topics(cls, values: dict[str, Any]) -> View:
-        summary = msgspec.convert(values["summary"], Summary)
         return cls(
             values["status"]["state"] == "live",
-            [format_plain(summary.entries[entry_id].parts) for entry_id in summary.order],
-            msgspec.convert(values["timeline"], Timeline),
+            msgspec.convert(values["events"], Events).events,
             msgspec.convert(values["groups"], Groups).leader_history.get(GROUP, []),
             sorted(msgspec.convert(values["servers"], Servers).terms.values(), key=lambda term: term.since),
             msgspec.convert(values[CHARTS_TOPIC], Charts).rows,
@@ -67,17 +63,13 @@ class View:
         return self.group_terms[-1].leader if self.group_terms and self.group_terms[-1].until is None else ""
 
     @property
-    def gaps(self) -> list[tuple[float, float | None]]:
-        return sorted((span.start, span.end) for span in self.timeline.spans.values() if span.kind == "gap")
-
-    @property
-    def has_last_gap_ended(self) -> bool:
-        return bool(self.gaps) and self.gaps[-1][1] is not None
+    def restarts(self) -> list[Event]:
+        """Newest first."""
+        return [event for event in self.events if event.kind == "zooscope-started" and event.earliest]
 
     def has_resumed(self, restart_count: int) -> bool:
-        downtimes = sum("was not running" in sentence for sentence in self.sentences)
         has_leader = bool(self.ensemble_terms) and self.ensemble_terms[-1].until is None
-        return self.is_live and has_leader and downtimes == restart_count
+        return self.is_live and has_leader and len(self.restarts) == restart_count
 
 
 class ServeProcess:
@@ -141,23 +133,19 @@ def fail_over(members: dict[str, KazooClient], successor: str) -> None:
 
 def assert_restored(before: View, after: View) -> None:
     """Check that the restart preserved all data, and that the last downtime is shown as a gap."""
-    assert {sentence for sentence in before.sentences if "was not running" in sentence} <= set(after.sentences)
-    assert {(event.at, event.label) for event in before.timeline.events.values()} <= {
-        (event.at, event.label) for event in after.timeline.events.values()
-    }
+    notable = {event.id for event in before.events if event.kind.endswith(("-elected", "-started"))}
+    assert notable <= {event.id for event in after.events}
     assert before.chart_rows.items() <= after.chart_rows.items()
     assert [(term.leader, term.since, term.failover is None) for term in before.group_terms] == [
-        (term.leader, term.since, term.failover is None) for term in after.group_terms[:-1]
+        (term.leader, term.since, term.failover is None) for term in after.group_terms[: len(before.group_terms)]
     ]
     assert [(term.epoch, term.leader) for term in before.ensemble_terms] == [
         (term.epoch, term.leader) for term in after.ensemble_terms[:-1]
     ]
 
-    stopped_at, resumed_at = after.gaps[-1]
-    assert resumed_at is not None and stopped_at < resumed_at
-    assert after.group_terms[-2].until == after.ensemble_terms[-2].until == stopped_at
+    stopped_at = after.restarts[0].earliest
+    assert stopped_at is not None and after.ensemble_terms[-2].until == stopped_at
     assert after.ensemble_terms[-2].last_observed
-    assert after.group_terms[-1].since >= resumed_at and after.group_terms[-1].since_or_earlier
     assert after.ensemble_terms[-1].since > stopped_at and after.ensemble_terms[-1].first_observed
     assert str(int(stopped_at // 1_000)) not in after.chart_rows, "the charts must have a gap"
 
@@ -168,32 +156,25 @@ def test_history_survives_sigterm_and_sigkill(
     serve.sign_in()
     serve.wait_for_view("pg1 leads", lambda view: view.leader == "pg1" and len(view.chart_rows) > 5)
     fail_over(members, "pg2")
-    view = serve.wait_for_view("the failover is listed", lambda view: view.leader == "pg2" and len(view.sentences) > 1)
+    view = serve.wait_for_view("the failover is listed", lambda view: view.leader == "pg2")
     assert view.group_terms[-1].failover is not None
     old_leader = dedicated_ensemble.leader()
     dedicated_ensemble.kill(old_leader)
     first = serve.wait_for_view(
         "another server leads",
-        lambda view: (
-            view.has_resumed(0)
-            and view.ensemble_terms[-1].leader != old_leader
-            and view.leader == "pg2"
-            and all(end is not None for _, end in view.gaps)
-        ),
+        lambda view: view.has_resumed(0) and view.ensemble_terms[-1].leader != old_leader and view.leader == "pg2",
     )
-    failover_sentence = next(sentence for sentence in first.sentences[1:] if "pg2" in sentence)
 
     # Restart Zooscope cleanly, and fail over while it is stopped.
     serve.stop()
     fail_over(members, "pg1")
     serve.start()
     serve.sign_in()
-    second = serve.wait_for_view(
-        "the history resumes", lambda view: view.has_resumed(1) and view.leader == "pg1" and view.has_last_gap_ended
-    )
+    second = serve.wait_for_view("the history resumes", lambda view: view.has_resumed(1) and view.leader == "pg1")
     assert_restored(first, second)
-    assert failover_sentence in second.sentences
-    assert any(f"server {old_leader}" in sentence.lower() for sentence in second.sentences[:-1])
+    unobserved, observed = (event for event in second.events if event.kind == "application-leader-elected")
+    assert (unobserved.name, unobserved.earliest, observed.name) == ("pg1", second.restarts[0].earliest, "pg2")
+    assert second.group_terms[-2].until == unobserved.earliest
     assert second.group_terms[-1].failover is None
 
     # Kill the bridge, which the supervisor then restarts.
@@ -202,10 +183,10 @@ def test_history_survives_sigterm_and_sigkill(
     os.kill(serve.command.running()["bridge"], signal.SIGKILL)
     third = serve.wait_for_view(
         "the history resumes again",
-        lambda view: view.has_resumed(2) and view.leader == "pg1" and view.has_last_gap_ended,
+        lambda view: view.has_resumed(2) and view.leader == "pg1",
     )
     assert_restored(second, third)
-    assert failover_sentence in third.sentences
+    assert third.group_terms == second.group_terms
     applications: Any = serve.user.get("/api/applications")
     assert applications[0]["since"] == members["pg1"].exists(LOCK).ctime
 
