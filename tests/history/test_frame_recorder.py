@@ -14,7 +14,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.health.fake_monitor import OPEN_ACL, FakeMonitor, make_finding, make_session_finding
+from tests.events.support import read_events
+from tests.health.fake_monitor import OPEN_ACL, FakeMonitor, make_problem, make_session_problem
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder
@@ -236,11 +237,11 @@ async def test_recorded_event_is_withheld_after_the_parent_znode_becomes_unreada
     assert "secret-name" not in repr(await harness.frames(before))
 
 
-async def test_recorded_findings_are_withheld_after_the_parent_znode_becomes_unreadable(tmp_path: Path) -> None:
+async def test_recorded_problems_are_withheld_after_the_parent_znode_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private/secret-name", notify=False)
-    open_acl = OPEN_ACL.build_finding("warning", "/", "It is open.")
-    FakeMonitor(cluster.features, make_session_finding("/private/secret-name"), make_finding("/public"), open_acl)
+    open_acl = OPEN_ACL.build_problem("advice", "/", "It is open.")
+    FakeMonitor(cluster.features, make_session_problem("/private/secret-name"), make_problem("/public"), open_acl)
     harness = Harness(tmp_path, cluster)
     await harness.advance(5_000)
     before = cluster.now
@@ -298,7 +299,7 @@ async def test_restart_withholds_no_frames_if_a_member_was_always_unreadable(tmp
 
 
 @pytest.mark.parametrize("has_ended", [False, True])
-async def test_application_alert_does_not_reveal_a_path_that_was_protected_later(
+async def test_application_problem_does_not_reveal_a_path_that_was_protected_later(
     tmp_path: Path, has_ended: bool
 ) -> None:
     cluster = SimulatedCluster(lab=False)
@@ -311,14 +312,13 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
     for _ in range(40):
         await harness.advance(2_000)
     before = cluster.now
-    alerts = cluster.features.alerts.monitor.alerts
-    assert "secret-name" in repr(alerts.value().firing)
+    assert "secret-name" in repr(await harness.recorder.overview(ReadOverview()))
     if has_ended:
         cluster.put("/apps/secret-name/brokers/ids/1", b"{}", owner=1)
         cluster.put(paths[-1], b'{"leader":1,"isr":[1]}')
         for _ in range(40):
             await harness.advance(2_000)
-        assert "secret-name" in repr(alerts.value().resolved)
+        assert "secret-name" in repr(read_events(cluster, "problem-resolved"))
 
     pruned = [change.path for change in cluster.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
     cluster.inputs.revocation.send(Revocation(["/apps"], pruned), cluster.now)
@@ -326,5 +326,5 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
     await harness.advance(1_000)
     await harness.advance(1_000)
     overview = await harness.recorder.overview(ReadOverview())
-    for output in (alerts.value(), overview, await harness.frames(before), await harness.frames(cluster.now - 1)):
+    for output in (read_events(cluster), overview, await harness.frames(before), await harness.frames(cluster.now - 1)):
         assert "secret-name" not in repr(output)
