@@ -7,8 +7,8 @@ from ninja import Field, Query, Router, Schema
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
-from dashboard.api.history import SessionId, UnixMs
-from dashboard.api.schemas import ZnodePath, protocol_response
+from dashboard.api.history import SessionId
+from dashboard.api.schemas import UnixMs, ZnodePath, protocol_response
 from dashboard.api.znodes import validate_path
 from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind, Events
 

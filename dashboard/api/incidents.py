@@ -11,9 +11,8 @@ from ninja import Field, Query, Router, Schema
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
-from dashboard.api.history import UnixMs
 from dashboard.api.incident_markdown import format_incident
-from dashboard.api.schemas import file_response, protocol_response
+from dashboard.api.schemas import UnixMs, file_response, protocol_response
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol.charts import Charts

@@ -26,8 +26,8 @@ from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import query_bridge
-from dashboard.api.history import UnixMs, serialize_change
-from dashboard.api.schemas import file_response, protocol_response
+from dashboard.api.history import serialize_change
+from dashboard.api.schemas import UnixMs, file_response, protocol_response
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuiltError

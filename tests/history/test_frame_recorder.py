@@ -312,7 +312,7 @@ async def test_application_problem_does_not_reveal_a_path_that_was_protected_lat
     for _ in range(40):
         await harness.advance(2_000)
     before = cluster.now
-    assert "secret-name" in repr(await harness.recorder.overview(ReadOverview()))
+    assert "secret-name" in repr(await harness.frames(before - 1))
     if has_ended:
         cluster.put("/apps/secret-name/brokers/ids/1", b"{}", owner=1)
         cluster.put(paths[-1], b'{"leader":1,"isr":[1]}')

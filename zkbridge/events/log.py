@@ -119,12 +119,11 @@ class EventLog:
             path: Selects the events about one application, whose members are then notable too. If it is empty, the
                 feed covers the whole cluster.
         """
-        query = ReadEvents(path=path)
         routine_categories = (Category.ZNODES,) if path else (Category.MEMBERS, Category.ZNODES)
         notable: list[Event] = []
         routine: list[Event] = []
         for category, events in self._events.items():
-            matching = [event for event in events.values() if _matches(event, query)] if path else events.values()
+            matching = [event for event in events.values() if _is_under(event, path)] if path else events.values()
             rows = routine if category in routine_categories else notable
             rows.extend(islice(self._list_visible(matching), FEED_ROWS + 1))
 
@@ -162,15 +161,19 @@ def _render(event: Event) -> Event:
 
 def _matches(event: Event, query: ReadEvents) -> bool:
     """Return whether an event passes all filters. It is in a time range if any part of its interval is."""
-    prefix = query.path.rstrip("/") + "/"
     return (
         (query.since is None or event.at >= query.since)
         and (query.until is None or (event.earliest or event.at) <= query.until)
         and (not query.kind or event.kind in query.kind)
         and query.server in ("", event.server)
         and query.session in ("", event.session)
-        and (not query.path or any(path and f"{path}/".startswith(prefix) for path in (event.path, event.application)))
+        and (not query.path or _is_under(event, query.path))
     )
+
+
+def _is_under(event: Event, root: Path) -> bool:
+    path = event.path or event.application
+    return path.startswith(root) and (root == "/" or path[len(root) : len(root) + 1] in ("", "/"))
 
 
 def _limit_size(event: Event) -> Event:
