@@ -19,7 +19,7 @@ from tests.health.fake_monitor import OPEN_ACL, FakeMonitor, make_problem, make_
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder
-from zkbridge.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
+from zkbridge.history.frame_recorder import RECORDED_LAB_TOPICS, RECORDED_TOPICS, FrameRecorder
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import ResourceUsage, SessionStatus
@@ -78,7 +78,7 @@ async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_pa
     harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
     await harness.advance(0)
     begin = harness.cluster.now
-    assert [frame["topic"] for frame in await harness.frames(begin)] == list(RECORDED_TOPICS)
+    assert [frame["topic"] for frame in await harness.frames(begin)] == [*RECORDED_TOPICS, *RECORDED_LAB_TOPICS]
     harness.cluster.report("node-1", "exited", signal=9)
     await harness.advance(50)
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "diagram"]
@@ -95,7 +95,7 @@ async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
     before = await harness.segment(begin)
     after = await harness.segment(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
-    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == set(RECORDED_TOPICS)
+    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == {*RECORDED_TOPICS, *RECORDED_LAB_TOPICS}
     assert (await harness.recorder.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
 
 
@@ -118,7 +118,7 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
     harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
     begin = harness.cluster.now
     at_ms = harness.cluster.now
-    for _ in range(40):
+    for _ in range(60):
         await harness.advance(1_000)
         harness.cluster.put("/app", b"x")
     segment_ends = []
