@@ -15,7 +15,7 @@ from zkbridge.health.report import INTERNAL_ERROR_REASON
 from zkbridge.health.scan_commands import SCAN_TITLES, create_scanners
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
-from zkbridge.notifications.feature import NotificationConfig
+from zkbridge.notifications.notifier import NotificationConfig
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.problems import CheckName, Health, ScanName, SkippedChecks
