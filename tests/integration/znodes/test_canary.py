@@ -153,11 +153,9 @@ class Deployment:
         client.get(area.child, watch=lambda event: None)
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
-    def raise_problems(self, areas: Sequence[Area]) -> None:
-        """Cause a problem about a marked path in each area, and wait for the incidents."""
-        for area in areas:
-            self.clients[area].create(f"{area.child}/huge", bytes(900_000))
-        visible = [area.marker("name") for area in areas if area not in (HIDDEN, PROTECTED)]
+    def wait_for_incidents(self, areas: Sequence[Area]) -> None:
+        """Wait until the huge znode of each area has an incident, and remember the IDs of all incidents."""
+        visible = [area.marker("name") for area in areas]
 
         def list_incidents() -> list[Any]:
             return list(self.user.send("GET", "/api/incidents")[1].get("incidents", []))
@@ -169,11 +167,11 @@ class Deployment:
         wait_for("the incidents have begun", have_incidents, 60)
         self.incident_ids = [incident["id"] for incident in list_incidents()]
 
-    def end_sessions(self) -> None:
+    def end_sessions(self, areas: Sequence[Area]) -> None:
         """In each area, let a member with the marked label join the election, and end its session."""
         with ExitStack() as cleanup:
             sessions = []
-            for area in AREAS:
+            for area in areas:
                 client = cleanup.enter_context(connected(self.proxy_address))
                 client.add_auth("digest", BOB_CREDENTIALS)
                 client.create(f"{area.election}/lock-", area.marker("label").encode(), ephemeral=True, sequence=True)
@@ -280,8 +278,10 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     for area in AREAS:
         deployment.exercise(area)
     with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED]
-    deployment.raise_problems([HIDDEN, PROTECTED, *with_problems])
-    deployment.end_sessions()
+    for area in (HIDDEN, PROTECTED, *with_problems):
+        clients[area].create(f"{area.child}/huge", bytes(900_000))
+    deployment.wait_for_incidents(with_problems)
+    deployment.end_sessions([area for area in AREAS if area is not LEAVES_PROTECTED_LATER])
     clients[OPEN].create("/last-change")
     edit = {"data": {"encoding": "text", "value": HIDDEN_LATER.marker("value")}, "version": 1}
     status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
@@ -333,6 +333,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     purged = HIDDEN_LATER.markers(*EVERYTHING) | REDACTED_LATER.markers(*DATA)
     assert canary.find_markers(purged, canary.read_files(deployment.history)).keys() == purged
     deployment.start_bridge(hidden=[HIDDEN, HIDDEN_LATER], redacted=[REDACTED, REDACTED_LATER])
+    deployment.wait_for_incidents([OPEN])
 
     outputs = await deployment.read_everything()
     assert_absent(restricted | purged, outputs)
