@@ -32,7 +32,10 @@ HEALTH = Health(
 @pytest.fixture
 def hub() -> FakeHub:
     hub = FakeHub()
-    security = Health("healthy", "", advice=[SECURITY], counts=[ProblemCount(SECURITY.check, "advice", 1)])
+    skipped = [SkippedChecks("Allow `mntr`.", [CheckName("end-of-life", "End of life")])]
+    security = Health(
+        "healthy", "", advice=[SECURITY], counts=[ProblemCount(SECURITY.check, "advice", 1)], skipped=skipped
+    )
     hub.topics = msgspec.to_builtins({"health": HEALTH, "security": security})
     return hub
 
@@ -47,6 +50,7 @@ async def test_report_includes_security_advice_only_with_the_permission(
     assert msgspec.convert((await viewer.browser.get("/api/health")).json(), Health) == HEALTH
     report = msgspec.convert((await operator.browser.get("/api/health")).json(), Health)
     assert (report.status, report.problems, report.advice) == ("critical", [CRITICAL], [ADVICE, SECURITY])
+    assert [[name.check for name in group.checks] for group in report.skipped] == [["fsync", "end-of-life"]]
 
 
 async def test_status_is_unknown_if_the_bridge_does_not_respond(viewer: SignedInUser, hub: FakeHub) -> None:

@@ -207,7 +207,7 @@ def listen_from(host: str, preferred_port: int, allow_next_port: bool = True) ->
 
 
 RECONNECT_DELAY_SECONDS = 0.1
-READ_TIMEOUT_SECONDS = 5.0
+READ_TIMEOUT_SECONDS = 10.0
 
 TopicValue = TypeVar("TopicValue", bound=msgspec.Struct)
 

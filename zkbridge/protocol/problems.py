@@ -169,13 +169,17 @@ class Health(Message, frozen=True):
 
     def with_security(self, security: Health) -> Health:
         """Return a copy to which the contents of the ``security`` topic are appended."""
+        skipped = {group.reason: group for group in self.skipped}
+        for group in security.skipped:
+            earlier = skipped[group.reason].checks if group.reason in skipped else []
+            skipped[group.reason] = replace(group, checks=earlier + group.checks)
         return replace(
             self,
             advice=self.advice + security.advice,
             omitted_count=self.omitted_count + security.omitted_count,
             counts=self.counts + security.counts,
             passed=self.passed + security.passed,
-            skipped=self.skipped + security.skipped,
+            skipped=list(skipped.values()),
         )
 
 
