@@ -26,7 +26,11 @@ class Cluster(SimulatedCluster):
         super().__init__(lab=False, **({"now": previous.now + 60_000} if previous else {}))  # type: ignore[arg-type]
         self.monitor = FakeMonitor(self.features)
         self.events: list[Event] = []
-        self.context.event_observed.connect(lambda event: event.problem and self.events.append(event))
+        self.context.event_observed.connect(self._add_event)
+
+    def _add_event(self, event: Event) -> None:
+        if event.problem:
+            self.events.append(event)
 
     def observe(self, seconds: int, *problems: Problem) -> list[Problem]:
         """Let the checks report ``problems`` for some time, and return the published ones."""
@@ -59,7 +63,9 @@ def test_condition_must_hold_without_interruption_for_the_pending_period(cluster
 
 def test_recurrence_during_the_recovery_period_continues_the_incident(cluster: Cluster) -> None:
     (problem,) = cluster.observe(6, make_slow())
-    assert cluster.observe(3) == cluster.observe(1, make_slow()) == [problem]
+    (recovering,) = cluster.observe(3)
+    assert recovering.resolved_at and cluster.value("health").summary == f"No longer observed: {problem.message}"
+    assert cluster.observe(1, make_slow()) == [problem]
     cleared_at = cluster.now + 1_000
     assert not cluster.observe(4)
     (incident,) = cluster.incidents

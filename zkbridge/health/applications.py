@@ -20,7 +20,7 @@ from zkbridge.runtime.context import Context
 
 APPLICATION = Check(
     "application",
-    "Applications",
+    "Application",
     "application",
     impact="The application has less redundancy or capacity than usual. Another failure may make it unavailable.",
     remedy="Open the application to see which members are affected. Check their logs, and restart those that have "

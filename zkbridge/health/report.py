@@ -7,6 +7,8 @@ import logging
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 
+from msgspec.structs import replace
+
 from zkbridge.health.check import NEEDS_WHITELIST, WHITELIST_LINE, Check, CheckResult, Monitor
 from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms, Sources
@@ -130,6 +132,11 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
     Args:
         unknown_reason: Why the cluster cannot be called healthy even if it has no problems, or ''.
     """
+    # During the recovery period, a message in the present tense would be false.
+    ranked = [
+        replace(problem, message=f"No longer observed: {problem.message}") if problem.resolved_at else problem
+        for problem in ranked
+    ]
     problems = [problem for problem in ranked if problem.severity != "advice"]
     advice = [problem for problem in ranked if problem.severity == "advice"]
     not_passed = {problem.check for problem in ranked}

@@ -25,13 +25,12 @@ class _Entry(msgspec.Struct):
     """A pending or active problem.
 
     Attributes:
-        better_since_ms: Since when the check has reported a lower severity, or no problem.
+        problem: Its ``resolved_at`` is set during the recovery period.
         worse_since_ms: Since when the check has reported a higher severity.
         explained_at_ms: The last time at which the problem had an active cause.
     """
 
     problem: Problem
-    better_since_ms: Ms | None = None
     worse_since_ms: Ms | None = None
     explained_at_ms: Ms = 0
 
@@ -64,8 +63,9 @@ class ProblemTracker:
 
         def restore(problems: dict[str, Problem], observed_until_ms: Ms) -> None:
             for problem in problems.values():
-                unconfirmed = replace(problem, unconfirmed_since=problem.unconfirmed_since or observed_until_ms)
-                self._entries.setdefault(problem.id, _Entry(unconfirmed))
+                entry = _Entry(problem)
+                _mark_unconfirmed(entry, 0, observed_until_ms)
+                self._entries.setdefault(problem.id, entry)
 
         records.register(Collection("problems", Problem, list_records, restore, lambda: self.active))
 
@@ -89,7 +89,7 @@ class ProblemTracker:
         for problem_id, entry in list(self._entries.items()):
             result = results_by_check.get(entry.problem.check)
             if result is None and has_all_checks:
-                entry.better_since_ms = now_ms
+                entry.problem = replace(entry.problem, resolved_at=now_ms)
                 has_ended = True
             elif result is None or (problem_id not in observed and not result.would_report(entry.problem.subject)):
                 has_ended = _mark_unconfirmed(entry, result.check.pending_ms if result else 0, now_ms)
@@ -98,7 +98,7 @@ class ProblemTracker:
             if has_ended:
                 del self._entries[problem_id]
                 if entry.problem.state == "active":
-                    resolved.append(replace(entry.problem, state="resolved", resolved_at=entry.better_since_ms))
+                    resolved.append(replace(entry.problem, state="resolved"))
 
         # Causes come first, so that their effects can join their incidents.
         for problem in sorted(observed.values(), key=lambda problem: bool(problem.caused_by)):
@@ -111,12 +111,13 @@ class ProblemTracker:
 
     def _observe(self, entry: _Entry, observed: Problem | None, check: Check, now_ms: Ms) -> bool:
         """Apply what the check has found about the entry's subject. Return whether the problem has ended."""
-        known = entry.problem = replace(entry.problem, unconfirmed_since=None)
+        known = entry.problem
         change = SEVERITIES.index(observed.severity) - SEVERITIES.index(known.severity) if observed else -1
-        entry.better_since_ms = (entry.better_since_ms or now_ms) if change < 0 else None
+        cleared_at_ms = (known.resolved_at or now_ms) if change < 0 else None
+        entry.problem = replace(known, unconfirmed_since=None, resolved_at=cleared_at_ms)
         entry.worse_since_ms = (entry.worse_since_ms or now_ms) if change > 0 else None
         if known.state == "active":
-            if entry.better_since_ms is not None and now_ms - entry.better_since_ms < check.recovery_ms:
+            if cleared_at_ms is not None and now_ms - cleared_at_ms < check.recovery_ms:
                 return False
             if entry.worse_since_ms is not None and not self._has_lasted(entry.worse_since_ms, check, now_ms):
                 return False
@@ -128,7 +129,7 @@ class ProblemTracker:
             observed, state=known.state, since=since, caused_by=known.caused_by, incident=known.incident
         )
         if change:
-            entry.better_since_ms = entry.worse_since_ms = None
+            entry.worse_since_ms = None
         return False
 
     def _advance(self, entry: _Entry, caused_by: str, check: Check, now_ms: Ms) -> None:
@@ -169,6 +170,6 @@ class ProblemTracker:
 def _mark_unconfirmed(entry: _Entry, pending_ms: float, now_ms: Ms) -> bool:
     """Record that the check has no data. Return whether the problem is still pending, and should be given up."""
     since_ms = entry.problem.unconfirmed_since or now_ms
-    entry.problem = replace(entry.problem, unconfirmed_since=since_ms)
-    entry.better_since_ms = entry.worse_since_ms = None
+    entry.problem = replace(entry.problem, unconfirmed_since=since_ms, resolved_at=None)
+    entry.worse_since_ms = None
     return entry.problem.state == "pending" and now_ms - since_ms >= pending_ms

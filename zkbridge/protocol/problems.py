@@ -69,7 +69,7 @@ class Problem(Message, frozen=True):
         limit_reached_at: When the value is expected to reach the limit. This is an estimate unless the limit is a date.
         since: When Zooscope first observed the condition.
         unconfirmed_since: Set while the check lacks the data to tell whether the problem persists.
-        resolved_at: When the condition cleared.
+        resolved_at: When the condition cleared. An active problem has it during the recovery period.
         caused_by: The ID of an active problem that explains this one. This one is then not notified separately.
         incident: The ID of the incident that the problem belongs to. Advice has none.
     """

@@ -105,7 +105,10 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
 
         ensemble.kill(diverged)
         result = await compare(bridge)
-        unconfirmed = [problem for problem in bridge.features.health.report.problems if problem.unconfirmed_since]
+        problems = bridge.features.health.report.problems
+        unconfirmed = [
+            problem for problem in problems if problem.check == result.check.id and problem.unconfirmed_since
+        ]
         assert sorted(problem.subject for problem in unconfirmed) == [*expected, "ensemble"]
         assert f"Server {diverged} was not compared" in result.skip_reason
 
