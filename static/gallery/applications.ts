@@ -42,7 +42,6 @@ function productionCluster(applications: Groups, overrides: SampleParts = {}): S
     ensemble: fiveServers(),
     // The diagram is empty, because no application is open.
     diagram: buildDiagram([], { group: "" }),
-    topics: { alerts: { rules: {}, firing: {} } },
     ...overrides,
   };
 }

@@ -1,17 +1,19 @@
-// Sample results of the health checks. A finding is a problem that a check has found.
-import type { Finding, FindingTrend, Health } from "../src/live/protocol";
+// Sample problems, incidents, events and receivers.
+import type { IncidentReport } from "../src/api/endpoints";
+import type { Alerts, Event, Health, Incident, Problem, ProblemTrend } from "../src/live/protocol";
 import type { TopicStore } from "../src/live/store";
 import { encode, type TopicKey } from "../src/live/topics";
-import { NOW } from "./samples";
+import { NOW } from "./builders/clock";
+import type { RequestHandler } from "./fake_api";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 const MIB = 2 ** 20;
 const TREND_SAMPLE_COUNT = 61;
 
-type FindingFields = Pick<Finding, "check" | "title" | "severity" | "subject_kind" | "subject" | "message">;
+type ProblemFields = Pick<Problem, "check" | "title" | "severity" | "subject_kind" | "subject" | "message">;
 
-function buildFinding(fields: FindingFields & Partial<Finding>): Finding {
+function buildProblem(fields: ProblemFields & Partial<Problem>): Problem {
   return {
     id: `${fields.check}:${fields.subject}`,
     impact:
@@ -21,13 +23,14 @@ function buildFinding(fields: FindingFields & Partial<Finding>): Finding {
       "Compress the data or split it over several znodes. Otherwise raise `jute.maxbuffer` on all servers " +
       "and Java clients, and set `jute_maxbuffer` in Zooscope to match.",
     docs: `/health/reference#${fields.check}`,
+    state: "active",
     since: NOW - 20 * MINUTE_MS,
     ...fields,
   };
 }
 
-export const FINDINGS = {
-  session: buildFinding({
+export const PROBLEMS = {
+  session: buildProblem({
     check: "session-close-size",
     title: "Session close size",
     severity: "critical",
@@ -48,7 +51,7 @@ export const FINDINGS = {
     snippet: "-Dzookeeper.closeSessionTxn.enabled=false",
     measurement: { value: 2.36 * MIB, unit: "bytes", limit: 2 * MIB, limit_source: "assumed" },
   }),
-  data: buildFinding({
+  data: buildProblem({
     check: "znode-data-size",
     title: "Znode data size",
     severity: "warning",
@@ -58,18 +61,31 @@ export const FINDINGS = {
     measurement: { value: 0.86 * MIB, unit: "bytes", limit: MIB, limit_source: "configured" },
     limit_reached_at: NOW + 9.5 * DAY_MS,
   }),
-  certificate: buildFinding({
-    check: "certificate-expiry",
-    title: "Certificate expiry",
+  outage: buildProblem({
+    check: "ensemble-unavailable",
+    title: "Ensemble unavailable",
+    severity: "critical",
+    subject_kind: "ensemble",
+    subject: "ensemble",
+    message: "The ensemble has no quorum: it needs 2 of 3, has 1.",
+    evidence: "Server 1 reports that it is not serving.",
+    impact: "Clients can neither read nor write.",
+    remedy: "Start the servers that are down.",
+    incident: "1",
+  }),
+  server: buildProblem({
+    check: "server-unavailable",
+    title: "Server unavailable",
     severity: "warning",
     subject_kind: "server",
     subject: "2",
-    message: "The certificate of server 2 expires on 2026-03-15 at 22:42 UTC.",
-    impact: "Once the certificate has expired, clients cannot connect to this server with TLS.",
-    remedy: "Renew the certificate in `ssl.keyStore.location`, and restart the server.",
-    limit_reached_at: NOW + 12.5 * DAY_MS,
+    message: "Server 2 is unreachable from Zooscope: connection refused.",
+    impact: "The ensemble tolerates one failure less.",
+    remedy: "Check that the server is running.",
+    caused_by: "ensemble-unavailable:ensemble",
+    incident: "1",
   }),
-  silenced: buildFinding({
+  silenced: buildProblem({
     check: "child-list-size",
     title: "Child list size",
     severity: "critical",
@@ -85,10 +101,10 @@ export const FINDINGS = {
     measurement: { value: 2.14 * MIB, unit: "bytes", limit: MIB, limit_source: "assumed" },
     silence: { reason: "The cleanup is scheduled for Monday.", author: "ann", expires_at: NOW + 2 * DAY_MS },
   }),
-  acl: buildFinding({
+  acl: buildProblem({
     check: "world-writable",
     title: "World-writable znodes",
-    severity: "warning",
+    severity: "advice",
     subject_kind: "znode",
     subject: "/kafka",
     message: "Anyone has write, create, delete and admin permission on 3,118 znodes in this subtree.",
@@ -100,73 +116,117 @@ export const FINDINGS = {
   }),
 };
 
-export function indexFindings(...findings: Finding[]): Record<string, Finding> {
-  return Object.fromEntries(findings.map((finding) => [finding.id, finding]));
+/** Builds the report that the bridge would publish for these problems, which must be in its order. */
+export function buildHealth(...problems: Problem[]): Health {
+  const first = problems.find(({ silence }) => !silence);
+  return {
+    status: (first?.severity as Health["status"] | undefined) ?? "healthy",
+    summary: first?.message ?? "No problems found. 3 checks passed.",
+    problems,
+    counts: problems.map(({ check, severity, silence }) => ({ check, severity, count: silence ? 0 : 1 })),
+    passed: [
+      { check: "sequence-counter", title: "Sequence counter" },
+      { check: "tree-depth", title: "Tree depth" },
+      { check: "even-voters", title: "Number of voters" },
+    ],
+    skipped: [
+      {
+        reason: "The servers do not allow the required four-letter words.",
+        snippet: "4lw.commands.whitelist=srvr,mntr,conf",
+        checks: [
+          { check: "purge", title: "Snapshot purging" },
+          { check: "slow-fsync", title: "Slow fsync" },
+        ],
+      },
+      {
+        reason: "The comparison runs only on request.",
+        scan: "replicas",
+        checks: [{ check: "replicas", title: "Replica consistency" }],
+      },
+    ],
+  };
 }
 
-const HEALTHY: Health = {
-  passed: [
-    { check: "sequence-counter", title: "Sequence counter" },
-    { check: "tree-depth", title: "Tree depth" },
-    { check: "voter-count", title: "Number of voters" },
-  ],
-  skipped: [
+const OUTAGE_START = NOW - 10 * MINUTE_MS;
+
+/** The events of an outage, newest first. */
+export const EVENTS = (
+  [
     {
-      check: "purge",
-      title: "Snapshot purging",
-      reason: "Add `conf` to `4lw.commands.whitelist`, or set `admin_port`.",
+      kind: "znodes-created",
+      at: 90,
+      earliest: 81,
+      path: "/dubbo",
+      message: "9,200 znodes were created under `/dubbo`.",
     },
-    {
-      check: "replicas",
-      title: "Replica consistency",
-      reason: "The comparison runs only on request.",
-      scan: "replicas",
-    },
-  ],
+    { kind: "server-serving", at: 15, server: "2", message: "Server 2 is serving as a follower." },
+    { kind: "leader-elected", at: 10, earliest: 9, server: "1", message: "Server 1 became the leader (epoch 2)." },
+    { kind: "problem-started", at: 6, incident: "1", message: "Problem started: The ensemble has no quorum." },
+    { kind: "server-unreachable", at: 0, server: "2", message: "Server 2 (leader) became unreachable from Zooscope." },
+  ] as const
+).map((fields): Event => {
+  const earliestSeconds = "earliest" in fields ? fields.earliest : fields.at;
+  const times = { at: OUTAGE_START + fields.at * 1000, earliest: OUTAGE_START + earliestSeconds * 1000 };
+  return { ...fields, ...times, id: fields.kind, source: "probe" };
+});
+
+const INCIDENT: Incident = {
+  id: "1",
+  since: OUTAGE_START,
+  until: OUTAGE_START + 10_000,
+  problem: PROBLEMS.outage,
+  related: [PROBLEMS.server],
 };
 
-export const HEALTH_SAMPLES = {
-  healthy: { health: HEALTHY, security: { passed: [{ check: "version", title: "Known vulnerabilities" }] } },
-  scanning: {
-    health: {
-      ...HEALTHY,
-      scans: { replicas: { state: "running", started_at: NOW, znodes_read: 4_200, znodes_expected: 12_000 } },
-    },
-    security: {},
+/** Responds with the report of the incident "1". */
+export const incidentHandler: RequestHandler = ({ pathname }): IncidentReport | undefined => {
+  if (pathname !== "/api/incidents/1") return undefined;
+  const [since, until] = [OUTAGE_START - MINUTE_MS, OUTAGE_START + MINUTE_MS];
+  const points = Array.from({ length: 120 }, (_, second): [number, number, number, number] => {
+    const rate = second >= 60 && second < 70 ? 0 : 200 + (second % 7);
+    return [Math.floor(since / 1000 + second) * 1000, rate, rate, rate];
+  });
+  const charts = { step: 1000, series: [{ kind: "rate" as const, server: "", points }] };
+  return { incident: INCIDENT, since, until, events: EVENTS.slice(1).toReversed(), charts };
+};
+
+export const ALERTS: Alerts = {
+  rules: { lag: { kind: "lag", severity: "warning", description: "a server is more than 100 transactions behind" } },
+  routes: [{}],
+  receivers: {
+    ops: { state: "ok" },
+    pager: { state: "failing", queued: 3, dropped: 2, since: NOW - 40_000, error: "connection refused" },
   },
-  failing: {
-    health: {
-      ...HEALTHY,
-      findings: indexFindings(FINDINGS.silenced, FINDINGS.certificate, FINDINGS.data, FINDINGS.session),
-      incidents: [
-        {
-          kind: "sessions-expired",
-          at: NOW - 8 * MINUTE_MS,
-          message: "14 sessions expired within a minute.",
-          possible_causes: [
-            {
-              at: NOW - 9 * MINUTE_MS,
-              check: "slow-fsync",
-              message: "Slow fsync: Server 2 took 7 s to sync its transaction log.",
-            },
-          ],
-        },
-      ],
-    },
-    security: {
-      findings: indexFindings(FINDINGS.acl),
-      scans: { acls: { state: "finished", started_at: NOW - MINUTE_MS, finished_at: NOW, znodes_read: 12_000 } },
-    },
-  },
-} satisfies Record<string, HealthSample>;
+  changed_at: NOW - DAY_MS,
+};
 
 export interface HealthSample {
   health: Health;
   security?: Health;
 }
 
+export const HEALTH_SAMPLES = {
+  healthy: { health: buildHealth(), security: { status: "healthy", summary: "" } },
+  unknown: { health: { ...buildHealth(), status: "unknown", summary: "Zooscope is not allowed to read `/`." } },
+  failing: {
+    health: buildHealth(
+      PROBLEMS.outage,
+      PROBLEMS.server,
+      PROBLEMS.session,
+      { ...PROBLEMS.data, unconfirmed_since: NOW - MINUTE_MS },
+      PROBLEMS.silenced,
+    ),
+    security: {
+      status: "healthy",
+      summary: "",
+      advice: [PROBLEMS.acl],
+      scans: { acls: { state: "finished", started_at: NOW - MINUTE_MS, finished_at: NOW, znodes_read: 12_000 } },
+    },
+  },
+} satisfies Record<string, HealthSample>;
+
 /** Returns one sample per minute for the last hour. The samples grow quadratically from 10% of `value` to `value`. */
-function buildTrend(value: number): FindingTrend {
+function buildTrend(value: number): ProblemTrend {
   const fractions = Array.from({ length: TREND_SAMPLE_COUNT }, (_, index) => index / (TREND_SAMPLE_COUNT - 1));
   return {
     times: fractions.map((fraction) => NOW - (1 - fraction) * 60 * MINUTE_MS),
@@ -181,9 +241,12 @@ export function feedHealth(store: TopicStore, sample: HealthSample): void {
     store.subscribe(topic, () => {});
     store.handleFrame({ type: "snapshot", topic, epoch: 1, seq: 1, data });
   };
-  feed("health", { current: true, ...sample.health });
+  feed("health", sample.health);
+  feed("alerts", ALERTS);
+  feed("events", { events: EVENTS, has_more: true });
+  feed("incidents", { incidents: [INCIDENT] });
   if (sample.security) feed("security", sample.security);
-  for (const { id, measurement } of Object.values(sample.health.findings ?? {})) {
-    if (measurement) feed(`finding?id=${encode(id)}`, buildTrend(measurement.value));
+  for (const { id, measurement } of sample.health.problems ?? []) {
+    if (measurement) feed(`trend?id=${encode(id)}`, buildTrend(measurement.value));
   }
 }

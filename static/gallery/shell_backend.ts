@@ -9,11 +9,11 @@ import { sampleSessions } from "./sessions";
 import { watchesHandler } from "./watches";
 import { createSampleTree } from "./sample_tree";
 import { createSampleApi } from "./sample_api";
-import { ALERTS, feedAlerts } from "./alerts";
+import { incidentHandler } from "./health";
 import { type ChartSample, feedCharts } from "./charts";
 
 /** The pages that show the state of the cluster instead of znodes or sessions. */
-const CLUSTER_STATE_PAGES = ["servers", "alerts", "lab"];
+const CLUSTER_STATE_PAGES = ["servers", "lab"];
 
 interface SampleBackend {
   /** Holds the topics, which are the values that components subscribe to. */
@@ -30,19 +30,17 @@ export function createSampleBackend(
 ): SampleBackend {
   const treeStore = createTreeStore(query);
   const store = CLUSTER_STATE_PAGES.includes(page) ? clusterStateStore : treeStore;
-  if (query.has("plots")) addChartsAndAlerts(store, query);
+  if (query.has("plots")) addCharts(store, query);
   // &refuse=CODE makes every write fail with that problem code.
   const api = createSampleApi(query.get("refuse"));
-  api.handlers.unshift(watchesHandler);
+  api.handlers.unshift(watchesHandler, incidentHandler);
   return { store, api };
 }
 
-function addChartsAndAlerts(store: TopicStore, query: URLSearchParams): void {
+function addCharts(store: TopicStore, query: URLSearchParams): void {
   // &plots=full|gaps|young|empty|problem|average chooses the charts' data, and &servers=7 the number of servers.
   const serverCount = Number(query.get("servers") ?? 3);
   feedCharts(store, serverCount, query.get("plots") as ChartSample);
-  // &alerts=quiet|firing chooses the alerts.
-  feedAlerts(store, ALERTS[query.get("alerts") ?? "quiet"]!);
 }
 
 /** Returns a store that serves the fake znode tree and the sample sessions. */

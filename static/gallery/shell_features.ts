@@ -19,10 +19,10 @@ export function addOptionalFeatures(initialView: ViewState, query: URLSearchPara
   return view;
 }
 
-/** &health=healthy|scanning|failing fills the Health page, the banner and the findings in the inspector. */
+/** &health=healthy|unknown|failing fills the Health page, the banner and the events. &incident=1 opens an incident. */
 function addHealth(view: ViewState, query: URLSearchParams): ViewState {
   feedHealth(view.store, HEALTH_SAMPLES[query.get("health") as keyof typeof HEALTH_SAMPLES]);
-  return withPermissions(view, "health.scan", "health.security", "health.silence");
+  return withPermissions(view, "health.scan", "health.security", "health.silence", "alerts.change");
 }
 
 /** &scenario=running shows a run of a scenario (a scripted experiment), on the lab page and next to the diagram. */

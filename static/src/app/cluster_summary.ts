@@ -9,6 +9,7 @@ import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/render_truncated";
 import { pluralize } from "../format/numbers";
 import type { Group } from "../live/protocol";
+import { isConnected } from "../live/staleness";
 import type { ViewState } from "../live/view";
 import { describeLeadership } from "./describe_leadership";
 import { renderOverheadNote } from "./overhead_note";
@@ -47,10 +48,10 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
       <dt>Tree</dt>
       <dd>${status.znodes ? pluralize(status.znodes, "znode") : "not loaded"}</dd>
       ${
-        status.server
-          ? html`<dt>Connected</dt>
-              <dd>to ${escapeInvisible(status.server)}</dd>`
-          : nothing
+        status.data_directory
+          ? nothing
+          : html`<dt>Zooscope</dt>
+              <dd>${describeConnection(view)}</dd>`
       }
       ${
         applicationName
@@ -74,6 +75,12 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
       shows the keyboard shortcuts.
     </p>
   `;
+}
+
+function describeConnection(view: ViewState): string {
+  if (view.connection.stale) return "connection unknown";
+  const server = isConnected(view) && view.status?.server;
+  return server ? `connected to ${escapeInvisible(server)}` : "not connected";
 }
 
 /** Returns the name of the application that the diagram shows, or "" if there is none to mention. */

@@ -3,6 +3,7 @@ import { clusterUrl, otherClusterUrl } from "../api/urls";
 import { countVoters } from "../features/overview";
 import { escapeInvisible } from "../format/names";
 import { pluralize } from "../format/numbers";
+import { isConnected } from "../live/staleness";
 import type { ViewState, ClusterSummary } from "../live/view";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/on_plain_click";
@@ -47,7 +48,7 @@ function renderClusterHeading(view: ViewState, title: string): TemplateResult {
 }
 
 function getTooltip(view: ViewState): string {
-  const server = view.status?.server;
+  const server = isConnected(view) && view.status?.server;
   const chroot = formatChroot(view);
   const lines = [server && `Connected to ${server}`, chroot && `Paths are relative to the chroot ${chroot}`];
   return lines.filter(Boolean).join("\n");

@@ -10,6 +10,7 @@ import { hasApplicationList, showsApplicationPage } from "../features/overview";
 import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/render_truncated";
 import { nameOf } from "../format/paths";
+import { formatTimeOfDay } from "../format/times";
 import { AppComponent } from "../ui/app_component";
 import { icon } from "../ui/icons";
 import type { Selection } from "../live/location";
@@ -46,7 +47,9 @@ export class Inspector extends AppComponent {
           ${icon("i-x")}
         </button>
       </div>
-      <div class="inspector-body" data-kind=${selection?.kind ?? "overview"}>${renderPane(view)}</div>
+      <div class="inspector-body" data-kind=${selection?.kind ?? "overview"}>
+        ${renderStaleNote(view)}${renderPane(view)}
+      </div>
     `;
   }
 }
@@ -88,6 +91,12 @@ function renderTabs(view: ViewState, tabs: InspectorTabs): TemplateResult {
 function getDiagramTabLabel(view: ViewState, selection: NonNullable<InspectorTabs["diagram"]>): string {
   if (selection.kind === "server") return `server ${escapeInvisible(selection.id)}`;
   return escapeInvisible(view.diagram?.nodes[selection.id]?.name ?? selection.id);
+}
+
+/** Dates a role or a connection while the page receives no updates. The znode pane has a note of its own. */
+function renderStaleNote({ connection, status, selection, now }: ViewState): unknown {
+  if (!connection.stale || !status || selection?.kind === "znode") return nothing;
+  return html`<p class="pane-note"><b>Stale: last known state, from ${formatTimeOfDay(now)}.</b></p>`;
 }
 
 function renderPane(view: ViewState): unknown {

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { MAX_DELAY_MS, SETTLE_DELAY_MS } from "../../src/app/announcer";
 import type { Summary } from "../../src/live/protocol";
 import type { ViewState } from "../../src/live/view";
+import { EVENTS } from "../../gallery/health";
 import { NOW, sample } from "../../gallery/samples";
 import { mount } from "../support/mount";
 
@@ -40,6 +41,15 @@ it("announces an event once its text is stable", async () => {
   expect((await announce(viewWithEvent("node-1 was killed; node-2 leads", NOW + 500 + SETTLE_DELAY_MS))).polite).toBe(
     "node-1 was killed; node-2 leads",
   );
+});
+
+it("announces the latest event of a production cluster, but no changes to znodes", async () => {
+  const page = await mount(html`<zs-announcer></zs-announcer>`, { view: sample("systems-1") });
+  page.services.store.subscribe("events", () => {});
+  await page.setTopic("events", { events: EVENTS });
+  await page.setView({ serverNow: NOW });
+  await page.setView({ serverNow: NOW + SETTLE_DELAY_MS });
+  expect(page.text("[aria-live=polite]")).toBe(EVENTS[1]!.message);
 });
 
 it("announces a text that keeps changing about once per MAX_DELAY_MS", async () => {

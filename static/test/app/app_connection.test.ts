@@ -13,7 +13,7 @@ function sendStatus(backend: FakeBackend, state: "connecting" | "live"): void {
 it("subscribes to its topics", () => {
   const { backend } = startApp();
   expect(backend.topicRequests).toEqual(
-    ["status", "ensemble", "groups", "alerts", "health", "workload", "summary", "diagram", "timeline"].map(
+    ["status", "ensemble", "groups", "health", "workload", "events", "summary", "diagram", "timeline"].map(
       (topic) => `subscribe ${topic}`,
     ),
   );

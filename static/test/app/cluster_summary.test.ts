@@ -27,6 +27,13 @@ it("names the last known leader during an outage", () => {
   }
 });
 
+it("does not name the server of a connection that has been lost", () => {
+  const live = sample("systems-1");
+  expect(renderText(renderClusterSummary(live))).toContain("connected to zk-2:2181");
+  for (const connection of [sample("systems-noquorum").connection, { ...live.connection, state: "STALE" } as const])
+    expect(renderText(renderClusterSummary({ ...live, connection }))).not.toContain("zk-2:2181");
+});
+
 it("excludes the leader and dead nodes from the count of other nodes", () => {
   const view = sample("failover");
   const { diagram } = view;

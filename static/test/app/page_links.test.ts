@@ -18,13 +18,13 @@ function getLabels(selector: string): string[] {
 it("has five tabs, and lists the other pages of a production cluster under More", () => {
   showTabBar({ isLab: false });
   expect(getLabels("nav > a")).toEqual(["Overview", "Znodes", "Servers", "Sessions", "Health"]);
-  expect(getLabels(".more-pages > a")).toEqual(["Alerts", "Usage"]);
+  expect(getLabels(".more-pages > a")).toEqual(["Usage"]);
 });
 
 it("gives the Lab page a tab in the demo, in place of Sessions", () => {
   showTabBar({ isLab: true });
   expect(getLabels("nav > a")).toEqual(["Overview", "Znodes", "Servers", "Health", "Lab"]);
-  expect(getLabels(".more-pages > a")).toEqual(["Sessions", "Alerts", "Usage", "Classroom"]);
+  expect(getLabels(".more-pages > a")).toEqual(["Sessions", "Usage", "Classroom"]);
 });
 
 it("highlights More while one of its pages is open", () => {

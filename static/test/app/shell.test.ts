@@ -68,6 +68,6 @@ it("advances the age of an outage without a new view state", async () => {
   page.view = { ...page.view, serverNow: NOW + 15_000 };
   await waitFor(() => {
     expect(page.text("zs-top-bar")).toContain("STALE 20 s");
-    expect(page.text("zs-connection-banner")).toContain("for 20 s");
+    expect(page.text("zs-banner")).toContain("for 20 s");
   });
 });

@@ -76,10 +76,10 @@ describe("getConnectionStatus", () => {
     expect(getReason(createStatus("live"))).toMatch(/^Watch mode\. .*do not identify the writer/);
   });
 
-  it("does not repeat the name of the state in the reason for a lost quorum", () => {
+  it("gives the bridge's message as the reason for a lost quorum", () => {
     const problem = { code: "no-quorum", message: "The ensemble has no quorum: it needs 2 of 3, has 1.", hint: "" };
     const { reason } = getConnectionStatus(healthyInputs({ status: createStatus("no-quorum", { problem }) }));
-    expect(reason).toBe("The ensemble needs 2 of 3, has 1.");
+    expect(reason).toBe(problem.message);
   });
 
   it("shows a problem as a warning only while the cluster is live", () => {

@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { renderMessage } from "../../format/names";
+import { capitalize } from "../../format/text";
 import { formatPointInTime } from "../../format/times";
 import type { ErrorInfo, Event, Events } from "../../live/protocol";
 import { encode } from "../../live/topics";
@@ -20,6 +21,12 @@ const HISTORY_MARGIN_MS = 5_000;
 /** Whether an event counts changes to znodes. Most of these are routine. */
 export function isBurst({ kind }: Event): boolean {
   return ["znodes-created", "znodes-changed", "znodes-deleted", "acls-changed"].includes(kind);
+}
+
+/** Returns "between 03:12:09 and 03:12:40" if only that much is known about the time of an event, and otherwise "". */
+export function formatInterval({ at, earliest = at }: Pick<Event, "at" | "earliest">, now: number): string {
+  if (at - earliest < MIN_DISPLAYED_INTERVAL_MS) return "";
+  return `between ${formatExactTime(earliest, now)} and ${formatExactTime(at, now)}`;
 }
 
 /** The recent events, newest first. The bridge selects them, and the user can load the others. */
@@ -87,15 +94,13 @@ export function renderEvents(host: AppComponent, events: readonly Event[]): Temp
 
 function renderRow(host: AppComponent, event: Event): TemplateResult {
   const { view } = host;
-  const { at, earliest = at, message = "" } = event;
-  const interval = html`<small>
-    Between ${formatExactTime(earliest, view.now)} and ${formatExactTime(at, view.now)}
-  </small>`;
+  const { at, message = "" } = event;
+  const interval = formatInterval(event, view.now);
   return html`<li data-kind=${event.kind} data-burst=${isBurst(event)}>
     <time>${timeTravelLink(view, at, formatPointInTime(at, view.now))}</time>
     <p>
       ${renderMessage(message)} ${renderSubjectLink(host, event)}
-      ${at - earliest >= MIN_DISPLAYED_INTERVAL_MS ? interval : nothing}
+      ${interval ? html`<small>${capitalize(interval)}</small>` : nothing}
     </p>
   </li>`;
 }
@@ -115,6 +120,6 @@ function renderSubjectLink(host: AppComponent, event: Event): unknown {
   const isOpen = view.page === "overview" && view.group === application;
   if (application && !isOpen) return renderLink(host, { group: application }, "Application", "text-link");
   if (session && event.kind === "session-expired")
-    return renderLink(host, { page: "sessions", params: { tab: "ended", session } }, "Session", "text-link");
+    return renderLink(host, { page: "sessions", params: { tab: "ended", ended: session } }, "Session", "text-link");
   return server ? renderLink(host, { server }, "Server", "text-link") : nothing;
 }

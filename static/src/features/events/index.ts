@@ -1,1 +1,1 @@
-export { EventFeed, isBurst, renderEvents } from "./event_feed";
+export { EventFeed, formatInterval, isBurst, renderEvents } from "./event_feed";

@@ -23,13 +23,14 @@ export function renderSkippedChecks(reports: readonly Health[]): unknown {
   const items = [...new Set(skipped.map(({ reason }) => reason))].map((reason) => {
     const groups = skipped.filter((group) => group.reason === reason);
     const { snippet } = groups[0]!;
+    if (!snippet) return html`<li><b>${listChecks(groups)}</b> ${renderMessage(reason)}</li>`;
     return html`<li>
       <p>${renderMessage(reason)}</p>
-      ${snippet ? renderSnippet(snippet) : nothing}
-      <p class="health-note">${snippet ? "This enables" : "Affects"}: ${listChecks(groups)}</p>
+      ${renderSnippet(snippet)}
+      <p class="health-note">This enables: ${listChecks(groups)}</p>
     </li>`;
   });
-  return renderSection("Skipped checks", items, { count: skipped.flatMap(({ checks }) => checks).length });
+  return renderSection("Skipped checks", items);
 }
 
 /** Lists the scans that have run, and those that a check is waiting for. */
@@ -40,8 +41,8 @@ export function renderScans(reports: readonly Health[]): unknown {
     if (!waiting.length && !reports.some(({ scans }) => scans?.[name])) return nothing;
     const reasons = [...new Set(waiting.map(({ reason }) => reason))].join(" ");
     return html`<li>
-      <p><b>${SCAN_TITLES[name]}</b> <zs-scan-control .name=${name}></zs-scan-control></p>
-      ${reasons ? html`<p class="health-note">${renderMessage(reasons)} Affects: ${listChecks(waiting)}</p>` : nothing}
+      <p class="health-item-header"><b>${SCAN_TITLES[name]}</b> <zs-scan-control .name=${name}></zs-scan-control></p>
+      ${reasons ? html`<p class="health-note">${renderMessage(reasons)} Enables: ${listChecks(waiting)}</p>` : nothing}
     </li>`;
   });
   return items.some((item) => item !== nothing) ? renderSection("Scans", items) : nothing;

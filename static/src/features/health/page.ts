@@ -21,7 +21,7 @@ import "./page.css";
 /** The number of past incidents that are listed until the user asks for more. */
 const INITIAL_INCIDENT_COUNT = 5;
 
-/** The Health page: problems, advice and incidents, next to the coverage of the checks, the receivers and the rules. */
+/** The Health page: problems, advice and incidents, what the checks cover, the receivers and the rules. */
 @customElement("zs-health-page")
 export class HealthPage extends AppComponent {
   private readonly problemId = new QueryParam<string>(this, PROBLEM_PARAM, "");
@@ -53,10 +53,10 @@ export class HealthPage extends AppComponent {
     const reports = getReports(view);
     const count = countProblems(health);
     const columns = html`<div class="health-columns">
-      <div>${this.renderProblems(health, reports)} ${this.renderIncidents()}</div>
+      <div>${this.renderProblems(health, reports)} ${this.renderIncidents()} ${renderSkippedChecks(reports)}</div>
       <div>
-        ${renderSkippedChecks(reports)} ${renderScans(reports)}
-        ${this.isMonitoring ? html`<zs-notifications></zs-notifications>` : nothing} ${renderPassedChecks(reports)}
+        ${this.isMonitoring ? html`<zs-notifications></zs-notifications>` : nothing} ${renderScans(reports)}
+        ${renderPassedChecks(reports)}
       </div>
     </div>`;
     if (view.connection.stale)
@@ -80,14 +80,12 @@ export class HealthPage extends AppComponent {
     const isLinkOutdated = linkedId && ![...problems, ...advice].some(({ id }) => id === linkedId);
     const notes = [
       isLinkOutdated && "The selected problem is not active.",
-      !problems.length && "No active problems.",
       omittedCount && `${formatCount(omittedCount)} more, of the lowest priority, are not listed.`,
     ];
+    const items = renderProblemItems(this.view, problems, this.problemId);
     const adviceNote = this.explainMissingSecurityAdvice() || (advice.length ? "" : "No advice.");
     return [
-      renderSection("Problems", renderProblemItems(this.view, problems, this.problemId), {
-        footer: renderNotes(notes),
-      }),
+      problems.length || isLinkOutdated ? renderSection("Problems", items, { footer: renderNotes(notes) }) : nothing,
       renderSection("Advice", renderProblemItems(this.view, advice, this.problemId), {
         count: advice.length,
         footer: renderNotes([adviceNote]),

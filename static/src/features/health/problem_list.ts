@@ -19,8 +19,9 @@ export function renderProblemItems(view: ViewState, problems: readonly Problem[]
     const { id, severity, title, message, since, caused_by: causeId = "" } = problem;
     const isExpanded = id === expandedId.value;
     const isCaused = ids.has(causeId);
-    // In a data directory, `since` is only when Zooscope opened the files.
-    const age = since === undefined || view.status?.data_directory ? "" : `for ${formatAge(view.now - since)}`;
+    // For advice and in a data directory, `since` is only when Zooscope first looked.
+    const hasAge = since !== undefined && severity !== "advice" && !view.status?.data_directory;
+    const age = hasAge ? `for ${formatAge(view.now - since)}` : "";
     return html`<li class="problem" data-check=${problem.check} data-caused=${isCaused} data-expanded=${isExpanded}>
       <button
         type="button"

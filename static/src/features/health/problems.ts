@@ -56,9 +56,11 @@ export class SubjectProblems extends AppComponent {
   protected override render(): unknown {
     const items = getSubjectProblems(this.view, this.kind, this.subject).map((problem) => {
       const { severity, title, message } = problem;
+      // An application's own status line already has the text of its built-in check.
+      const text = problem.check === "application" ? nothing : renderMessage(message);
       return html`<li data-health=${severity}>
         <p>${renderStatusLabel(severity)} <b>${escapeInvisible(title)}</b> ${renderStateTags(problem)}</p>
-        <p>${renderMessage(message)} ${renderLink(this, getProblemTarget(problem), "What to do", "health-link")}</p>
+        <p>${text} ${renderLink(this, getProblemTarget(problem), "What to do", "health-link")}</p>
       </li>`;
     });
     if (!items.length) return nothing;

@@ -7,6 +7,7 @@ import { formatCount } from "../../format/numbers";
 import { applyTypography } from "../../format/text";
 import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
 import type { Diagram, Node } from "../../live/protocol";
+import { isConnected } from "../../live/staleness";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock_controller";
@@ -82,7 +83,7 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
   const facts: [string, unknown][] = [
     ["Session", node.session && html`<span class="mono">${escapeInvisible(node.session)}</span>`],
     ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick ?? 0)],
-    [node.state === "alive" ? "Connected" : "Last server", hasSession && renderServer(view, node)],
+    [node.state === "alive" && isConnected(view) ? "Connected" : "Last server", hasSession && renderServer(view, node)],
     ["Network", networkFault && html`<b class="broken-link">${networkFault}</b>`],
     ["Ephemerals", renderEphemerals(view, node)],
     ["Watches", renderWatches(view, node, diagram)],

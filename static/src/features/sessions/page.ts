@@ -7,6 +7,7 @@ import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import "../tracing";
 import { renderWatchesPanel, WatchQuery } from "../znodes";
+import "./ended_sessions";
 import { formatChurn, formatSessionTotals } from "./labels";
 import { SessionListParams } from "./list_params";
 import { SessionListToolbar } from "./list_toolbar";
@@ -19,11 +20,12 @@ import "./expiry_countdown.css";
 import "./session_details";
 import "./cards.css";
 
-const TABS = ["sessions", "writers", "watches", "tracing"] as const;
+const TABS = ["sessions", "ended", "writers", "watches", "tracing"] as const;
 type SessionsTab = (typeof TABS)[number];
 
 const TAB_LABELS: Record<SessionsTab, string> = {
   sessions: "Sessions",
+  ended: "Ended",
   writers: "Top writers",
   watches: "Watches",
   tracing: "Client tracing",
@@ -31,7 +33,7 @@ const TAB_LABELS: Record<SessionsTab, string> = {
 
 const DATA_DIRECTORY_NOTE = "Sessions without ephemeral znodes appear only under Top writers.";
 
-/** The sessions page: a summary, and tabs for the session list, the top writers, watches and client tracing. */
+/** The sessions page: a summary, and tabs for open and ended sessions, the top writers, watches and client tracing. */
 @customElement("zs-sessions-page")
 export class SessionsPage extends AppComponent {
   private readonly tab = new QueryParam<SessionsTab>(this, "tab", "sessions", TABS);
@@ -107,6 +109,7 @@ export class SessionsPage extends AppComponent {
   private renderTabs(): TemplateResult {
     const availability = {
       sessions: true,
+      ended: !this.view.status?.data_directory,
       writers: true,
       watches: this.canReadWatches,
       tracing: Boolean(this.tracing.value?.address),
@@ -122,6 +125,8 @@ export class SessionsPage extends AppComponent {
 
   private renderCurrentTab(): TemplateResult {
     const tab = this.tab.value;
+    if (tab === "ended")
+      return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-ended-sessions></zs-ended-sessions>`;
     if (tab === "writers")
       return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-top-writers></zs-top-writers>`;
     if (tab === "watches" && this.canReadWatches)

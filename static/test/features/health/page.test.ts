@@ -1,127 +1,147 @@
-// A finding is a problem that a check has found. `FINDINGS` supplies the fields that a test does not care about.
+import { html } from "lit";
 import { describe, expect, it } from "vitest";
-import { FINDINGS, indexFindings } from "../../../gallery/health";
+import { FakeApi } from "../../../gallery/fake_api";
+import { buildHealth, HEALTH_SAMPLES, type HealthSample, incidentHandler, PROBLEMS } from "../../../gallery/health";
 import { NOW } from "../../../gallery/samples";
-import type { Finding } from "../../../src/live/protocol";
-import { mount } from "../../support/mount";
-import { mountPage, PAGE } from "./mount_page";
+import "../../../src/features/health/page";
+import { mount, type MountOptions } from "../../support/mount";
+import { mountWithHealth } from "./support";
 
-const MIB = 2 ** 20;
-const DAY_MS = 86_400_000;
+const PAGE = html`<zs-health-page></zs-health-page>`;
+const { failing, healthy, unknown } = HEALTH_SAMPLES;
 
-const passedCheck = (title: string) => ({ check: title, title });
-const skippedCheck = (title: string) => ({ check: title, title, reason: "Not configured." });
+function mountPage(sample: HealthSample, options: MountOptions = {}) {
+  const server = new FakeApi();
+  server.handlers.push(incidentHandler, ({ method }) => (method === "POST" ? {} : undefined));
+  return mountWithHealth(PAGE, sample, { url: "/health", server, ...options });
+}
 
-describe("HealthPage with health and security findings", () => {
-  const overLimit: Finding = {
-    ...FINDINGS.session,
-    title: "Session close size",
-    severity: "critical",
-    subject: "0x1000a3f2c40017",
-    subject_name: "rpc-gateway-4",
-    measurement: { value: 1.18 * MIB, unit: "bytes", limit: MIB, limit_source: "assumed" },
-  };
-  const nearingLimit: Finding = {
-    ...FINDINGS.data,
-    title: "Znode data size",
-    severity: "warning",
-    subject: "/config",
-    measurement: { value: 0.86 * MIB, unit: "bytes", limit: MIB, limit_source: "configured" },
-    limit_reached_at: NOW + 9.5 * DAY_MS,
-  };
-  const withDeadline: Finding = {
-    ...FINDINGS.certificate,
-    title: "Certificate expiry",
-    severity: "warning",
-    subject_kind: "server",
-    subject: "2",
-    limit_reached_at: NOW + 12.5 * DAY_MS,
-  };
-  const insecure: Finding = { ...FINDINGS.acl, title: "World-writable znodes", severity: "warning", subject: "/kafka" };
-  const silenced: Finding = {
-    ...FINDINGS.silenced,
-    title: "Child list size",
-    severity: "critical",
-    subject: "/providers",
-    measurement: { value: 2.14 * MIB, unit: "bytes", limit: MIB, limit_source: "assumed" },
-    silence: { reason: "Cleanup is planned.", author: "ann", expires_at: NOW + DAY_MS },
-  };
-  const findings = indexFindings(silenced, withDeadline, nearingLimit, overLimit);
-  const security = { findings: indexFindings(insecure) };
-
-  it("lists them by urgency, with the silenced ones last", async () => {
-    const page = await mountPage({ health: { findings }, security });
-    // The columns are the severity, the check, its subject, the share of the limit, and the time left, rounded down.
-    expect(page.texts(".finding-row")).toEqual([
-      "Critical Session close size 0x1000a3f2c40017 rpc-gateway-4 118% exceeded",
-      // The time at which a growing measurement reaches its limit is an estimate, hence "about".
-      "Warning Znode data size /config 86% about 9 days",
-      // Without a measurement, the time is an exact deadline.
-      "Warning Certificate expiry server 2 12 days",
-      "Warning World-writable znodes /kafka",
-      "Critical Child list size silenced /providers 214% exceeded",
-    ]);
+describe("the status", () => {
+  it("is unknown before any results arrive", async () => {
+    expect((await mount(PAGE)).text("h1")).toBe("Unknown");
   });
 
-  it("counts them by severity in the heading, including the silenced ones", async () => {
-    const page = await mountPage({ health: { findings }, security });
-    expect(page.text("h1")).toBe("2 critical findings and 3 warnings");
+  it("is the bridge's, even if checks have passed and there are no problems", async () => {
+    expect((await mountPage(unknown)).text("header")).toBe("Unknown Zooscope is not allowed to read /.");
   });
 
-  it("counts the checks by result", async () => {
-    const passed = ["Sequence counter", "Tree depth", "Number of voters"].map(passedCheck);
-    const skipped = ["Snapshot purging", "Replica consistency"].map(skippedCheck);
-    // Each of the five findings comes from a different check.
-    const page = await mountPage({ health: { findings, passed, skipped }, security });
-    expect(page.text("header p")).toBe("10 checks: 5 with findings, 3 passed and 2 skipped. 1 finding is silenced.");
+  it("is unknown while the page receives no updates", async () => {
+    const page = await mountPage(healthy);
+    expect(page.text("h1")).toBe("Healthy");
+    await page.setView({ connection: { state: "BRIDGE DOWN", since: NOW, reason: "", stale: true } });
+    expect(page.text("h1")).toBe("Unknown");
   });
 });
 
-describe("HealthPage", () => {
-  it("lists recent incidents with their possible causes", async () => {
-    const cause = { at: NOW - 2_000, check: "slow-fsync", message: "Slow fsync on server 2." };
+describe("the problems", () => {
+  it("keep the bridge's order, with caused problems under their cause and advice apart", async () => {
+    const page = await mountPage(failing);
+    expect(page.texts("[aria-label=Problems] .problem-title")).toEqual([
+      "Ensemble unavailable",
+      "Caused by the problem above: Server unavailable",
+      "Session close size",
+      "Znode data size unconfirmed",
+      "Child list size silenced",
+    ]);
+    expect(page.texts("[aria-label=Advice] .problem-title")).toEqual(["World-writable znodes"]);
+  });
+
+  it("expand to show the measurement, its trend and a link to the subject", async () => {
+    const page = await mountPage(failing);
+    await page.click("Znode data size");
+    expect(page.services.query.getParam("problem")).toBe(PROBLEMS.data.id);
+    expect(page.text(".problem-note")).toContain("Unconfirmed since");
+    expect(page.text(".problem-measurement")).toContain("Estimate: reaches the limit in about 9 days");
+    expect(page.find(".trend-canvas").getAttribute("aria-label")).toBe("Trend: from 88.1 KiB to 881 KiB in 1 h.");
+    await page.click("Open znode");
+    expect(page.commands).toEqual([
+      { type: "navigate", page: "znodes" },
+      { type: "select", selection: { kind: "znode", path: "/config" } },
+    ]);
+  });
+
+  it("do not substitute another problem for a linked one that has resolved", async () => {
+    const page = await mountPage(failing, { url: "/health?problem=quota%3A%2Fa" });
+    expect(page.text()).toContain("The selected problem is not active.");
+    expect(page.texts(".problem-details")).toEqual([]);
+  });
+
+  it("can be silenced with a reason, by default for one day", async () => {
+    const page = await mountPage(failing);
+    await page.click("Session close size");
+    await page.click("Silence…");
+    expect(page.find<HTMLButtonElement>("[type=submit]").disabled).toBe(true);
+    await page.fill("Reason", " Known leak ");
+    page.find("[type=submit]").click();
+    await page.settle();
+    await page.click("Child list size");
+    await page.click("Unsilence");
+    expect(page.server.requests.map(({ pathname, body }) => [pathname, body])).toEqual([
+      ["/api/health/silence", { problem: PROBLEMS.session.id, reason: "Known leak", duration_seconds: 86_400 }],
+      ["/api/health/unsilence", { problem: PROBLEMS.silenced.id }],
+    ]);
+  });
+
+  it("offer to accept lost data", async () => {
     const page = await mountPage({
-      health: {
-        incidents: [
-          { kind: "sessions-expired", at: NOW - 1_000, message: "14 sessions expired.", possible_causes: [cause] },
-        ],
-      },
+      health: buildHealth({ ...PROBLEMS.outage, check: "data-loss", title: "Data loss" }),
     });
-    expect(page.text("[aria-label='Recent incidents']")).toMatch(/14 sessions expired.*Possible causes.*fsync/);
+    await page.click("Data loss");
+    await page.click("Accept current state");
+    expect(page.commands).toEqual([{ type: "run-action", method: "ensemble.accept", id: "" }]);
   });
 
-  it("counts a skipped check with findings once, and gives checks with the same reason one row", async () => {
-    // Two checks were skipped. The session check also has a finding, so it counts as incomplete rather than skipped.
-    const skipped = [FINDINGS.session, FINDINGS.data].map(({ check, title }) => ({ check, title, reason: "Stale." }));
-    const page = await mountPage({ health: { findings: indexFindings(FINDINGS.session), skipped } });
-    expect(page.text("header p")).toContain("2 checks: 1 with findings (1 incomplete), 0 passed and 1 skipped.");
-    expect(page.texts("[aria-label='Skipped or incomplete'] dd")).toEqual(["Stale."]);
+  it("offer no actions to a viewer, and say that security checks are missing", async () => {
+    const page = await mountPage({ health: failing.health }, { view: { permissions: new Set() } });
+    await page.click("Session close size");
+    expect(page.text()).not.toMatch(/Silence…|Run now|Add rule|Send test/);
+    expect(page.text("[aria-label=Advice]")).toContain("Security checks are not shown to your role.");
+  });
+});
+
+describe("the skipped checks", () => {
+  it("are one item per reason across both reports, with the setting that enables them", async () => {
+    const skipped = [{ ...healthy.health.skipped![0]!, checks: [{ check: "version", title: "Version" }] }];
+    const page = await mountPage({ ...healthy, security: { ...healthy.security, skipped } });
+    expect(page.texts("[aria-label='Skipped checks'] code")).toEqual(["4lw.commands.whitelist=srvr,mntr,conf"]);
+    expect(page.text("[aria-label='Skipped checks']")).toContain("enables: Snapshot purging, Slow fsync, Version.");
   });
 
-  it("reports unknown health before any results arrive", async () => {
-    const page = await mount(PAGE);
-    expect(page.text("h1")).toBe("Health unknown");
+  it("start a scan, show its progress and cancel it", async () => {
+    const page = await mountPage(healthy);
+    const runButton = page.button("Run now");
+    await page.click("Run now");
+    const progress = { state: "running", started_at: NOW, znodes_read: 4_200, znodes_expected: 12_000 };
+    await page.setTopic("health", { ...healthy.health, scans: { replicas: progress } });
+    // In the app, a new health report causes a render. Here, the test has to trigger it.
+    await page.setView({});
+    expect(page.text("zs-scan-control")).toBe("Read 4,200 of 12,000 znodes. Cancel");
+    expect(page.button("Cancel"), "the button must be reused, so that it keeps the focus").toBe(runButton);
+    await page.click("Cancel");
+    expect(page.server.requests).toMatchObject([
+      { pathname: "/api/health/scan", body: { scan: "replicas" } },
+      { pathname: "/api/health/scan/cancel", body: { scan: "replicas" } },
+    ]);
+  });
+});
+
+describe("an incident", () => {
+  it("opens from the list, with its related problems, events, charts and export", async () => {
+    const page = await mountPage(healthy);
+    page.find("[aria-label='Past incidents'] a").click();
+    await page.settle();
+    await page.settle();
+    expect(location.search).toBe("?incident=1");
+    expect(page.text("h1")).toBe("Incident: Ensemble unavailable");
+    expect(page.text("[aria-label='Related problems']")).toContain(PROBLEMS.server.message);
+    expect(page.find(".events li").dataset["kind"]).toBe("server-unreachable");
+    // The columns are the last, the lowest, the mean and the highest value.
+    expect(page.texts(".charts-table td")).toEqual(["200", "0", "186", "206"]);
+    expect(page.find("a[download]").getAttribute("href")).toBe("/api/incidents/1/export");
   });
 
-  it("reports unknown health if every check was skipped", async () => {
-    const page = await mountPage({ health: { skipped: [skippedCheck("Snapshot purging")] } });
-    expect(page.text("h1")).toBe("Health unknown");
-  });
-
-  it("reports unknown health if the results are out of date", async () => {
-    const page = await mountPage({ health: { passed: [passedCheck("Tree depth")], current: false } });
-    expect(page.text("h1")).toBe("Health unknown");
-  });
-
-  it("stops presenting passed checks as current when the quorum is lost", async () => {
-    const page = await mountPage({
-      health: { passed: ["Sequence counter", "Tree depth", "Number of voters"].map(passedCheck) },
-      security: { passed: [passedCheck("Known vulnerabilities")] },
-    });
-    expect(page.text("h1")).toBe("No findings");
-    await page.setView({ connection: { state: "NO QUORUM", since: NOW, reason: "", stale: false } });
-    expect(page.text("h1")).toBe("Health unknown");
-    // The section's title is followed by the number of passed checks: three health checks and one security check.
-    expect(page.text("summary")).toBe("Passed when last checked 4");
+  it("shows the error if it cannot be loaded", async () => {
+    const page = await mountPage(healthy, { url: "/health?incident=2" });
+    expect(page.text()).toContain("No handler matched.");
   });
 });

@@ -2,7 +2,7 @@ import { feedHealth, type HealthSample } from "../../../gallery/health";
 import { NOW } from "../../../gallery/samples";
 import { type Fixture, mount, type MountOptions } from "../../support/mount";
 
-const PERMISSIONS = new Set(["health.scan", "health.security", "health.silence"]);
+const PERMISSIONS = new Set(["health.scan", "health.security", "health.silence", "alerts.change", "ensemble.accept"]);
 
 /** Renders a template with the health check results in `sample`, in a wide window and with all health permissions. */
 export async function mountWithHealth(

@@ -1,0 +1,127 @@
+import { Task, TaskStatus } from "@lit/task";
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { repeat } from "lit/directives/repeat.js";
+import type { EndedSession } from "../../api/endpoints";
+import { escapeInvisible, renderMessage } from "../../format/names";
+import { capitalize } from "../../format/text";
+import { formatDuration, formatPointInTime } from "../../format/times";
+import { timeTravelLink } from "../../playback/point_in_time";
+import { AppComponent } from "../../ui/app_component";
+import { problemNote } from "../../ui/form";
+import { IntervalController } from "../../ui/interval_controller";
+import { renderLink } from "../../ui/links";
+import { QueryParam } from "../../ui/query_param";
+import { formatInterval, renderEvents } from "../events";
+import { ROLE_LABELS } from "../overview";
+import { renderMutedNote, renderRowToggle } from "./fragments";
+import { formatEndCause, formatServer } from "./labels";
+
+const REFRESH_INTERVAL_MS = 5_000;
+const COLUMNS = ["Session", "Ended", "Cause", "Last contact", "Client", "Server", "Ensemble"];
+const UNKNOWN = html`<span class="none">Unknown</span>`;
+
+/** The sessions that have ended, with the facts that tell a failure of the client from one of the ensemble. */
+@customElement("zs-ended-sessions")
+export class EndedSessions extends AppComponent {
+  private readonly expandedId = new QueryParam<string>(this, "ended", "");
+  private readonly task = new Task(this, {
+    args: () => [],
+    task: (_, { signal }) => this.services.api.request("GET", "/api/sessions/ended", { signal }),
+  });
+
+  constructor() {
+    super();
+    // A new row would move the one that the user is reading.
+    new IntervalController(this, REFRESH_INTERVAL_MS, () => {
+      if (this.task.status !== TaskStatus.PENDING && !this.querySelector(".sessions-detail")) void this.task.run();
+    });
+  }
+
+  protected override render(): unknown {
+    const outcome = this.task.value;
+    if (!outcome?.ok) return outcome ? problemNote(outcome.problem) : renderMutedNote("Loading…");
+    const { sessions = [], has_more: hasOlder } = outcome.value;
+    if (!sessions.length) return html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
+    return html`${renderMutedNote("Was it the client or the ensemble? Open a session to see the evidence.")}
+      <table class="sessions-table" aria-label="Ended sessions">
+        <thead>
+          <tr>
+            ${COLUMNS.map((label) => html`<th scope="col">${label}</th>`)}
+          </tr>
+        </thead>
+        <tbody>
+          ${repeat(
+            sessions,
+            ({ id, at }) => `${id} ${at}`,
+            (session) => this.renderRow(session),
+          )}
+        </tbody>
+      </table>
+      ${hasOlder ? renderMutedNote("GET /api/sessions/ended lists older sessions.") : nothing}`;
+  }
+
+  private renderRow(session: EndedSession): TemplateResult {
+    const { view } = this;
+    const { id, at, name, client, last_seen_at: lastSeenAt, timeout } = session;
+    const isExpanded = id === this.expandedId.value;
+    const toggle = () => (this.expandedId.value = isExpanded ? "" : id);
+    const cells = [
+      timeTravelLink(view, at, formatPointInTime(at, view.now)),
+      withNote(formatCause(session), timeout && `timeout ${formatDuration(timeout)}`),
+      lastSeenAt === undefined ? UNKNOWN : formatPointInTime(lastSeenAt, view.now),
+      client ? html`<span class="mono">${escapeInvisible(client)}</span>` : UNKNOWN,
+      renderServer(session),
+      renderEnsembleState(session),
+    ];
+    return html`<tr class="sessions-row" data-open=${isExpanded}>
+        <th scope="row" class="sessions-identity">
+          ${renderRowToggle(escapeInvisible(name || id), isExpanded, toggle)}
+          ${name && name !== id ? html`<small class="mono">${id}</small>` : nothing}
+        </th>
+        ${cells.map((cell, index) => html`<td data-name=${COLUMNS[index + 1]}>${cell}</td>`)}
+      </tr>
+      ${isExpanded ? this.renderDetails(session) : nothing}`;
+  }
+
+  private renderDetails(session: EndedSession): TemplateResult {
+    const { application, evidence = "", events = [] } = session;
+    const interval = formatInterval(session, this.view.now);
+    const link = application && renderLink(this, { group: application }, escapeInvisible(application), "link");
+    return html`<tr class="sessions-detail">
+      <td colspan=${COLUMNS.length}>
+        <div class="sessions-detail-grid">
+          <section>
+            <h3>Evidence</h3>
+            <p>${renderMessage(evidence)}</p>
+            ${interval ? html`<p>It ended ${interval}.</p>` : nothing}
+            ${link ? html`<p>Member of ${link}.</p>` : nothing}
+          </section>
+          <section>
+            <h3>The ensemble after the last contact</h3>
+            ${events.length ? renderEvents(this, events) : renderMutedNote("Zooscope observed no events.")}
+          </section>
+        </div>
+      </td>
+    </tr>`;
+  }
+}
+
+function formatCause(session: EndedSession): unknown {
+  if (!session.cause) return UNKNOWN;
+  return capitalize(`${session.estimated ? "probably " : ""}${formatEndCause(session)}`);
+}
+
+function renderServer({ server, server_role: role }: EndedSession): unknown {
+  return server ? withNote(capitalize(formatServer(server)), role && ROLE_LABELS[role]) : UNKNOWN;
+}
+
+function renderEnsembleState({ has_quorum: hasQuorum, leader, events = [] }: EndedSession): unknown {
+  const state = hasQuorum === undefined ? UNKNOWN : hasQuorum ? "Had a quorum" : html`<b>Had no quorum</b>`;
+  // The ensemble may have recovered before the session ended, so the events matter more than its state at the end.
+  return withNote(state, events.length ? "changed after the last contact" : leader && `led by ${formatServer(leader)}`);
+}
+
+function withNote(value: unknown, note: string | 0 | undefined): TemplateResult {
+  return html`${value} ${note ? html`<small>${note}</small>` : nothing}`;
+}

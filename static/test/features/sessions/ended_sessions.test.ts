@@ -1,0 +1,26 @@
+import { html } from "lit";
+import { expect, it } from "vitest";
+import { FakeApi } from "../../../gallery/fake_api";
+import { EVENTS } from "../../../gallery/health";
+import { NOW } from "../../../gallery/samples";
+import type { EndedSession } from "../../../src/api/endpoints";
+import "../../../src/features/sessions/ended_sessions";
+import { mount } from "../../support/mount";
+
+function mountSession(fields: Partial<EndedSession>) {
+  const server = new FakeApi();
+  server.handlers.push(() => ({ sessions: [{ id: "0x1", at: NOW, ...fields }] }));
+  return mount(html`<zs-ended-sessions></zs-ended-sessions>`, { server });
+}
+
+it("says Unknown for every fact that is missing", async () => {
+  const page = await mountSession({});
+  expect(page.texts("td:not([data-name=Ended])")).toEqual(Array.from({ length: 5 }, () => "Unknown"));
+});
+
+it("labels an inferred cause, and lists what happened to the ensemble", async () => {
+  const page = await mountSession({ cause: "expired", estimated: true, has_quorum: true, events: EVENTS.slice(-1) });
+  expect(page.text("[data-name=Cause]")).toBe("Probably expired");
+  await page.click("0x1");
+  expect(page.text(".events")).toContain(EVENTS.at(-1)!.message);
+});
