@@ -42,13 +42,18 @@ export class Banner extends AppComponent {
     if (!health) return renderConnectionBanner(view);
     const layout = getLayout(view);
     const isCritical = health.status === "critical";
-    // The Health page lists the problems itself, and the lab's diagram and classroom demonstrate them.
-    if (layout === "health" && isCritical) return nothing;
+    // Some pages list the problems themselves, and the lab's diagram and classroom demonstrate them.
+    if (isCritical && (layout === "health" || layout === "clusters")) return nothing;
     const isDemonstration = layout === "overview" || layout === "classroom" || overviewHooks.hidesExplanations(view);
+    const { connection } = view;
+    const connectionBanner = renderConnectionBanner(view);
+    // If the connection is the reason for an unknown status, its own banner has the diagnosis.
+    const isExplainedByConnection = health.status === "unknown" && connectionBanner !== nothing;
     const isOverview = layout === "production" && !view.status?.data_directory;
-    if (!isOverview && (!isCritical || isDemonstration)) return renderConnectionBanner(view);
-    const { state, reason } = view.connection;
-    const note = state === "CATCHING UP" ? html`<span class="outage-note">${reason}</span>` : renderOutageNote(view);
+    const showsHealth = isOverview ? !isExplainedByConnection : isCritical && !isDemonstration;
+    if (!showsHealth) return connectionBanner;
+    const hasLimitation = connection.state === "CATCHING UP" || (connection.state === "LIVE" && connection.hasWarning);
+    const note = hasLimitation && !isCritical ? html`<p class="outage-note">${connection.reason}</p>` : renderOutageNote(view);
     return renderHealthBanner(this, health, note, renderAcceptButton(view));
   }
 }

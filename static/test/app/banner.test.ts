@@ -27,6 +27,11 @@ it("shows an unknown status although there are no problems", async () => {
   expect((await mountBanner(HEALTH_SAMPLES.unknown.health)).text(".health-label")).toBe("Unknown");
 });
 
+it("shows the connection's diagnosis if that is why the status is unknown", async () => {
+  const connection = { state: "CONNECTING", since: NOW, reason: "The certificate has expired.", stale: false } as const;
+  expect((await mountBanner(HEALTH_SAMPLES.unknown.health, { connection })).text()).toContain(connection.reason);
+});
+
 it("shows only a critical status on other pages", async () => {
   const page = await mountBanner(buildHealth(PROBLEMS.data), { page: "servers" });
   expect(page.text()).toBe("");

@@ -8,7 +8,7 @@ import "./application_status.css";
 
 const STATE_ICONS: Record<ApplicationState, { symbolId: string; label: string }> = {
   healthy: { symbolId: "s-ok", label: "Healthy" },
-  warning: { symbolId: "s-warn", label: "Degraded" },
+  warning: { symbolId: "s-warn", label: "Warning" },
   critical: { symbolId: "s-bad", label: "Critical" },
   unknown: { symbolId: "s-unknown", label: "Unknown" },
 };

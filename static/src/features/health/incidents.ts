@@ -6,8 +6,9 @@ import { repeat } from "lit/directives/repeat.js";
 import type { IncidentReport } from "../../api/endpoints";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible, renderMessage } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import { formatAge, formatDuration, formatPointInTime, formatTimestamp } from "../../format/times";
-import type { Incident, Problem } from "../../live/protocol";
+import type { Event, Incident, Problem } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
@@ -20,14 +21,16 @@ import { renderExplanation } from "./problem_details";
 import { getProblemTarget, INCIDENT_PARAM, renderStatusLabel } from "./problems";
 
 const REFRESH_INTERVAL_MS = 5_000;
+/** Events this close to an incident are listed with it. The report has more distant ones too, which are collapsed. */
+const EVENT_MARGIN_MS = 10_000;
 
 /** Renders a list item that links to each incident. */
 export function renderIncidentItems(host: AppComponent, incidents: readonly Incident[]): unknown {
   const renderItem = ({ id, problem, since, until }: Incident): TemplateResult => {
-    const period = `${formatPointInTime(since, host.view.now)}, for ${formatDuration((until ?? since) - since)}`;
+    const period = `${formatPointInTime(since, host.view.now)}, lasted ${formatDuration((until ?? since) - since)}`;
     const content = html`${icon("i-right")} ${renderProblemSummary(problem, period)}`;
     const link = renderLink(host, { page: "health", params: { [INCIDENT_PARAM]: id } }, content, "problem-row");
-    return html`<li class="problem">${link}</li>`;
+    return html`<li class="problem is-past">${link}</li>`;
   };
   return repeat(incidents, ({ id }) => id, renderItem);
 }
@@ -94,13 +97,17 @@ export class IncidentPage extends AppComponent {
   private renderReport(report: IncidentReport): TemplateResult {
     const { incident, events, has_more_events: hasMoreEvents } = report;
     const { problem, related = [] } = incident;
+    const earlier = events.filter(({ at }) => at < incident.since - EVENT_MARGIN_MS);
+    const later = events.filter(({ at, earliest = at }) => earliest > (incident.until ?? Infinity) + EVENT_MARGIN_MS);
+    const during = events.filter((event) => !earlier.includes(event) && !later.includes(event));
     const relatedItems = related.map(
       (other) => html`<li><p>${renderStatusLabel(other.severity)} ${renderMessage(other.message)}</p></li>`,
     );
     return html`<div class="health-columns">
         <section aria-label="Events">
           <header class="health-section-header">${renderHeading("Events", events.length)}</header>
-          ${events.length ? renderEvents(this, events) : html`<p class="events-note">No events.</p>`}
+          ${this.renderCollapsedEvents(earlier, "earlier event")} ${renderEvents(this, during)}
+          ${this.renderCollapsedEvents(later, "later event")}
           ${hasMoreEvents ? html`<p class="health-note">Some events are omitted.</p>` : nothing}
         </section>
         <div>
@@ -109,5 +116,13 @@ export class IncidentPage extends AppComponent {
         </div>
       </div>
       <zs-metric-charts .period=${report}></zs-metric-charts>`;
+  }
+
+  private renderCollapsedEvents(events: readonly Event[], noun: string): unknown {
+    if (!events.length) return nothing;
+    return html`<details class="incident-context">
+      <summary>${pluralize(events.length, noun)}</summary>
+      ${renderEvents(this, events)}
+    </details>`;
   }
 }

@@ -52,7 +52,7 @@ export class Notifications extends AppComponent {
 
   private renderReceiver(name: string, { state, queued, dropped, since, error }: Delivery): TemplateResult {
     const facts = [
-      since && `Failing since ${formatPointInTime(since, this.view.now)}.`,
+      since && `Since ${formatPointInTime(since, this.view.now)}.`,
       queued && `${pluralize(queued, "notification")} queued.`,
       dropped && `${pluralize(dropped, "notification")} dropped.`,
       (state === "failing" || dropped) && error && `Last error: ${escapeInvisible(error)}`,

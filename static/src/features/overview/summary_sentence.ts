@@ -67,7 +67,6 @@ function renderPart(view: ViewState, part: Part): TemplateResult {
   const { kind, text, ref } = part;
   if (isStepNumber(part)) return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
   const isZnode = kind === "znode";
-  const isApplication = kind === "system";
   const isSequentialZnode = isZnode && Boolean(parseSequentialName(text));
   const name = isSequentialZnode ? renderZnodeName(text) : renderTruncatedName(text);
   const kindClass = isZnode ? "znode" : "";
@@ -76,14 +75,13 @@ function renderPart(view: ViewState, part: Part): TemplateResult {
   // prettier-ignore
   return html`<button
     class="name ${kindClass}"
-    data-tooltip=${isZnode || isApplication ? escapeInvisible(ref) : nothing}
+    data-tooltip=${isZnode ? escapeInvisible(ref) : nothing}
     @click=${() => view.dispatch(getLinkCommand(kind, ref))}
   >${name}</button>`;
 }
 
-/** Returns the command that opens an application ("system"), or selects a znode, a server or a client ("node"). */
+/** Returns the command that selects a znode, a server or a client ("node"). */
 function getLinkCommand(kind: Part["kind"], ref: string): Command {
-  if (kind === "system") return { type: "open-group", path: ref };
   if (kind === "znode") return { type: "select", selection: { kind, path: ref } };
   return { type: "select", selection: { kind: kind === "server" ? "server" : "node", id: ref } };
 }

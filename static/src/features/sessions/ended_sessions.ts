@@ -43,7 +43,7 @@ export class EndedSessions extends AppComponent {
     if (!outcome?.ok) return outcome ? problemNote(outcome.problem) : renderMutedNote("Loading…");
     const { sessions = [], has_more: hasOlder } = outcome.value;
     if (!sessions.length) return html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
-    return html`${renderMutedNote("Was it the client or the ensemble? Open a session to see the evidence.")}
+    return html`<p class="sessions-tools sessions-note">Was it the client or the ensemble? Open a session to see the evidence.</p>
       <table class="sessions-table" aria-label="Ended sessions">
         <thead>
           <tr>
@@ -77,7 +77,7 @@ export class EndedSessions extends AppComponent {
     return html`<tr class="sessions-row" data-open=${isExpanded}>
         <th scope="row" class="sessions-identity">
           ${renderRowToggle(escapeInvisible(name || id), isExpanded, toggle)}
-          ${name && name !== id ? html`<small class="mono">${id}</small>` : nothing}
+          ${name && name !== id ? html`<span class="sessions-id mono">${id}</span>` : nothing}
         </th>
         ${cells.map((cell, index) => html`<td data-name=${COLUMNS[index + 1]}>${cell}</td>`)}
       </tr>
@@ -98,7 +98,7 @@ export class EndedSessions extends AppComponent {
             ${link ? html`<p>Member of ${link}.</p>` : nothing}
           </section>
           <section>
-            <h3>The ensemble after the last contact</h3>
+            <h3>The ensemble before the session ended</h3>
             ${events.length ? renderEvents(this, events) : renderMutedNote("Zooscope observed no events.")}
           </section>
         </div>
@@ -113,13 +113,13 @@ function formatCause(session: EndedSession): unknown {
 }
 
 function renderServer({ server, server_role: role }: EndedSession): unknown {
-  return server ? withNote(capitalize(formatServer(server)), role && ROLE_LABELS[role]) : UNKNOWN;
+  return server ? withNote(formatServer(server), role && ROLE_LABELS[role]) : UNKNOWN;
 }
 
 function renderEnsembleState({ has_quorum: hasQuorum, leader, events = [] }: EndedSession): unknown {
   const state = hasQuorum === undefined ? UNKNOWN : hasQuorum ? "Had a quorum" : html`<b>Had no quorum</b>`;
   // The ensemble may have recovered before the session ended, so the events matter more than its state at the end.
-  return withNote(state, events.length ? "changed after the last contact" : leader && `led by ${formatServer(leader)}`);
+  return withNote(state, events.length ? "changed shortly before" : leader && `led by ${formatServer(leader)}`);
 }
 
 function withNote(value: unknown, note: string | 0 | undefined): TemplateResult {
