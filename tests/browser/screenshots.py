@@ -30,7 +30,7 @@ VIEWPORTS = {
     "phone": {"width": 390, "height": 844},
 }
 THEMES = ("light", "dark")
-PAGES = ("znodes", "servers", "sessions", "health", "alerts", "usage", "lab", "classroom")
+PAGES = ("znodes", "servers", "sessions", "health", "usage", "lab", "classroom")
 
 
 class ScreenshotTabs:
@@ -109,7 +109,7 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
     for name in PAGES:
         tabs.open(f"/{name}")
         tabs.capture(f"7-{name}")
-    capture_findings(tabs, demo)
+    capture_problems(tabs, demo)
     tabs.open("/")
     tabs.toggle_pause()
     tabs.capture("8-paused-page")
@@ -128,16 +128,19 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
     page.wait_until_live(40)
 
 
-def capture_findings(tabs: ScreenshotTabs, demo: Demo) -> None:
-    """Capture the Health page and the banner while a znode's list of children is too large."""
+def capture_problems(tabs: ScreenshotTabs, demo: Demo) -> None:
+    """Capture the banner, the Health page and the incident while a znode's list of children is too large."""
     with demo.zookeeper() as client:
         client.create("/providers")
         create_znodes(client, [(f"/providers/{number:0200}", b"") for number in range(5_500)])
-        tabs.open("/")
-        tabs.page.find(".critical-banner").wait_for()
+        tabs.open("/servers")
+        tabs.page.find(".status-banner").wait_for()
         tabs.capture("7-critical-banner")
-        tabs.open("/health?finding=child-list-size%3A%2Fproviders")
-        tabs.capture("7-critical-finding")
+        tabs.open("/health?problem=child-list-size%3A%2Fproviders")
+        tabs.capture("7-critical-problem")
+        incident = tabs.page.request("GET", "/api/incidents").value["incidents"][0]["id"]
+        tabs.open(f"/health?incident={incident}")
+        tabs.capture("7-incident")
         delete_recursively(client, ["/providers"])
 
 

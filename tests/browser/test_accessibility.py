@@ -21,7 +21,7 @@ LIVE_PAGES = [
     "/servers",
     "/sessions",
     "/health",
-    "/alerts",
+    "/sessions?tab=ended",
     "/usage",
     "/lab",
     "/classroom",

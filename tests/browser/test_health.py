@@ -1,8 +1,7 @@
-"""Test how health findings appear on the Health page, in the banner, and in the znode pane."""
+"""Test how problems appear on the Health page, in the banner and in the znode pane, and how they become incidents."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -12,9 +11,11 @@ from tests.benchmarks.trees import create_znodes
 from tests.browser.accessibility import PHONE_VIEWPORT, find_accessibility_violations
 from tests.browser.demo import Demo
 from tests.browser.page import Page
+from tests.browser.servers import servers_in_role, start_server
 from tests.support.ensemble import TIMEOUT_SCALE, delete_recursively
 
 PARENT = "/providers"
+SLOW_TIMEOUT_MS = 60_000 * TIMEOUT_SCALE
 
 
 @pytest.fixture
@@ -29,17 +30,16 @@ def oversized_child_list(demo: Demo) -> Iterator[None]:
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("oversized_child_list")
-def test_critical_finding_is_shown_explained_and_silenced(operator: Page, viewer: Page) -> None:
-    viewer_banner = viewer.open("/servers").find(".critical-banner")
-    expect(viewer_banner).to_contain_text("Child list size", timeout=15_000 * TIMEOUT_SCALE)
+def test_critical_problem_is_shown_explained_and_silenced(operator: Page, viewer: Page) -> None:
+    viewer_banner = viewer.open("/servers").find(".status-banner")
+    expect(viewer_banner).to_contain_text(PARENT, timeout=30_000 * TIMEOUT_SCALE)
 
-    page = operator.open()
-    expect(page.find(".top-bar .health-badge")).to_have_text("1")
-    page.find(".critical-banner a").click()
-    expect(page.tab).to_have_url(re.compile(r"/health\?finding=child-list-size"))
-    expect(page.find("h1")).to_contain_text("1 critical finding")
-    expect(page.find(".finding-row", "Child list size")).to_contain_text("exceeded")
-    expect(page.find(".finding-value")).to_contain_text("limit 1 MiB (the default, assumed)")
+    page = operator.open("/servers")
+    expect(page.find(".top-bar .health-badge")).to_have_attribute("data-health", "critical")
+    page.find(".status-banner a").click()
+    expect(page.find("h1")).to_have_text("Critical")
+    page.open(f"/health?problem=child-list-size:{PARENT}")
+    expect(page.find(".problem-value")).to_contain_text("limit 1 MiB (the default, assumed)")
     assert find_accessibility_violations(page) == []
 
     with page.tab.expect_popup() as popup:
@@ -48,17 +48,56 @@ def test_critical_finding_is_shown_explained_and_silenced(operator: Page, viewer
     popup.value.close()
 
     page.button("Open znode").click()
-    expect(page.find(".znode-pane .subject-findings")).to_contain_text("Child list size")
-    page.find(".subject-findings li", "Child list size").get_by_role("link").click()
+    expect(page.find(".znode-pane .subject-problems")).to_contain_text("Child list size")
+    page.find(".subject-problems li", "Child list size").get_by_role("link").click()
 
     page.button("Silence…").click()
     page.tab.get_by_label("Reason").fill("Cleanup is scheduled")
     page.tab.keyboard.press("Enter")
-    expect(page.find(".finding-silence")).to_contain_text("Cleanup is scheduled")
+    expect(page.find(".problem-note")).to_contain_text("Cleanup is scheduled")
     expect(viewer_banner).to_have_count(0)
     page.button("Unsilence").click()
     expect(viewer_banner).to_be_visible()
 
     page.tab.set_viewport_size(PHONE_VIEWPORT)
-    expect(page.find(".finding-details-row")).to_be_visible()
+    expect(page.find(".problem-details")).to_be_visible()
     assert page.tab.evaluate("document.documentElement.scrollWidth") <= PHONE_VIEWPORT["width"]
+
+
+@pytest.mark.thorough
+@pytest.mark.timeout(180 * TIMEOUT_SCALE)
+def test_killed_server_is_a_problem_and_then_a_past_incident(operator: Page, viewer: Page) -> None:
+    viewer.open("/health")
+    operator.open()
+    # A problem caused by an earlier test takes a while to resolve.
+    problem = viewer.find(".problem[data-check=server-unavailable]")
+    expect(problem).to_have_count(0, timeout=SLOW_TIMEOUT_MS)
+    number = operator.wait_until("a server is a follower", lambda: servers_in_role(operator, "follower"))[0]
+    operator.server(number).click()
+    operator.find(".action-group .action-row button", "Kill").first.click()
+    expect(operator.find("dialog[open]")).to_contain_text("leaves 2 of 3 servers. There is still a quorum")
+    operator.find("dialog[open] .btn-danger").click()
+    expect(operator.find(".slot-diagram")).to_contain_text("can lose no", timeout=SLOW_TIMEOUT_MS)
+    expect(problem).to_contain_text(f"Server {number}", timeout=SLOW_TIMEOUT_MS)
+    expect(viewer.find(".top-bar .health-badge")).to_be_visible()
+
+    problem.locator(".problem-row").click()
+    viewer.tab.get_by_role("link", name="Open incident").click()
+    expect(viewer.find(".incident-page > header")).to_contain_text("Ongoing")
+    incident_url = viewer.tab.url
+    start_server(operator, number)
+    expect(operator.find(".slot-diagram")).to_contain_text("can lose 1", timeout=SLOW_TIMEOUT_MS)
+    expect(viewer.find(".incident-page > header")).to_contain_text("Resolved", timeout=SLOW_TIMEOUT_MS)
+
+    viewer.tab.go_back()
+    viewer.find(".problem.is-past a").first.click()
+    assert viewer.tab.url.endswith(incident_url.rpartition("incident=")[2])
+    for kind in ("server-unreachable", "server-serving"):
+        expect(viewer.find(f".events [data-kind={kind}]", f"Server {number}").last).to_be_visible()
+    expect(viewer.find(".chart canvas").first).to_be_visible()
+    assert find_accessibility_violations(viewer) == []
+    with viewer.tab.expect_download() as download:
+        viewer.tab.get_by_role("link", name="Export as Markdown").click()
+    assert f"Server {number}" in download.value.path().read_text()
+    viewer.find(".top-bar .nav a", "Health").click()
+    expect(viewer.find(".incident-page")).to_have_count(0)

@@ -141,7 +141,7 @@ def check_browser(page: Page, zxid: str) -> str:
     page.tab.goto(page.base_url + "/servers")
     expect(page.find(".server-last-seen")).to_contain_text([f"last seen zxid {zxid} at "] * 3)
     page.tab.goto(page.base_url + znode_url("/app/large"))
-    expect(page.find(".connection-banner")).to_contain_text("Stale: last known state, from")
+    expect(page.find("zs-banner")).to_contain_text("Stale: last known state, from")
     expect(page.find(".znode-pane")).to_contain_text("Stale: last known state, from")
     expect(page.find(".znode-pane .znode-meta")).to_contain_text(f", {len(LARGE_VALUE):,} bytes")
     page.tab.keyboard.press("/")

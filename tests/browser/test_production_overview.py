@@ -76,7 +76,7 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
 
     sample.enqueue_jobs(300)
     sample.put(CONFIG_PATH, {"timeout_ms": 4321})
-    expect(page.find(".recent-events")).to_contain_text("302 znodes created under /jobs")
+    expect(page.find(".event-feed")).to_contain_text("302 znodes were created under /jobs")
     with servers.client() as client:
         znode_count = 0
         paths = [""]
@@ -87,7 +87,7 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
     expect(page.find(".tile", "Znodes").locator("b")).to_have_text(f"{znode_count:,}")
     expect(page.find(".tile .sparkline")).to_have_count(5, timeout=SLOW_TIMEOUT_MS)
 
-    for selector in (".status-banner", ".tiles", ".application-row", ".server-list tr", ".recent-events"):
+    for selector in (".status-banner", ".tiles", ".application-row", ".server-list tr", ".event-feed"):
         expect(page.find(selector).last).to_be_in_viewport(ratio=1)
     scripts = page.tab.evaluate("performance.getEntriesByType('resource').map(({name}) => name)")
     assert not [url for url in scripts if re.search(r"/(lab|classroom)[^/]*\.js", url)]
@@ -95,7 +95,7 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
 
 
 def check_keyboard_navigation(page: Page) -> None:
-    press_enter(page, ".recent-events button", "Diff")
+    press_enter(page, ".event-feed li:has-text('/config') button", "History")
     expect(page.find(".inspector .history-lines").first).to_contain_text("4321")
     page.tab.keyboard.press("Escape")
     press_enter(page, ".server-list tbody tr:nth-child(2) a", "2")
@@ -120,30 +120,33 @@ def test_overview_reports_application_server_and_quorum_failures(
 
     banner = page.find(".status-banner")
     sample.fail_over_kafka()
-    expect(banner).to_contain_text("Warning kafka: 4 partitions are under-replicated.")
-    expect(page.find(".application-row").first).to_contain_text(re.compile(r"Degraded.*broker 2.*2 of 3", re.DOTALL))
-    expect(page.find(".recent-events")).to_contain_text("broker 2 became the controller of kafka")
+    expect(banner).to_contain_text(
+        re.compile(r"Warning\s+Kafka .* 4 partitions are under-rep"), timeout=SLOW_TIMEOUT_MS
+    )
+    expect(page.find(".application-row").first).to_contain_text(re.compile(r"Warning.*broker 2.*2 of 3", re.DOTALL))
+    expect(page.find(".event-feed [data-kind=application-leader-elected]")).to_contain_text("Broker 2")
 
     first, second = (server for server in "123" if server != servers.leader())
     sample.stop_writing()
     servers.kill(first)
-    expect(banner).to_contain_text(f"Server {first} is down.", timeout=SLOW_TIMEOUT_MS)
+    expect(banner).to_contain_text("View 2 problems", timeout=SLOW_TIMEOUT_MS)
     expect(page.find(".tile", "Quorum")).to_contain_text("2 of 3 tolerates no failure")
     page.wait_until_live()
-    overview = page.request("GET", "/api/overview").value
-    assert overview["cluster"]["problems"][0]["message"] == f"Server {first} is down."
-    assert ("/jobs", 302) in [(burst["path"], burst["count"]) for burst in overview["bursts"]]
+    cluster = page.request("GET", "/api/overview").value["cluster"]
+    assert {problem["check"] for problem in cluster["problems"]} == {"application", "server-unavailable"}
+    summary = cluster["summary"].replace("`", "")
+    expect(banner).to_contain_text(summary)
 
     page.tab.keyboard.press("g")
-    expect(page.find(".clusters-page .health-label")).to_have_text(["Unknown", "Warning"])
-    expect(page.find(".clusters-page tr", "prod")).to_contain_text(f"Server {first} is down.")
+    expect(page.find(".clusters-page .health-label")).to_have_text(["Critical", "Warning"])
+    expect(page.find(".clusters-page tr", "prod")).to_contain_text(summary)
     assert find_accessibility_violations(page) == []
     press_enter(page, ".clusters-page th a", "prod")
     page.tab.wait_for_url("**/c/prod/")
 
     servers.kill(second)
-    expect(page.find(".connection-banner")).to_contain_text("No quorum", timeout=SLOW_TIMEOUT_MS)
-    expect(page.find(".connection-banner")).to_contain_text("The ensemble needs 2 of 3")
+    expect(banner).to_contain_text(re.compile(r"Critical\s+The ensemble has no quorum"), timeout=SLOW_TIMEOUT_MS)
+    expect(page.find(".connection-banner")).to_have_count(0)
     expect(page.find(".application-state")).to_have_text(["Unknown"] * 7)
     expect(page.find(".tiles > [data-tone=stale]")).to_have_count(5)
     page.tab.set_viewport_size(PHONE_VIEWPORT)
@@ -154,8 +157,12 @@ def test_overview_reports_application_server_and_quorum_failures(
     switcher_right = page.find(".clusters summary").evaluate("(element) => element.getBoundingClientRect().right")
     assert switcher_right <= page.find(".connection").evaluate("(element) => element.getBoundingClientRect().left")
 
+    page.tab.set_viewport_size(DESKTOP_VIEWPORT)
+    page.tab.keyboard.press("q")
+    expect(page.find(".inspector .facts")).to_contain_text("not connected")
+
     page.tab.goto(f"{page.base_url}/?at={healthy_at_ms}")
     expect(page.find(".tile", "Quorum")).to_contain_text("3 of 3")
     expect(page.find(".application-state")).to_have_text(["Healthy"] * 7)
-    expect(page.find(".recent-events")).to_contain_text("302 znodes created under /jobs")
-    expect(page.find(".recent-events")).not_to_contain_text("became the controller")
+    expect(page.find(".event-feed")).to_contain_text("302 znodes were created under /jobs")
+    expect(page.find(".event-feed")).not_to_contain_text("became the controller")

@@ -36,7 +36,7 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
         time.monotonic() - killed_at,
         BRIDGE_SESSION_TIMEOUT_SECONDS + 2,
     )
-    expect(operator.find(".slot-connection-banner")).to_contain_text("No quorum")
+    expect(operator.find(".slot-banner")).to_contain_text("No quorum")
     initial_nodes = set(operator.nodes())
     operator.button("Add node").click()
     new_node = operator.wait_until("a node starts", lambda: set(operator.nodes()) - initial_nodes).pop()
@@ -51,4 +51,4 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
     operator.wait_until(
         "the node that was added has joined", lambda: new_node in operator.nodes_in_state("alive", "leader"), 20
     )
-    expect(operator.find(".slot-connection-banner .connection-banner")).to_have_count(0)
+    expect(operator.find(".slot-banner .connection-banner")).to_have_count(0)

@@ -1,14 +1,12 @@
-"""Test the charts on the Servers page, the list of alerts, and the badge that counts the alerts."""
+"""Test the charts on the Servers page."""
 
 from __future__ import annotations
 
 import re
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.browser.page import Page
-from tests.browser.servers import server_roles, servers_in_role, start_server
 from tests.support.ensemble import TIMEOUT_SCALE
 
 # Counts the opaque pixels of a canvas by approximate color.
@@ -73,31 +71,3 @@ def test_chart_values_can_be_read_with_the_mouse_with_the_keyboard_and_in_a_tabl
     operator.tab.set_viewport_size({"width": 390, "height": 844})
     expect(latency.locator("canvas")).to_be_visible()
     assert operator.tab.evaluate("document.documentElement.scrollWidth") <= 390
-
-
-@pytest.mark.thorough
-def test_server_down_alert_fires_and_resolves(operator: Page, viewer: Page) -> None:
-    viewer.open()
-    operator.open()
-    # Alerts caused by earlier tests take a while to resolve.
-    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
-    number = operator.wait_until("a server is a follower", lambda: servers_in_role(operator, "follower"))[0]
-    operator.server(number).click()
-    operator.find(".action-group .action-row button", "Kill").first.click()
-    expect(operator.find("dialog[open]")).to_contain_text("leaves 2 of 3 servers. There is still a quorum")
-    operator.find("dialog[open] .btn-danger").click()
-    operator.wait_until("the server is down", lambda: server_roles(operator)[number] in ("down", "no answer"))
-    expect(operator.find(".slot-diagram")).to_contain_text("can lose no")
-    operator.wait_until_live(20)
-    expect(viewer.find(".alert-badge")).to_have_text(re.compile(r"1\s*alert"), timeout=40_000 * TIMEOUT_SCALE)
-    viewer.find(".alert-badge").click()
-    alert = viewer.find(".alerts-row")
-    expect(alert).to_contain_text(f"Server {number} is down")
-    expect(alert).to_contain_text(re.compile(r"warning · server-down · since \d\d:\d\d:\d\d"))
-    expect(viewer.find(".alerts-rules [data-state=firing]")).to_contain_text("server-down")
-    start_server(operator, number)
-    operator.wait_until("the server is a follower again", lambda: server_roles(operator)[number] == "follower", 40)
-    expect(operator.find(".slot-diagram")).to_contain_text("can lose 1")
-    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * TIMEOUT_SCALE)
-    # The badge disappears as soon as the server recovers, but the alert resolves only after the `clear_for` delay.
-    expect(viewer.find(".alerts-resolved")).to_contain_text(f"Server {number} is down", timeout=20_000 * TIMEOUT_SCALE)

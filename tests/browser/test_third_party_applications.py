@@ -206,10 +206,10 @@ def test_long_names_fit_one_line_and_stay_distinguishable(page: Page, connect: C
             assert text_box
             assert text_box["width"] <= container_box["width"] + 1
             assert text_box["height"] < 30
-        expect(page.find(".recent-events .name", scopes[1][-9:]).first).to_be_visible()
+        expect(page.find(".event-feed li", scopes[1][-9:]).first).to_be_visible()
         assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
         widths_script = "element => [element.scrollWidth, element.clientWidth]"
-        scroll_width, client_width = page.find(".recent-events").evaluate(widths_script)
+        scroll_width, client_width = page.find(".event-feed").evaluate(widths_script)
         assert scroll_width <= client_width
 
 

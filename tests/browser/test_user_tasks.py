@@ -209,18 +209,20 @@ def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> Non
 
 
 def test_add_and_evaluate_alert_rule(admin: Page) -> None:
-    admin.open("/alerts")
+    admin.open("/health")
+    rules = admin.tab.get_by_role("region", name="Rules")
     user = StepCounter(admin)
-    user.click(admin.button("Edit rules…"))
-    user.click(admin.button("Add rule"))
-    user.type_text("spare")
+    user.click(admin.button("Add rule…"))
+    user.type_text("behind")
+    user.click(admin.tab.get_by_label("Threshold (transactions)"))
+    user.type_text("100000")
     user.click(admin.button("Evaluate now"))
     expect(admin.find(".dialog")).to_contain_text("The condition is not met.")
     user.click(admin.button("Save rule"))
-    expect(admin.find(".dialog .rules")).to_contain_text("One more failure would break the quorum for at least 10 s")
-    assert user.steps == 5
+    expect(rules).to_contain_text("more than 100,000 transactions")
+    assert user.steps == 6
     admin.button("Reset to configured rules").click()
-    expect(admin.find(".dialog .rules")).not_to_contain_text("spare")
+    expect(rules).not_to_contain_text("100,000")
     assert find_accessibility_violations(admin) == []
 
 

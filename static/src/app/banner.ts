@@ -53,7 +53,8 @@ export class Banner extends AppComponent {
     const showsHealth = isOverview ? !isExplainedByConnection : isCritical && !isDemonstration;
     if (!showsHealth) return connectionBanner;
     const hasLimitation = connection.state === "CATCHING UP" || (connection.state === "LIVE" && connection.hasWarning);
-    const note = hasLimitation && !isCritical ? html`<p class="outage-note">${connection.reason}</p>` : renderOutageNote(view);
+    const note =
+      hasLimitation && !isCritical ? html`<p class="outage-note">${connection.reason}</p>` : renderOutageNote(view);
     return renderHealthBanner(this, health, note, renderAcceptButton(view));
   }
 }

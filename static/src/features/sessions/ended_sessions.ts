@@ -41,9 +41,11 @@ export class EndedSessions extends AppComponent {
   protected override render(): unknown {
     const outcome = this.task.value;
     if (!outcome?.ok) return outcome ? problemNote(outcome.problem) : renderMutedNote("Loading…");
-    const { sessions = [], has_more: hasOlder } = outcome.value;
+    const { sessions, has_more: hasOlder } = outcome.value;
     if (!sessions.length) return html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
-    return html`<p class="sessions-tools sessions-note">Was it the client or the ensemble? Open a session to see the evidence.</p>
+    return html`<p class="sessions-tools sessions-note">
+        Was it the client or the ensemble? Open a session to see the evidence.
+      </p>
       <table class="sessions-table" aria-label="Ended sessions">
         <thead>
           <tr>
@@ -77,7 +79,7 @@ export class EndedSessions extends AppComponent {
     return html`<tr class="sessions-row" data-open=${isExpanded}>
         <th scope="row" class="sessions-identity">
           ${renderRowToggle(escapeInvisible(name || id), isExpanded, toggle)}
-          ${name && name !== id ? html`<span class="sessions-id mono">${id}</span>` : nothing}
+          ${name && name !== id ? html`<small class="sessions-id"><span class="mono">${id}</span></small>` : nothing}
         </th>
         ${cells.map((cell, index) => html`<td data-name=${COLUMNS[index + 1]}>${cell}</td>`)}
       </tr>
