@@ -118,6 +118,15 @@ def test_stopping_and_starting_the_ensemble_is_one_incident() -> None:
     assert len(cluster.value("incidents").incidents) == 1 and cluster.notified == []
 
 
+def test_outage_has_no_duration_if_zooscope_was_cut_off_when_it_began() -> None:
+    cluster = start_cluster("timeout")
+    cluster.set_session_state("stale")
+    cluster.poll_for(60)
+    cluster.poll_for(1, s1="looking", s3="looking")
+    cluster.poll_for(1, 11, s1="leader", s3="follower")
+    assert [event.duration_ms for event in cluster.list_events("quorum-restored")] == [None]
+
+
 def test_restored_ensemble_is_believed_although_its_epoch_is_earlier() -> None:
     cluster = start_cluster()
     cluster.poll_for(3)

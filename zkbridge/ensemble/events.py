@@ -138,7 +138,7 @@ class EnsembleEvents:
             if outage.earliest is None:
                 self._failures.setdefault(_QUORUM, event)
             else:
-                self._fail(_QUORUM, event, outage.since)
+                self._fail(_QUORUM, event, outage.since if outage.is_start_observed else None)
 
     def _compare_connection(self, session: SessionStatus, now: Ms) -> None:
         if session.is_serving:
@@ -148,12 +148,11 @@ class EnsembleEvents:
             self._last_failing_at[_CONNECTION] = now
             noticed_at = self._failing_since.setdefault(_CONNECTION, now)
             if now - noticed_at >= MIN_INTERRUPTION_MS and _QUORUM not in self._failures:
-                self._fail(_CONNECTION, Event("zooscope-disconnected", noticed_at, "session", session.since), now)
-                self._failing_since[_CONNECTION] = min(noticed_at, session.since)
+                self._fail(_CONNECTION, Event("zooscope-disconnected", noticed_at, "session", session.since), None)
 
-    def _fail(self, subject: str, event: Event, since: Ms) -> None:
+    def _fail(self, subject: str, event: Event, since: Ms | None) -> None:
         reported = self._failures.get(subject)
-        if reported is None:
+        if reported is None and since is not None:
             self._failing_since.setdefault(subject, since)
         if reported is None or reported.kind != event.kind:
             self._failures[subject] = event

@@ -47,12 +47,14 @@ class Outage(msgspec.Struct, frozen=True):
     Attributes:
         since: The estimated start.
         earliest: The earliest possible start, or None if the outage began before Zooscope started.
+        is_start_observed: False if Zooscope could reach no server for a part of the time before ``lost_at``.
         lost_at: When the quorum was first known to be lost, or None if it has only been unknown.
         last_lost_at: The last time at which the quorum was certainly lost, or 0.
     """
 
     since: Ms
     earliest: Ms | None
+    is_start_observed: bool = True
     lost_at: Ms | None = None
     last_lost_at: Ms = 0
 
@@ -223,6 +225,8 @@ class EnsembleState:
             failed_tests = [at for record in self.evidence.servers.values() for at in record.failed_tests]
             since = min(failed_tests) - COMMIT_TEST_DELAY_MS if failed_tests else now
             outage = Outage(since, min(self.evidence.working_at, since) or None)
+        if outage is not None and outage.lost_at is None and not any(probe.mode for probe in self.probes):
+            outage = replace(outage, is_start_observed=verdict == "lost")
         if verdict == "lost" and outage is not None:
             outage = replace(outage, lost_at=outage.lost_at or now, last_lost_at=outage.last_lost_at or outage.since)
             if not self._list_working():

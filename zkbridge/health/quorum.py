@@ -189,7 +189,8 @@ class QuorumMonitor:
                 message = f"Server {server.id} is {format_count(server.lag, 'transaction')} behind the leader."
                 measurement = Measurement(server.lag, "count")
                 problems.append(REPLICA_LAG.build_problem("warning", server.id, message, measurement=measurement))
-        return CheckResult(REPLICA_LAG, problems, unchecked_subjects=unchecked)
+        reason = f"The lag of {format_servers(unchecked)} is unknown." if unchecked else ""
+        return CheckResult(REPLICA_LAG, problems, reason, is_partial=True, unchecked_subjects=unchecked)
 
     def _check_data_loss(self) -> CheckResult:
         loss = self._ensemble.data_loss.current

@@ -139,7 +139,7 @@ async def test_server_at_its_connection_limit_is_reported_as_up(make_ensemble: F
             assert probe.mode == "mute" and probe.zxid == harness.session.zxid
             assert "has reached its connection limit" in probe.reason
             without_session = ServerProbes(lambda: (without_admin_port,), clock)
-            assert (await without_session.probe_all())[0].at_connection_limit
+            assert (await without_session.probe_all())[0].failure == "reset"
             await without_session.close()
             probed_member = member
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
@@ -150,8 +150,7 @@ async def test_server_at_its_connection_limit_is_reported_as_up(make_ensemble: F
             ensemble.kill(member.id)
             (probe,) = await server_probes.probe_all()
             assert probe.mode == ""
-            assert probe.at_connection_limit is False
-            assert probe.timed_out is False
+            assert probe.failure == "refused"
             assert probe.reason == "connection refused"
         finally:
             await server_probes.close()
