@@ -154,7 +154,7 @@ class Deployment:
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
     def wait_for_incidents(self, areas: Sequence[Area]) -> None:
-        """Wait until the huge znode of each area has an incident, and remember the IDs of all incidents."""
+        """Wait until the large znode of each area has an incident, and remember the IDs of all incidents."""
         visible = [area.marker("name") for area in areas]
 
         def list_incidents() -> list[Any]:
@@ -231,6 +231,7 @@ def deployment(request: pytest.FixtureRequest, ensemble: RunningEnsemble, tmp_pa
     with ExitStack() as cleanup:
         stack = Stack(ensemble.hosts)
         stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(tmp_path / "history")
+        stack.environment["ZOOSCOPE_JUTE_MAXBUFFER"] = "11000"  # Each area's large znode is then a problem.
         stack.environment["ZOOSCOPE_LEARNER"] = "plain" if request.param == "learner" else ""
         cleanup.callback(stack.stop)
         stack.start(bridge=False)
@@ -278,8 +279,6 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     for area in AREAS:
         deployment.exercise(area)
     with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED]
-    for area in (HIDDEN, PROTECTED, *with_problems):
-        clients[area].create(f"{area.child}/huge", bytes(900_000))
     deployment.wait_for_incidents(with_problems)
     deployment.end_sessions([area for area in AREAS if area is not LEAVES_PROTECTED_LATER])
     clients[OPEN].create("/last-change")
