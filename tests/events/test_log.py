@@ -16,7 +16,8 @@ from zkbridge.events.templates import format_event
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Sources
-from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, ReadEvents
+from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
+from zkbridge.protocol.recording_export import TopicExporter
 
 FAILOVER: list[EventKind] = ["server-unreachable", "quorum-lost", "leader-elected", "quorum-restored", "server-serving"]
 
@@ -100,6 +101,25 @@ def test_event_with_huge_text_stays_small(field: str) -> None:
     (event,) = read_events(cluster, "problem-started")
     assert len(msgspec.json.encode(event)) < 2_000
     assert ("secret" in repr(event)) == (field == "detail"), "a name must not outlive the sources that protect it"
+
+
+def test_recording_file_omits_events_about_excluded_znodes() -> None:
+    class PublicScope:
+        def allows(self, sources: Sources | None) -> bool:
+            return sources is not None and "/private" not in (*sources.paths, *sources.data)
+
+        def excludes_descendant_of(self, path: str) -> bool:
+            return False
+
+    cluster = SimulatedCluster(lab=False)
+    report(cluster, "member-left", application="/private")
+    report(cluster, "member-joined", application="/public", name="secret", sources=Sources(data=["/private"]))
+    report(cluster, "zooscope-disconnected", detail="Cannot read /etc/secret.pem")
+    report(cluster, "znodes-changed", path="/public")
+    exported = TopicExporter(PublicScope()).export("events", msgspec.to_builtins(cluster.value("events")))
+    events = msgspec.convert(exported, Events).events
+    assert [event.kind for event in events] == ["znodes-changed", "zooscope-disconnected", "zooscope-started"]
+    assert all(event.message for event in events) and "secret" not in repr(events)
 
 
 @pytest.mark.parametrize("kind", get_args(EventKind))

@@ -118,7 +118,7 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
     harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
     begin = harness.cluster.now
     at_ms = harness.cluster.now
-    for _ in range(60):
+    for _ in range(100):
         await harness.advance(1_000)
         harness.cluster.put("/app", b"x")
     segment_ends = []
@@ -222,8 +222,7 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
 
 async def test_recorded_event_is_withheld_after_the_parent_znode_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
-    cluster.put("/private")
-    cluster.advance(10_000)
+    cluster.put("/private", notify=False)
     cluster.put("/private/secret-name")
     harness = Harness(tmp_path, cluster)
     await harness.advance(5_000)
@@ -315,6 +314,7 @@ async def test_application_problem_does_not_reveal_a_path_that_was_protected_lat
     assert "secret-name" in repr(await harness.frames(before - 1))
     if has_ended:
         cluster.put("/apps/secret-name/brokers/ids/1", b"{}", owner=1)
+        cluster.put("/apps/secret-name/controller", b'{"brokerid":1}', owner=1)
         cluster.put(paths[-1], b'{"leader":1,"isr":[1]}')
         for _ in range(40):
             await harness.advance(2_000)
