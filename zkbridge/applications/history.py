@@ -40,7 +40,7 @@ _MAX_CLOCK_SKEW_MS = 5_000
 _MAX_LISTED_NAMES = 3
 
 
-class _KnownMember(msgspec.Struct, frozen=True):
+class _MemberEntry(msgspec.Struct, frozen=True):
     member: Member
     # The znodes that the member's name is derived from.
     sources: Sources
@@ -54,7 +54,7 @@ class _Absence(msgspec.Struct, frozen=True):
 
 class _History(msgspec.Struct, frozen=True):
     # By session, or by path for a persistent znode. None if the group has too many members to list them all.
-    members: dict[str, _KnownMember] | None = None
+    members: dict[str, _MemberEntry] | None = None
     # By `stable_name`.
     missing: dict[str, _Absence] = {}
     # Oldest first.
@@ -164,16 +164,16 @@ class GroupHistory:
         new = replace(old, is_lock=group.kind == "lock", role=group.role) if group.kind else old
 
         members = self._list_members(group, old)
-        left: list[_KnownMember] = []
-        joined: list[_KnownMember] = []
+        left: list[_MemberEntry] = []
+        joined: list[_MemberEntry] = []
         if members is not None and old.members is not None:
-            left = [known for key, known in old.members.items() if key not in members]
-            joined = [known for key, known in members.items() if key not in old.members]
-        for known in left:
-            self._report("member-left", group, interval, known.member.display_name, known.member.session, known.sources)
-        for known in joined:
-            member = known.member
-            self._report("member-joined", group, interval, member.display_name, member.session, known.sources)
+            left = [entry for key, entry in old.members.items() if key not in members]
+            joined = [entry for key, entry in members.items() if key not in old.members]
+        for entry in left:
+            self._report("member-left", group, interval, entry.member.display_name, entry.member.session, entry.sources)
+        for entry in joined:
+            member = entry.member
+            self._report("member-joined", group, interval, member.display_name, member.session, entry.sources)
         terms = self._update_terms(group, new, interval)
         new = replace(new, members=members, missing=self._update_missing(group, old, left, interval), terms=terms)
 
@@ -229,30 +229,30 @@ class GroupHistory:
             terms.append(replace(term, since_or_earlier=group.since is None))
         return _History(self._list_members(established, _History()), terms=terms)
 
-    def _list_members(self, group: Group, history: _History) -> dict[str, _KnownMember] | None:
+    def _list_members(self, group: Group, history: _History) -> dict[str, _MemberEntry] | None:
         if group.kind == "lock" or len(group.members) >= MAX_MEMBERS:
             return None
-        members: dict[str, _KnownMember] = {}
+        members: dict[str, _MemberEntry] = {}
         get_sources = _prepare_name_sources(group)
         for member in group.members:
             key = member.session or member.path
-            known = history.members.get(key) if history.members else None
-            if known is None or (known.member.path, known.member.label) != (member.path, member.label):
-                known = _KnownMember(Member(member.path, member.session, label=member.label), get_sources(member))
-            members.setdefault(key, known)
+            entry = history.members.get(key) if history.members else None
+            if entry is None or (entry.member.path, entry.member.label) != (member.path, member.label):
+                entry = _MemberEntry(Member(member.path, member.session, label=member.label), get_sources(member))
+            members.setdefault(key, entry)
         return members
 
     def _update_missing(
-        self, group: Group, old: _History, left: Sequence[_KnownMember], interval: _Interval
+        self, group: Group, old: _History, left: Sequence[_MemberEntry], interval: _Interval
     ) -> dict[str, _Absence]:
         """Members are matched by name, because they return with a new session."""
         if not group.stable_names or not (left or old.missing):
             return {}
         missing = dict(old.missing)
-        for known in left:
-            if known.member.label and self._visibility.allows(known.sources):
-                member = MissingMember(known.member.label, interval.at if interval.is_observed else None)
-                missing[stable_name(member.name)] = _Absence(member, interval.at, known.sources)
+        for entry in left:
+            if entry.member.label and self._visibility.allows(entry.sources):
+                member = MissingMember(entry.member.label, interval.at if interval.is_observed else None)
+                missing[stable_name(member.name)] = _Absence(member, interval.at, entry.sources)
         for present in group.members:
             missing.pop(stable_name(present.label), None)
         return dict(list(missing.items())[-MAX_MEMBERS:])
@@ -284,7 +284,7 @@ class GroupHistory:
                 self._report("application-leader-elected", group, interval, name, session, sources, history.role)
 
         if not interval.is_observed:
-            # The ctime of a dedicated leader znode tells when the term began, but on the server's clock.
+            # The ctime of a dedicated leader znode shows when the term began, but on the server's clock.
             since = min(max(group.since or interval.at, interval.earliest), interval.at)
             new = replace(new, since=since, since_or_earlier=group.since is None)
         elif new.leader and previous and previous.until and previous.until >= self._observed_since:
@@ -355,18 +355,18 @@ class GroupHistory:
             is_allowed = term.sources is None or allows(term.sources)
             return term if is_allowed else replace(term, leader=f"session {term.session}", sources=Sources())
 
-        def filter_member(known: _KnownMember) -> _KnownMember:
-            is_allowed = allows(known.sources)
-            return known if is_allowed else _KnownMember(replace(known.member, label=""), Sources(known.sources.paths))
+        def filter_member(entry: _MemberEntry) -> _MemberEntry:
+            is_allowed = allows(entry.sources)
+            return entry if is_allowed else _MemberEntry(replace(entry.member, label=""), Sources(entry.sources.paths))
 
         self._histories = {
             path: replace(
                 history,
                 members=history.members
                 and {
-                    key: filter_member(known)
-                    for key, known in history.members.items()
-                    if allows(Sources([known.member.path]))
+                    key: filter_member(entry)
+                    for key, entry in history.members.items()
+                    if allows(Sources([entry.member.path]))
                 },
                 missing={name: absence for name, absence in history.missing.items() if allows(absence.sources)},
                 terms=[filter_term(term) for term in history.terms],

@@ -90,9 +90,9 @@ class EventLog:
             events.pop(event_id, None)
         self.changed.send()
 
-    def retain(self, is_kept: Callable[[Event], bool]) -> None:
+    def retain(self, predicate: Callable[[Event], bool]) -> None:
         for category, events in self._events.items():
-            self._events[category] = {event.id: event for event in events.values() if is_kept(event)}
+            self._events[category] = {event.id: event for event in events.values() if predicate(event)}
         self.changed.send()
 
     def restore(self, stored: Mapping[str, Event]) -> None:

@@ -1,4 +1,4 @@
-"""Keep a list of the sessions that have ended, to tell whether a client or the ensemble was at fault."""
+"""Keep a list of the sessions that have ended, to show whether a client or the ensemble was at fault."""
 
 from __future__ import annotations
 

@@ -381,7 +381,7 @@ class SessionRegistry:
         if tracked.connected is None and not tracked.has_ephemerals:
             return  # The server stopped listing its connections, so there is no evidence that the session ended.
         hex_id = format_hex(tracked.session)
-        if (known := self.ended.get(hex_id)) is not None and _is_final(known):
+        if (ended := self.ended.get(hex_id)) is not None and _is_final(ended):
             return  # The transaction stream has already reported it.
         earliest = max(tracked.last_seen_at or 0, tracked.confirmed_at - MAX_REPORT_AGE_MS)
         ended = self._build_ended(tracked, min(earliest, now), now, observed_at=tracked.confirmed_at)
