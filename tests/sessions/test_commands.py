@@ -30,7 +30,7 @@ from zkbridge.protocol.sessions import (
 )
 from zkbridge.sessions import commands as session_commands
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
-from zkbridge.sessions.registry import WatchCounts, preview_fingerprint
+from zkbridge.sessions.topics import WatchCounts, preview_fingerprint
 from zkbridge.sessions.watches_query import MAX_ENTRIES, MAX_ITEMS_PER_ENTRY, WatchCommands
 from zkbridge.zookeeper.close_session import (
     CloseResult,

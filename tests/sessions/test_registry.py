@@ -18,14 +18,8 @@ from zkbridge.protocol.sessions import EndedSession, ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.sessions.ended import RECENT_MS, EndedSessionLog
 from zkbridge.sessions.expiry_impact import roles_by_session
-from zkbridge.sessions.registry import (
-    MAX_REPORT_AGE_MS,
-    RequestRate,
-    SessionRegistry,
-    TrackedSession,
-    WatchCounts,
-    describe_fingerprint_change,
-)
+from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, RequestRate, SessionRegistry, TrackedSession
+from zkbridge.sessions.topics import WatchCounts, describe_fingerprint_change
 
 A = 0x100000000000001
 B = 0x200000000000002

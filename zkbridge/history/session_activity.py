@@ -22,7 +22,7 @@ from zkbridge.protocol.usage import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
-from zkbridge.sessions.registry import SessionTopics
+from zkbridge.sessions.topics import SessionTopics
 
 MAX_DELETED_EPHEMERALS = 200
 

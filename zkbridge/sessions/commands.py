@@ -25,12 +25,7 @@ from zkbridge.protocol.sessions import (
     Session,
 )
 from zkbridge.runtime.dispatcher import Dispatcher
-from zkbridge.sessions.registry import (
-    OWN_SESSION_PROBLEM,
-    SessionTopics,
-    describe_fingerprint_change,
-    too_large_to_close,
-)
+from zkbridge.sessions.topics import OWN_SESSION_PROBLEM, SessionTopics, describe_fingerprint_change, too_large_to_close
 from zkbridge.znodes.subtree_reader import CatchUp
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.close_session import (

@@ -21,7 +21,8 @@ from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.sessions.ended import EndedSessionLog
-from zkbridge.sessions.registry import SessionRegistry, SessionTopics
+from zkbridge.sessions.registry import SessionRegistry
+from zkbridge.sessions.topics import SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
 from zkbridge.storage.records import Collection, RecordStore
 from zkbridge.storage.visibility import RecordVisibility

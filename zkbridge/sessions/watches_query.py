@@ -12,7 +12,7 @@ from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Wat
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
-from zkbridge.sessions.registry import SessionTopics, WatchCounts
+from zkbridge.sessions.topics import SessionTopics, WatchCounts
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
