@@ -190,7 +190,7 @@ class Node(Message, frozen=True):
     States:
 
     - ``unresponsive``: the process has exited or stopped responding, but its session has not expired yet.
-    - ``dead``: the node's znodes were deleted. The node remains in the diagram until it is dismissed.
+    - ``dead``: the node's znodes were deleted. A lab node remains until it is dismissed, others for 10 minutes.
     - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
       candidates. The node's ID is the path of that znode.
 

@@ -1,4 +1,4 @@
-"""The ``summary`` and ``timeline`` topics, which present the event log."""
+"""The ``summary`` and ``timeline`` topics, which narrate what happens in the lab. Elsewhere, they are empty."""
 
 from __future__ import annotations
 

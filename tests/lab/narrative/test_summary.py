@@ -698,12 +698,12 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         leading_server_killed,
         "Server 2 was killed (1), node-1 and node-2 lost their connections (2), server 3 became the ensemble "
-        "leader, in epoch 6 (3), and node-1 and node-2 reconnected with the same sessions (4).",
+        "leader within 1.2 s, in epoch 6 (3), and node-1 and node-2 reconnected with the same sessions (4).",
     ),
     (
         leading_server_killed_and_all_clients_reconnect,
         "Server 1 was killed from outside Zooscope (1), 5 nodes lost their connections (2), reconnected with the same "
-        "sessions (3), and server 2 became the ensemble leader, in epoch 6 (4).",
+        "sessions (3), and server 2 became the ensemble leader within 900 ms, in epoch 6 (4).",
     ),
     (
         server_used_by_bridge_killed,
@@ -713,7 +713,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         two_servers_killed_including_the_one_used_by_bridge,
         "Server 1 and server 2 were killed (1), the ensemble lost its quorum (2), server 3 became the ensemble "
-        "leader, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
+        "leader within 8.2 s, in epoch 6 (3), and the quorum was restored after 8.0 s (4).",
     ),
     (
         server_started,

@@ -381,6 +381,7 @@ class ClauseWriter:
         self._is_clause_start = True
         # The first event of the previous clause.
         self._previous_event: Event | None = None
+        self._last_action: Event | None = None
 
     def start_sentence(self) -> None:
         """Start a new sentence, in which the subject is named again."""
@@ -406,6 +407,9 @@ class ClauseWriter:
         self._subject = subject if omits_subject or template.startswith("{who") else ""
         self._subject_was_named = not template.startswith("{whose}")
         self._previous_event = events[0]
+        # A server that shuts down stops serving some time before its process exits.
+        if isinstance(events[0], ev.FAULT_EVENTS) and not isinstance(events[0], ev.ProcessExited):
+            self._last_action = events[0]
 
     def write_name(self, subject: str) -> None:
         """Append the display name of a node, a server or a client."""
@@ -499,26 +503,21 @@ class ClauseWriter:
         event = events[0]
         if event.is_inferred:
             return
-        if delay := self._format_delay(event):
-            self.sentence.text(f" {delay} later")
+        if self._previous_event is not None and (delay_ms := event.at - self._previous_event.at) >= 1:
+            self.sentence.text(f" {format_duration(delay_ms)} later")
         elif self._previous_event is None and event.cause is not None and type(event.cause) in _FAULT_VERBS:
             self.sentence.text(
                 f" {format_duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}"
             )
 
     def _write_max_delay(self, events: Sequence[Event]) -> None:
-        """Append the time since the event of the previous clause, worded as "within ...".
+        """Append the time since the latest action that the sentence mentions, worded as "within ...".
 
-        The time is only an upper bound, because polling detects a change some time after it happened. It is
-        omitted unless the previous event is an action, whose time is exact.
+        The time is only an upper bound, because polling detects a change some time after it happened. For the same
+        reason, the time since another polled event would be no bound at all.
         """
-        if isinstance(self._previous_event, ev.FAULT_EVENTS) and (delay := self._format_delay(events[0])):
-            self.sentence.text(f" within {delay}")
-
-    def _format_delay(self, event: Event) -> str:
-        """Format the time since the previous clause's event. Return '' for the first clause or a delay under 1 ms."""
-        delay_ms = 0 if self._previous_event is None else event.at - self._previous_event.at
-        return format_duration(delay_ms) if delay_ms >= 1 else ""
+        if self._last_action is not None and (delay_ms := events[0].at - self._last_action.at) >= 1:
+            self.sentence.text(f" within {format_duration(delay_ms)}")
 
     _PLACEHOLDERS: ClassVar[dict[str, Callable[[ClauseWriter, Sequence[Event]], None]]] = {
         "who": _write_subjects,
