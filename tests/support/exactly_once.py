@@ -12,7 +12,7 @@ from typing import Any
 from kazoo.client import KazooClient
 
 from tests.soak.record import Op
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     STATUS_PATH,
     TASKS_PATH,

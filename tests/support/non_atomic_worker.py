@@ -13,8 +13,8 @@ from kazoo.exceptions import NodeExistsError
 
 from zkbridge.lab import node
 from zkbridge.lab.workload import worker
+from zkbridge.lab.workload.model import STATUS_PATH, TaskResult, encode_json
 from zkbridge.lab.workload.worker import PendingTransaction, Worker
-from zkbridge.model.workload import STATUS_PATH, TaskResult, encode_json
 from zkbridge.model.znode import join, name_of
 
 # The worker pauses this long after writing its first results, so that a test can kill the node at that point.

@@ -28,8 +28,7 @@ from tests.support.exactly_once import find_violations
 from tests.support.mirror_harness import running_mirror
 from tests.support.workload_lab import WorkloadLab, workload_lab
 from zkbridge.lab.workload.commands import WorkloadCommands
-from zkbridge.lab.workload.worker import BUSY_INTERVAL_SECONDS, LeadershipLostError, Master, NodeTasks, Worker, commit
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     STATUS_PATH,
     TASKS_PATH,
@@ -39,6 +38,7 @@ from zkbridge.model.workload import (
     WorkloadSpec,
     encode_json,
 )
+from zkbridge.lab.workload.worker import BUSY_INTERVAL_SECONDS, LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.workload import StartWorkload, StopWorkload

@@ -33,8 +33,7 @@ from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenario_cli import ScenarioClient, ScenarioUnavailableError
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.scenarios.script import STEP_PAUSE_SECONDS
-from zkbridge.launcher import run_dir
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     STATUS_PATH,
     TASKS_PATH,
@@ -43,6 +42,7 @@ from zkbridge.model.workload import (
     parse_task_number,
     sort_tasks,
 )
+from zkbridge.launcher import run_dir
 from zkbridge.model.znode import next_sequence_number
 from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun

@@ -17,7 +17,7 @@ from zkbridge.lab.workload.invariant import (
     parse_task_numbers,
     read_ledger,
 )
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     TASK_PREFIX,
     CompletedTasks,
     WorkloadSpec,

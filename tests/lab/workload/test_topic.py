@@ -12,7 +12,7 @@ from typing import Any, Literal
 import msgspec
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.workload import CompletedTasks, Reassignments, Task, TaskResult, WorkloadSpec, encode_json
+from zkbridge.lab.workload.model import CompletedTasks, Reassignments, Task, TaskResult, WorkloadSpec, encode_json
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload

@@ -15,8 +15,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     MAX_DURATION_SECONDS,
     MAX_TASKS,
@@ -33,6 +32,7 @@ from zkbridge.model.workload import (
     decode_json,
     encode_json,
 )
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.znode import Znode, join, next_sequence_number, unpack
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError

@@ -21,7 +21,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from zkbridge.model.workload import CompletedTasks, Span, decode_json, parse_task_number
+from zkbridge.lab.workload.model import CompletedTasks, Span, decode_json, parse_task_number
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Violation
 

@@ -1,6 +1,6 @@
 """The ``workload`` topic, which shows browsers the progress of the lab's task queue.
 
-The value is computed from the mirrored tree at most twice a second. `zkbridge.model.workload` describes the znodes.
+The value is computed from the mirrored tree at most twice a second. `zkbridge.lab.workload.model` describes the znodes.
 """
 
 from __future__ import annotations
@@ -14,8 +14,7 @@ import msgspec
 from zkbridge.lab.narrative.correlator import EventCorrelator
 from zkbridge.lab.narrative.types import WorkloadPhase, WorkloadReport
 from zkbridge.lab.workload.invariant import InvariantChecker, TaskLocations, parse_task_numbers, read_ledger
-from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     STATUS_PATH,
     TASKS_PATH,
@@ -28,6 +27,7 @@ from zkbridge.model.workload import (
     parse_task_number,
     sort_tasks,
 )
+from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import Znode, join, next_sequence_number, parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Worker, Workload

@@ -20,7 +20,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoNodeError, RolledBackError, RuntimeInconsistency
 from kazoo.interfaces import IAsyncResult
 
-from zkbridge.model.workload import (
+from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     MAX_RESULT_ZNODES,
     MAX_TASKS_PER_WORKER,
