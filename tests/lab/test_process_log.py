@@ -7,9 +7,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from zkbridge.lab import process_log
 from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter, watch_process_log
 from zkbridge.lab.records import ProcessRecord, encode_record
-from zkbridge.launcher import process_log
 
 ANY_RECORD = st.builds(
     ProcessRecord,

@@ -50,13 +50,9 @@ class RevocationFilter:
         # Hidden and redacted znodes never reach the features, so only ACLs matter here.
         self._visibility = Visibility(NO_FILTER, tree)
         self._protected_until = revocation.protected_until
-        self._protected_with_ancestors = with_ancestors(revocation.protected)
 
     def allows(self, sources: Sources) -> bool:
         return self._visibility.allows(sources, self._protected_until)
-
-    def allows_group(self, group: Path) -> bool:
-        return group not in self._protected_with_ancestors and self.allows(Sources.of([group]))
 
 
 class UnlistedNames:
