@@ -31,6 +31,10 @@ SERVER_UNAVAILABLE = "server-unavailable"
 DISCONNECTED = "disconnected"
 DATA_LOSS = "data-loss"
 AVAILABILITY_CHECKS = (ENSEMBLE_UNAVAILABLE, SERVER_UNAVAILABLE, DISCONNECTED, DATA_LOSS)
+# The only clients are the probing client, which resumes its three sessions, and Zooscope itself.
+SESSION_EXPIRIES = "session-expiries"
+
+KNOWN_STATUSES = ("healthy", "warning", "critical")
 
 # These events describe Zooscope's own session, about which the test has no independent knowledge.
 UNCHECKED_EVENT_KINDS = ("zooscope-disconnected", "zooscope-connected")
@@ -60,7 +64,9 @@ def format_view(view: View) -> str:
 def find_violations(record: Record) -> list[Violation]:
     truth = Truth(record)
     checks = (check_events, check_leaders, check_outages, check_notifications, check_resolutions, check_agreement)
-    return sorted(violation for check in checks for violation in check(truth))
+    violations = (violation for check in checks for violation in check(truth))
+    # If a run ends early, the reports about its last fault are incomplete.
+    return sorted(violation for violation in violations if not record.error or violation.at <= record.period.end)
 
 
 def _claimed_period(event: Event) -> Period:
@@ -212,8 +218,8 @@ def _is_justified(truth: Truth, sent: Notification) -> bool:
     elif problem.check == SERVER_UNAVAILABLE:
         # The leader can report a server missing that still considers itself a follower.
         causes = union(causes, truth.record.periods("partitioned", truth.identify(problem.subject)))
-    else:
-        return True
+    else:  # Other warnings, such as of a slow fsync, depend on the machine.
+        return problem.check != SESSION_EXPIRIES
     return any(
         (cause.seconds >= MIN_HARMFUL_SECONDS or problem.check == DATA_LOSS)
         and cause.overlaps(sent.at - NOTIFICATION_DELAY_SECONDS, sent.at)
@@ -285,6 +291,12 @@ def _resolution_tolerance(problem: Problem) -> float:
     return 0 if problem.check == DATA_LOSS else DURATION_TOLERANCE_SECONDS
 
 
+def _rate_availability(view: View) -> str:
+    """Return the highest severity among the problems that a fault causes, or '' if there is none."""
+    severities = {problem.severity for problem in view.problems if problem.check in AVAILABILITY_CHECKS}
+    return next((severity for severity in ("critical", "warning") if severity in severities), "")
+
+
 def find_disagreements(comparison: Comparison) -> Iterator[str]:
     """Describe each surface that differs from the page."""
     page = comparison.views["page"]
@@ -292,8 +304,12 @@ def find_disagreements(comparison: Comparison) -> Iterator[str]:
         if surface == "/metrics":  # It has neither subjects nor an order.
             expected = sorted(problem._replace(subject="") for problem in page.problems)
             agrees = (view.status, sorted(view.problems)) == (page.status, expected)
-        elif surface == "standalone doctor":  # It has not seen the fault begin, so it can know less.
-            agrees = view.status == page.status or (view.status == "unknown" and page.status != "healthy")
+        elif (
+            surface == "standalone doctor"
+        ):  # It has seen neither the fault begin nor earlier metrics, so it knows less.
+            expected_severity, severity = _rate_availability(page), _rate_availability(view)
+            is_excused = view.status == "unknown" and bool(expected_severity)
+            agrees = is_excused or (view.status in KNOWN_STATUSES and severity == expected_severity)
         else:
             agrees = (view.status, view.problems) == (page.status, page.problems)
         if not agrees:

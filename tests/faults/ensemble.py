@@ -17,7 +17,7 @@ from datetime import datetime
 from pathlib import Path
 
 from tests.faults.network import ZOOSCOPE, Network, Route
-from tests.faults.record import INIT_LIMIT_TICKS, SERVERS, SYNC_LIMIT_TICKS, TICK_SECONDS, Period, Record, Term
+from tests.faults.record import INIT_LIMIT_TICKS, SERVERS, SYNC_LIMIT_TICKS, TICK_SECONDS, Period, Record, State, Term
 from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST, format_hosts_file, peer_address
@@ -61,8 +61,8 @@ async def wait_until(condition: Callable[[], object], seconds: float) -> bool:
     return True
 
 
-def read_terms(server: str, log: str, exited_at: float) -> Iterator[Term]:
-    """Yield the terms in the log of one server process."""
+def read_terms(server: str, log: str, until: float) -> Iterator[Term]:
+    """Yield the terms in the log of one server process, which ran until ``until``."""
     term = None
     epoch = None
     election_seconds = 0.0
@@ -73,7 +73,7 @@ def read_terms(server: str, log: str, exited_at: float) -> Iterator[Term]:
         elif match := _ELECTION_TIME.match(message):
             election_seconds = int(match[1]) / 1000
         elif match := _TERM_START.match(message):
-            term = Term(server, match[1], Period(at, exited_at))
+            term = Term(server, match[1], Period(at, until))
             if term.role == "leading":
                 term.epoch, term.election_seconds = epoch, election_seconds
         elif term and _TERM_END.match(message):
@@ -110,14 +110,19 @@ class Ensemble:
         )
         record.addresses = {f"{HOST}:{port}": server for server, port in self.ports.items()}
         self._network = Network()
-        self._paths = {
-            server: Route(self._network, ZOOSCOPE, server, (HOST, port), (DIRECT_HOST, port))
-            for server, port in self.ports.items()
-        }
+        self._paths = {server: self._connect_zooscope(server) for server in SERVERS}
         self._peer_routes = [route for pair in itertools.permutations(SERVERS, 2) for route in self._connect(*pair)]
         self._refused: set[str] = set()
         self._processes: dict[str, tuple[subprocess.Popen[bytes], Path]] = {}
+        self._past_terms: list[Term] = []
         self._launch_numbers = itertools.count(1)
+
+    def _connect_zooscope(self, server: str) -> Route:
+        def on_silence(start: float, end: float) -> None:
+            self._record.states.append(State("silent", server, start, end))
+
+        port = self.ports[server]
+        return Route(self._network, ZOOSCOPE, server, (HOST, port), (DIRECT_HOST, port), on_silence=on_silence)
 
     def _connect(self, origin: str, target: str) -> Iterator[Route]:
         host = peer_address(int(origin), int(target))
@@ -204,20 +209,24 @@ class Ensemble:
             self._record.end("running", server, now)
         for server, (process, log) in stopped.items():
             await asyncio.to_thread(process.wait)
-            terms = read_terms(server, log.read_text(errors="replace"), now)
-            self._record.terms += [term for term in terms if term.period.start < now]
+            self._past_terms += read_terms(server, log.read_text(errors="replace"), now)
+
+    def list_terms(self) -> list[Term]:
+        logs = {server: log.read_text(errors="replace") for server, (_, log) in self._processes.items()}
+        current = [term for server, log in logs.items() for term in read_terms(server, log, time.time())]
+        return [term for term in self._past_terms + current if term.period.seconds > 0]
 
     def pause(self, servers: Iterable[str]) -> None:
         for server in servers:
             self._processes[server][0].send_signal(signal.SIGSTOP)
             self._record.begin("paused", server, time.time())
 
-    def partition(self, links: Iterable[tuple[str, str]]) -> None:
+    def partition(self, links: list[tuple[str, str]]) -> None:
         """Cut each link in the direction from its first server to its second."""
         for link in links:
             self._network.cut(*link)
-            for server in link:
-                self._record.begin("partitioned", server, time.time())
+        for server in set(itertools.chain(*links)):
+            self._record.begin("partitioned", server, time.time())
 
     def block(self, servers: Iterable[str], *, refuse: bool) -> None:
         """Block Zooscope's path to servers, either by refusing connections or by not delivering anything."""

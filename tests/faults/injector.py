@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 
-from tests.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagreements
+from tests.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagreements, find_violations
 from tests.faults.ensemble import DIRECT_HOST, Ensemble, wait_until
 from tests.faults.prober import PROBE_PATH, Connection, Prober
 from tests.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout
@@ -65,7 +65,16 @@ class Injector:
         await getattr(self, "_" + fault.kind.replace("-", "_"))(fault, servers)
         await self.settle()
         injection.period = Period(injection.period.start, time.time())
+        await self._complete_record()
         return injection
+
+    async def _complete_record(self) -> None:
+        record = self._record
+        record.events = sorted(await asyncio.to_thread(self._zooscope.read_events), key=lambda event: event.at)
+        record.incidents = await asyncio.to_thread(self._zooscope.read_incidents)
+        record.notifications = self._zooscope.read_notifications()
+        record.period = Period(record.injections[0].period.start - QUIET_SECONDS, time.time())
+        record.terms = self._ensemble.list_terms()
 
     async def settle(self) -> None:
         await self._recover()
@@ -246,7 +255,7 @@ async def prepare_ensemble(ensemble: Ensemble) -> None:
 async def start_run(
     directory: Path, record: Record, zooscope_class: type[Zooscope] = Zooscope
 ) -> AsyncIterator[Injector]:
-    """Start the ensemble, the probing client and Zooscope. On exit, complete the record and stop them."""
+    """Start the ensemble, the probing client and Zooscope. On exit, stop them."""
     async with contextlib.AsyncExitStack() as stack:
         ensemble = Ensemble(directory, record)
         stack.push_async_callback(ensemble.close)
@@ -259,30 +268,25 @@ async def start_run(
         await zooscope.start()
         injector = Injector(record, ensemble, zooscope, prober)
         await injector.settle()
-        started_at = time.time()
-        try:
-            yield injector
-        finally:
-            record.period = Period(started_at, time.time())
-            record.notifications = zooscope.read_notifications()
-            record.events = sorted(await asyncio.to_thread(zooscope.read_events), key=lambda event: event.at)
-            record.incidents = await asyncio.to_thread(zooscope.read_incidents)
+        yield injector
 
 
 async def run_faults(
     directory: Path, record: Record, faults: Sequence[Fault], zooscope_class: type[Zooscope] = Zooscope
 ) -> None:
-    """Fill ``record`` with one run, and save it as record.json next to the logs in ``directory``."""
+    """Fill ``record`` with one run, and save it after each fault as record.json, next to the logs in ``directory``."""
+    path = directory / "record.json"
     try:
         async with start_run(directory, record, zooscope_class) as injector:
             for number, fault in enumerate(faults, 1):
                 injection = await injector.inject(fault)
+                path.write_bytes(msgspec.json.encode(record))
+                violations = await asyncio.to_thread(find_violations, record)
                 progress = f"{number}/{len(faults)} {fault} took {injection.period.seconds:.0f} s"
-                print(f"{time.strftime('%H:%M:%S')} {record.configuration} {progress}", flush=True)
+                print(f"{record.configuration} {progress}; {len(violations)} violations so far", flush=True)
     except Exception:
         record.error = traceback.format_exc()
-    finally:
-        (directory / "record.json").write_bytes(msgspec.json.encode(record))
+        path.write_bytes(msgspec.json.encode(record))
 
 
 def run_configuration(directory: Path, configuration: str, seed: int, faults: list[Fault]) -> Path:

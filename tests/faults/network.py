@@ -9,10 +9,13 @@ import asyncio
 import contextlib
 import time
 from collections import defaultdict
+from collections.abc import Callable
 
 from zkbridge.lab.relay import rewrite_election_address
 
 ZOOSCOPE = "zooscope"
+
+MAX_RESPONSE_SECONDS = 1.0
 
 
 class Network:
@@ -30,6 +33,9 @@ class Network:
         while self._cut:
             self._healed[self._cut.pop()].set()
 
+    def is_open(self, first: str, second: str) -> bool:
+        return self._cut.isdisjoint([(first, second), (second, first)])
+
     async def wait_until_open(self, origin: str, target: str) -> None:
         """Wait while a link is cut. TCP delivers the data afterward, so a proxy holds it back instead of losing it."""
         while (origin, target) in self._cut:
@@ -44,6 +50,7 @@ class Route:
             opens, and would retry by itself if the proxy had not accepted the connection.
         return_host: For an election port, the address at which ``target`` reaches ``origin``. It replaces the address
             that ``origin`` announces, so that a connection in the other direction uses a proxy too.
+        on_silence: Called with the start and the end of a ``srvr`` command that the server answered late or not at all.
     """
 
     def __init__(
@@ -56,6 +63,7 @@ class Route:
         *,
         retry_seconds: float = 0,
         return_host: str = "",
+        on_silence: Callable[[float, float], None] = lambda start, end: None,
     ) -> None:
         self._network = network
         self._origin = origin
@@ -64,6 +72,7 @@ class Route:
         self._upstream = upstream
         self._retry_seconds = retry_seconds
         self._return_host = return_host
+        self._on_silence = on_silence
         self._listener: asyncio.Server | None = None
         self._connections: set[asyncio.Task[None]] = set()
 
@@ -86,18 +95,44 @@ class Route:
         connection.add_done_callback(lambda _: writer.close())
 
     async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        # A TCP handshake needs both directions.
-        await self._network.wait_until_open(self._origin, self._target)
-        await self._network.wait_until_open(self._target, self._origin)
-        with contextlib.suppress(OSError, asyncio.IncompleteReadError):
+        with contextlib.suppress(OSError):
+            request = await self._read_request(reader)
             upstream_reader, upstream_writer = await self._connect()
             with contextlib.closing(upstream_writer):
-                if self._return_host:
-                    upstream_writer.write(await self._read_election_handshake(reader))
+                upstream_writer.write(request)
+                if request == b"srvr":
+                    response = await self._read_response(upstream_reader)
+                    await self._network.wait_until_open(self._target, self._origin)
+                    writer.write(response)
                 await asyncio.gather(
                     self._forward(reader, upstream_writer, self._origin, self._target),
                     self._forward(upstream_reader, writer, self._target, self._origin),
                 )
+
+    async def _read_request(self, reader: asyncio.StreamReader) -> bytes:
+        """Return the first bytes of a connection, once the link is open in both directions, as a TCP handshake needs.
+
+        Raises:
+            ConnectionAbortedError: The client gave up first. The server must never see such a connection.
+        """
+        data = b""
+        while not reader.at_eof():
+            request = rewrite_election_address(data, self._return_host) if self._return_host else data
+            if request and self._network.is_open(self._origin, self._target):
+                return request
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(0.1):
+                    data += await reader.read(65_536)
+        raise ConnectionAbortedError
+
+    async def _read_response(self, reader: asyncio.StreamReader) -> bytes:
+        sent_at = time.time()
+        response = b""
+        with contextlib.suppress(OSError):
+            response = await reader.read(65_536)
+        if not response or time.time() - sent_at > MAX_RESPONSE_SECONDS:
+            self._on_silence(sent_at, time.time())
+        return response
 
     async def _connect(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         deadline = time.monotonic() + self._retry_seconds
@@ -108,12 +143,6 @@ class Route:
                 if time.monotonic() >= deadline:
                     raise
             await asyncio.sleep(0.05)
-
-    async def _read_election_handshake(self, reader: asyncio.StreamReader) -> bytes:
-        data = b""
-        while (handshake := rewrite_election_address(data, self._return_host)) is None:
-            data += await reader.readexactly(1)
-        return handshake
 
     async def _forward(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, origin: str, target: str

@@ -16,11 +16,12 @@ TICK_SECONDS = 2
 INIT_LIMIT_TICKS = 10
 SYNC_LIMIT_TICKS = 5
 
-Condition = Literal["running", "paused", "blocked", "partitioned", "zooscope", "data-lost", "stalled"]
+Condition = Literal["running", "paused", "silent", "blocked", "partitioned", "zooscope", "data-lost", "stalled"]
 """A state that the injector records.
 
 * ``running``: a server listens on its client port, even if it is paused.
 * ``paused``: a server is stopped with SIGSTOP.
+* ``silent``: a server leaves a ``srvr`` command unanswered, as seen by the proxy. ZooKeeper 3.8 can do so as it syncs.
 * ``blocked``: Zooscope's path to a server is blocked.
 * ``partitioned``: a link to or from a server is cut.
 * ``zooscope``: Zooscope has started, and has not been told to stop.

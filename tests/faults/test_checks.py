@@ -173,6 +173,14 @@ CASES: dict[str, tuple[list[Change], list[str]]] = {
     "critical for lost contact": ([block("123", 200, 212), notify(OUTAGE, 210, 230)], []),
     "critical for a short interruption": ([interrupt_writes_briefly, notify(OUTAGE, 201, 210)], ["false notification"]),
     "warning for one timeout": ([block("1", 200, 201), notify(SERVER_1, 203, 210)], ["false notification"]),
+    "warning about its own sessions": (
+        [notify(Problem("session-expiries", "ensemble", "warning"), 130, 200)],
+        ["false notification"],
+    ),
+    "silent server is unreachable": (
+        [add("states", State("silent", "1", 200, 202)), add("events", Event("server-unreachable", 202, 200, "1"))],
+        [],
+    ),
     "incident ends early": ([edit("incidents", 0, until=112)], ["false resolution"]),
     "webhook resolves early": ([edit("notifications", 1, at=112)], ["false resolution"]),
     "page forgets the problem": ([edit("page", 2, at=112, status="unknown")], ["false resolution"]),

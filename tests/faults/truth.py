@@ -10,6 +10,8 @@ from tests.faults.record import SERVERS, SYNC_LIMIT_TICKS, TICK_SECONDS, Period,
 
 # The probing client writes twice a second through each server. A longer gap between two commits is an outage.
 MIN_COMMIT_GAP_SECONDS = 1.5
+# The probing client needs at most this long from the election of a leader to its first commit.
+MAX_RECONNECT_SECONDS = 3.0
 # A state that is shorter than this can fall between two of Zooscope's polls.
 MIN_VISIBLE_SECONDS = 2.0
 
@@ -73,7 +75,8 @@ class Truth:
         self.data_lost = record.periods("data-lost")
         self.reachable = {
             server: subtract(
-                record.periods("running", server), record.periods("paused", server), record.periods("blocked", server)
+                record.periods("running", server),
+                *(record.periods(condition, server) for condition in ("paused", "silent", "blocked")),
             )
             for server in SERVERS
         }
@@ -98,11 +101,14 @@ class Truth:
         for outage in self.outages:
             # If a leader hangs or is cut off, writes stop at once, but the servers give it up only after syncLimit.
             # The quorum can be said to be lost at either time, or in between.
-            given_up = [period.start for period in intersect([outage], self.leaderless)]
-            lost = Period(outage.start, min(*given_up, outage.end, outage.start + SYNC_LIMIT_TICKS * TICK_SECONDS))
-            duration = (outage.end - lost.end if given_up else outage.seconds, outage.seconds)
-            facts.append(Fact("quorum-lost", lost))
-            facts.append(Fact("quorum-restored", _instant(outage.end), duration=duration))
+            leaderless = intersect([outage], self.leaderless)
+            given_up_at = leaderless[0].start if leaderless else outage.end
+            lost = Period(outage.start, min(given_up_at, outage.start + SYNC_LIMIT_TICKS * TICK_SECONDS))
+            # After an election, the logs show the end before the probing client has reconnected.
+            elected_at = leaderless[-1].end if leaderless else outage.end
+            restored = Period(max(elected_at, outage.end - MAX_RECONNECT_SECONDS), outage.end)
+            duration = (restored.start - (lost.end if leaderless else lost.start), outage.seconds)
+            facts += [Fact("quorum-lost", lost), Fact("quorum-restored", restored, duration=duration)]
         for term in self.record.terms:
             if term.role == "leading":
                 duration = (term.election_seconds, term.election_seconds)
