@@ -92,4 +92,4 @@ def _format_burst(event: Event, verb: str) -> str:
 
 
 def _format_path(path: str) -> str:
-    return sanitize_name(path, _MAX_PATH_LENGTH) or "(a path that is too long to record)"
+    return f"`{sanitize_name(path, _MAX_PATH_LENGTH)}`" if path else "(a path that is too long to record)"

@@ -40,7 +40,8 @@ class MarkerCollector:
     def add_event(self, event: Event) -> None:
         if event.kind in MARKER_KINDS:
             kind = MARKER_KINDS[event.kind]
-            self.add(RecordedMarker(event.at, kind, format_event(event), event.application, event.sources))
+            text = format_event(event).replace("`", "")  # A marker is plain text.
+            self.add(RecordedMarker(event.at, kind, text, event.application, event.sources))
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
         """Keep only the markers that viewers are still allowed to see."""
