@@ -149,6 +149,22 @@ def test_session_that_reaches_its_expiry_time_is_expired_and_listed_briefly() ->
     assert not registry.ended.list_recent(harness.now + RECENT_MS + 1)
 
 
+def test_cause_is_unknown_if_the_session_may_have_been_closed_just_before_its_server_failed() -> None:
+    harness = RegistryHarness()
+    harness.registry.set_own_session(B, SESSION_TIMEOUT_MS, "", connected=True)
+    harness.poll([(A, START_MS)], owners=(A,))
+    harness.wait(3_000).poll([], owners=(A,))
+    assert get_ended(harness.wait(2_000).poll([])).cause == ""
+
+
+def test_ended_session_keeps_its_last_contact_from_before_its_server_stopped_listing_it() -> None:
+    harness = RegistryHarness()
+    harness.poll([(A, START_MS)], owners=(A,))
+    harness.wait(60_000).poll([], owners=(A,), lists_sessions=False)
+    ended = get_ended(harness.wait(1_000).poll([], lists_sessions=False))
+    assert (ended.cause, ended.last_seen_at) == ("", START_MS)
+
+
 def test_requested_expiry_is_attributed_to_the_user() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000})

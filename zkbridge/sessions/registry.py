@@ -79,6 +79,8 @@ class TrackedSession(msgspec.Struct):
     server: str = ""
     timeout: int = 0
     last_seen_at: Ms | None = None
+    # Unlike `last_seen_at`, this is kept while the session may be active on a server that does not list it.
+    last_known_contact_at: Ms | None = None
     silence_ms: float = 0  # How long the client had been silent at the last poll, or 0 if it is not connected.
     connected: bool | None = None
     expires_at: Ms | None = None
@@ -314,6 +316,7 @@ class SessionRegistry:
             tracked.client = connection.client
             tracked.timeout = connection.timeout_ms or tracked.timeout
             tracked.last_seen_at = _suppress_jitter(tracked.last_seen_at, connection.last_seen)
+            tracked.last_known_contact_at = tracked.last_seen_at
             tracked.connected = True
             tracked.rate = _update_rate(tracked.rate, connection.requests, tracked.server, report.at)
         elif tracked.session != self._own_session:
@@ -391,7 +394,7 @@ class SessionRegistry:
             client=tracked.client,
             user=user if now - requested_at <= _EXPIRY_REQUEST_WINDOW_MS else "",
             earliest=earliest,
-            last_seen_at=tracked.last_seen_at,
+            last_seen_at=tracked.last_known_contact_at,
             timeout=tracked.timeout or self._names.get_managed(hex_id).timeout_ms,
             server=tracked.server,
             application=tracked.application,
@@ -425,12 +428,14 @@ class SessionRegistry:
         deleted_at = tracked.deleted_at if now - (tracked.deleted_at or 0) <= MAX_REPORT_AGE_MS else None
         ended_at = deleted_at or now
         if not tracked.connected and tracked.expires_at is not None:
-            if ended_at >= tracked.expires_at - EXPIRY_MARGIN_MS:
+            if ended_at < tracked.expires_at - EXPIRY_MARGIN_MS:
+                return "closed", "It ended before its timeout ran out."
+            if deleted_at or (self.lists_expiries and tracked.is_expiry_exact):
                 return "expired", "It had no connection, and ended when its timeout ran out."
-            return "closed", "It ended before its timeout ran out."
+            return "", "Zooscope did not see exactly when it ended, so it may have been closed or have expired."
         if not tracked.connected or tracked.last_seen_at is None or not tracked.timeout:
             if self.lists_connections or tracked.client:
-                return "", "Zooscope does not know its last contact with a server."
+                return "", "Zooscope could not follow its connection until the end."
             return "", (
                 "Its last ephemeral znode was deleted, but the session may still exist. For its address, its last "
                 "contact and a probable cause, add `cons` to `4lw.commands.whitelist`."
