@@ -410,6 +410,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/health/scan",
         "/api/health/scan/cancel",
         "/api/events",
+        "/api/sessions/ended",
         "/api/incidents",
         "/api/incidents/{id}",
         "/api/incidents/{id}/export",

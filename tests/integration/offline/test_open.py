@@ -147,7 +147,7 @@ def test_server_checks_are_skipped_and_writes_are_rejected(api: ApiClient) -> No
     assert "problems" not in health and not api.get("/api/incidents").get("incidents")
     assert {check["check"] for check in health["passed"]} == {
         *("znode-data-size", "child-list-size", "session-close-size", "sequence-counter", "tree-depth", "quota"),
-        *("application", "damaged-files"),
+        *("application", "damaged-files", "storage"),
     }
     assert not api.get("/api/ensemble").get("servers")
     assert "no servers" in json.dumps(api.post("/api/znodes", {"path": "/new"}))

@@ -45,6 +45,8 @@ LAB_ROUTES = (
 UNLIKELY_TO_SUCCEED = {
     "GET /api/actions/{audit_id}",
     "GET /api/applications/table",
+    "GET /api/incidents/{id}",
+    "GET /api/incidents/{id}/export",
     "POST /api/jobs/delete-filtered",
     "POST /api/jobs/move",
     "POST /api/jobs/restore",
