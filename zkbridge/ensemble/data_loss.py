@@ -135,7 +135,13 @@ class DataLossTracker:
         if checkpoint.chroot != self._context.chroot:
             return
         get = self._context.tree.get
-        differences = [Difference(path, znode, get(path)) for path, znode in checkpoint.znodes.items()]
+        differences = []
+        for path, znode in checkpoint.znodes.items():
+            # If a whole subtree is missing, only the parent of its root can show whether it was deleted.
+            root = path
+            while root.count("/") > 1 and get(parent_of(root)) is None:
+                root = parent_of(root)
+            differences.append(Difference(root, znode, get(root)))
         # A zxid whose counter is 0 marks the start of an epoch, which an up-to-date follower need not report.
         if 0 < zxid < checkpoint.zxid and checkpoint.zxid & 0xFFFFFFFF:
             zxids = f"at zxid {format_hex(zxid)}, but was at {format_hex(checkpoint.zxid)}"

@@ -253,6 +253,7 @@ def test_expiring_certificates_are_reported_until_they_are_renewed(tmp_path: Pat
         observer.wait_for_problem("client-certificate-expiry", "warning")
         replace_certificate(timedelta(seconds=-1))
         observer.wait_until_skipped("certificate-expiry", "certificate has expired")
+        observer.wait_until_skipped("ensemble-unavailable", "do not report their state")
         observer.wait_for_problem("certificate-expiry", "warning")
         replace_certificate(timedelta(days=90))
         observer.wait_until_passed("certificate-expiry")
