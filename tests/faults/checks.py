@@ -87,9 +87,9 @@ def _is_about(truth: Truth, event: Event, fact: Fact) -> bool:
 def _has_true_duration(event: Event, fact: Fact) -> bool:
     if event.duration is None:
         return True
-    shortest, longest = fact.duration or (0, 0)
+    minimum, maximum = fact.duration or (0, 0)
     tolerance = ELECTION_TOLERANCE_SECONDS if event.kind == "leader-elected" else DURATION_TOLERANCE_SECONDS
-    return shortest - tolerance <= event.duration <= longest + tolerance
+    return minimum - tolerance <= event.duration <= maximum + tolerance
 
 
 def _has_true_previous_role(truth: Truth, event: Event) -> bool:
@@ -120,8 +120,8 @@ def check_events(truth: Truth) -> Iterator[Violation]:
             hint = f"the nearest such fact is at {format_period(nearest.when)}" if nearest else "it never happened"
             yield Violation(event.at, "false", "event", f"{name}: {hint}")
         elif not true:
-            shortest, longest = timely[-1].duration or (0, 0)
-            hint = f"the duration was {shortest:.1f} to {longest:.1f} s, not {event.duration:.1f} s"
+            minimum, maximum = timely[-1].duration or (0, 0)
+            hint = f"the duration was {minimum:.1f} to {maximum:.1f} s, not {event.duration:.1f} s"
             yield Violation(event.at, "false", "event", f"{name}: {hint}")
         elif not _has_true_previous_role(truth, event):
             yield Violation(event.at, "false", "event", f"{name}: the server was not {event.role}")
@@ -252,7 +252,7 @@ def _list_resolutions(record: Record) -> Iterator[tuple[str, Problem, Period]]:
         if sent.state == "firing":
             fired_at.setdefault(sent.problem[:2], sent.at)
         elif sent.problem[:2] in fired_at:
-            yield "the webhook was told that it resolved", sent.problem, Period(fired_at.pop(sent.problem[:2]), sent.at)
+            yield "the webhook reported it as resolved", sent.problem, Period(fired_at.pop(sent.problem[:2]), sent.at)
     shown: dict[tuple[str, str], tuple[Problem, float]] = {}
     for view in record.page:
         current = {problem[:2]: shown.get(problem[:2], (problem, view.at)) for problem in view.problems}
@@ -264,7 +264,7 @@ def _list_resolutions(record: Record) -> Iterator[tuple[str, Problem, Period]]:
 def check_resolutions(truth: Truth) -> Iterator[Violation]:
     """Nothing resolves while it persists, and the page is never healthy during a long outage."""
     record = truth.record
-    for how, problem, active in _list_resolutions(record):
+    for resolution, problem, active in _list_resolutions(record):
         # An outage is the only sure reason for these to persist: `disconnected` gives way to `ensemble-unavailable`.
         causes = [] if problem.check == DISCONNECTED else _find_causes(truth, problem)
         for cause in causes:
@@ -273,7 +273,7 @@ def check_resolutions(truth: Truth) -> Iterator[Violation]:
             is_known = is_same or cause.start < active.end - MIN_REPORTED_OUTAGE_SECONDS
             if is_known and cause.start < active.end < cause.end - _resolution_tolerance(problem):
                 name = f"{problem.check}:{problem.subject} lasted from {format_period(cause)}"
-                yield Violation(active.end, "false", "resolution", f"{name}, but {how}")
+                yield Violation(active.end, "false", "resolution", f"{name}, but {resolution}")
     healthy = [
         Period(view.at, following.at)
         for view, following in pairwise([*record.page, View(record.period.end, "")])

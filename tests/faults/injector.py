@@ -17,8 +17,8 @@ import msgspec
 from tests.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagreements, find_violations
 from tests.faults.ensemble import DIRECT_HOST, Ensemble, wait_until
 from tests.faults.prober import PROBE_PATH, Connection, Prober
-from tests.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout
-from tests.faults.zooscope import DOCTORS, Zooscope
+from tests.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout, View
+from tests.faults.zooscope import Zooscope
 
 # ZooKeeper waits up to a minute between two rounds of an election.
 RECOVERY_TIMEOUT_SECONDS = 120
@@ -80,8 +80,11 @@ class Injector:
         await self._recover()
         await asyncio.sleep(QUIET_SECONDS)
         await self._expect("the page shows the recovery", self._page_shows_recovery)
-        await self._expect("the webhook is told of the recovery", self._webhook_knows_of_recovery)
-        await self._compare(*(DOCTORS if len(self._record.injections) % RECOVERIES_PER_DOCTOR_RUN == 1 else ()))
+        await self._expect("the webhook is notified of the recovery", self._webhook_knows_of_recovery)
+        if len(self._record.injections) % RECOVERIES_PER_DOCTOR_RUN == 1:
+            await self._compare(standalone=await self._run_standalone_doctor())
+        else:
+            await self._compare(with_doctor=False)
 
     async def _recover(self) -> None:
         await self._ensemble.heal()
@@ -109,21 +112,28 @@ class Injector:
         if not await asyncio.to_thread(self._zooscope.post, path, body):
             self._record.timeouts.append(Timeout(time.time(), f"POST {path} succeeds"))
 
-    async def _compare(self, *doctors: str) -> None:
+    async def _compare(self, *, with_doctor: bool = True, standalone: View | None = None) -> None:
         for attempt in range(COMPARISON_ATTEMPTS):
             await asyncio.sleep(COMPARISON_RETRY_SECONDS if attempt else 0)
-            views = {name: await asyncio.to_thread(self._zooscope.run_doctor, name) for name in doctors}
+            views = {"doctor": await asyncio.to_thread(self._zooscope.run_doctor)} if with_doctor else {}
             views |= await asyncio.to_thread(self._zooscope.read_endpoints)
-            comparison = Comparison({"page": self._zooscope.read_page(), **views})
-            if not any(find_disagreements(comparison)):
+            views["page"] = self._zooscope.read_page()
+            if not any(find_disagreements(Comparison(views))):
                 break
-        self._record.comparisons.append(comparison)
+        self._record.comparisons.append(Comparison(views | ({"standalone doctor": standalone} if standalone else {})))
+
+    async def _run_standalone_doctor(self) -> View:
+        return await asyncio.to_thread(self._zooscope.run_doctor, standalone=True)
 
     async def _hold(self, fault: Fault) -> None:
         """Let a fault last for its duration. A long one also lasts while the surfaces are compared."""
-        await asyncio.sleep(fault.seconds)
-        if fault.seconds >= SETTLED_FAULT_SECONDS:
-            await self._compare(*DOCTORS)
+        if fault.seconds < SETTLED_FAULT_SECONDS:
+            await asyncio.sleep(fault.seconds)
+            return
+        # The servers settle sooner than Zooscope, and a standalone doctor can wait a long time for their responses.
+        await asyncio.sleep(fault.seconds / 2)
+        standalone, _ = await asyncio.gather(self._run_standalone_doctor(), asyncio.sleep(fault.seconds / 2))
+        await self._compare(standalone=standalone)
 
     async def _create_znodes(self, paths: Sequence[str]) -> None:
         connection = Connection(self._ensemble.ports[self._leader])
@@ -212,7 +222,7 @@ class Injector:
             await self._zooscope.stop()
             await self._zooscope.start()
             await asyncio.sleep(15)  # A problem that was forgotten would resolve in this time.
-        await self._compare("doctor")
+        await self._compare()
         self._record.end("data-lost", "", time.time())
         await self._post("/api/ensemble/accept")
 
@@ -228,7 +238,7 @@ class Injector:
         await self._zooscope.start()
         if has_outage:
             await asyncio.sleep(fault.seconds)
-            await self._compare("doctor")
+            await self._compare()
 
 
 async def watch_for_stalls(record: Record) -> None:

@@ -47,7 +47,7 @@ class Route:
 
     Args:
         retry_seconds: How long to retry if the server refuses. A follower connects to a new leader just before the port
-            opens, and would retry by itself if the proxy had not accepted the connection.
+            opens, and would retry if the proxy had not accepted the connection.
         return_host: For an election port, the address at which ``target`` reaches ``origin``. It replaces the address
             that ``origin`` announces, so that a connection in the other direction uses a proxy too.
         on_silence: Called with the start and the end of a ``srvr`` command that the server answered late or not at all.

@@ -24,7 +24,7 @@ Condition = Literal["running", "paused", "silent", "blocked", "partitioned", "zo
 * ``silent``: a server leaves a ``srvr`` command unanswered, as seen by the proxy. ZooKeeper 3.8 can do so as it syncs.
 * ``blocked``: Zooscope's path to a server is blocked.
 * ``partitioned``: a link to or from a server is cut.
-* ``zooscope``: Zooscope has started, and has not been told to stop.
+* ``zooscope``: Zooscope has started, and has not received a signal to stop.
 * ``data-lost``: the servers were restored from a backup, and nobody has accepted that yet.
 * ``stalled``: the test itself did not get the CPU.
 """

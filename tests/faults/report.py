@@ -9,7 +9,7 @@ from typing import get_args
 from tests.faults import checks
 from tests.faults.checks import Category, Violation, find_violations, format_period, format_time, format_view
 from tests.faults.record import Record
-from tests.faults.truth import Truth
+from tests.faults.truth import Truth, union
 
 # A stall can explain a violation that follows it within this time.
 STALL_EFFECT_SECONDS = 15
@@ -60,8 +60,8 @@ def format_report(records: Sequence[Record]) -> Iterator[str]:
         )
         yield from (f"  {describe_violation(record, violation)}" for violation in violations)
         if stalls := record.periods("stalled"):
-            longest = max(stall.seconds for stall in stalls)
-            yield f"  The machine stalled {len(stalls)} times, for up to {longest:.1f} s."
+            max_seconds = max(stall.seconds for stall in stalls)
+            yield f"  The machine stalled {len(stalls)} times, for up to {max_seconds:.1f} s."
         if record.error:
             yield f"  The run ended early:\n{record.error}"
     kinds = Counter(sorted(injection.fault.kind for record in records for injection in record.injections))
@@ -73,9 +73,10 @@ def format_report(records: Sequence[Record]) -> Iterator[str]:
 def format_timeline(record: Record) -> Iterator[str]:
     """Yield the truth and Zooscope's reports in the order of time."""
     rows = [(i.period.start, f"FAULT {n} {i.fault} on {i.servers}") for n, i in enumerate(record.injections, 1)]
-    for state in record.states:
-        rows.append((state.start, f"  truth     begins: {state.condition} {state.server}"))
-        rows.append((state.end or record.period.end, f"  truth     ends: {state.condition} {state.server}"))
+    for condition, server in {(state.condition, state.server) for state in record.states}:
+        for period in union(record.periods(condition, server)):
+            rows.append((period.start, f"  truth     begins: {condition} {server}"))
+            rows.append((period.end, f"  truth     ends: {condition} {server}"))
     for term in record.terms:
         rows.append((term.period.start, f"  truth     {term.server} is {term.role} {term.epoch or ''}"))
         rows.append((term.period.end, f"  truth     {term.server} is no longer {term.role}"))

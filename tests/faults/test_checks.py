@@ -191,7 +191,7 @@ CASES: dict[str, tuple[list[Change], list[str]]] = {
         [LOSE_DATA, add("incidents", Incident("b", DATA_LOSS, 205, 251)), notify(DATA_LOSS, 205, 251)],
         [],
     ),
-    "data loss resolves by itself": (
+    "data loss resolves before it is accepted": (
         [LOSE_DATA, add("incidents", Incident("b", DATA_LOSS, 205, 251)), notify(DATA_LOSS, 205, 240)],
         ["false resolution"],
     ),

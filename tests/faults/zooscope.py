@@ -36,9 +36,6 @@ EVENT_KINDS = (
     "zooscope-connected",
 )
 
-# The first asks the running Zooscope. The second runs as on another host, and examines the ensemble itself.
-DOCTORS = ("doctor", "standalone doctor")
-
 
 def _seconds(milliseconds: float | None) -> float | None:
     return None if milliseconds is None else milliseconds / 1000
@@ -160,8 +157,9 @@ class Zooscope:
         ]
         return View(time.time(), ",".join(statuses), problems)
 
-    def run_doctor(self, name: str) -> View:
-        home = self._directory / ("zooscope" if name == "doctor" else "elsewhere")
+    def run_doctor(self, *, standalone: bool = False) -> View:
+        """Run doctor. It asks the running Zooscope, unless it is ``standalone``, as if it ran on another host."""
+        home = self._directory / ("elsewhere" if standalone else "zooscope")
         result = subprocess.run(
             [*self.program, "doctor", "--zookeeper", self._hosts, "--format", "json"],
             env=os.environ | {"ZOOSCOPE_HOME": str(home)},
