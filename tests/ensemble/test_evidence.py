@@ -82,6 +82,13 @@ def test_unreachable_leader_still_leads_while_its_followers_commit(failure: Prob
     assert [term.until for term in cluster.value("servers").terms.values()] == [None]
 
 
+def test_leader_that_was_unreachable_from_the_start_is_a_problem_too() -> None:
+    cluster = ExternalCluster()
+    cluster.failure = "timeout"
+    cluster.poll_for(20, s1="follower", s3="follower")
+    assert (cluster.ensemble.leader, cluster.notified) == ("2", ["server-unavailable:2"])
+
+
 def test_leader_that_serves_no_clients_is_recognized_across_a_failover() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(40, **UP | {"s2": "looking"})

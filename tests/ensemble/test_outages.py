@@ -6,7 +6,7 @@ import pytest
 
 from tests.ensemble.external_cluster import UP, ExternalCluster, start_cluster
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.model.observations import Member, Probe, ProbeFailure, SessionStatus
+from zkbridge.model.observations import FaultCounters, Member, Probe, ProbeFailure, ServerMetricsReport, SessionStatus
 
 UNAVAILABLE = "ensemble-unavailable:ensemble"
 FOLLOWERS = {"s1": "follower", "s3": "follower"}
@@ -51,6 +51,25 @@ def test_partitioned_leader_is_noticed_from_the_requests_that_wait() -> None:
     cluster.outstanding = 3
     cluster.poll_for(9, **UP)
     assert (cluster.verdict, cluster.notified, cluster.facts) == ("lost", [UNAVAILABLE], [("quorum-lost", "")])
+
+
+def test_sessions_of_failed_commit_tests_are_few_and_no_problem_when_they_expire() -> None:
+    cluster = start_cluster()
+
+    def report_expiries(count: int) -> None:
+        report = ServerMetricsReport("2", cluster.now, "mntr", faults=FaultCounters(expired_sessions=count))
+        cluster.inputs.server_metrics.send(report, cluster.now)
+        cluster.poll_for(1, **UP)
+
+    report_expiries(0)
+    cluster.can_commit, cluster.outstanding = False, 3
+    cluster.poll_for(20, **UP)
+    assert cluster.inputs.commit_test.count == 3
+    cluster.can_commit, cluster.outstanding = True, 0
+    report_expiries(9)
+    assert "session-expiries:ensemble" not in cluster.notified
+    report_expiries(20)
+    assert "session-expiries:ensemble" in cluster.notified
 
 
 def test_waiting_reads_do_not_cause_constant_commit_tests() -> None:

@@ -41,6 +41,10 @@ RECENT_COMMIT_MS = 2_500
 # Frequent reads look like stalled writes. If the test passes, the sign is ignored for this long.
 STALL_RETEST_INTERVAL_MS = 30_000
 
+# A test that timed out leaves a session behind. It also leaves a request that advances the zxid as soon as the ensemble
+# recovers, so once a failure is established, tests can be rare.
+FAILURE_RETEST_INTERVAL_MS = 10_000
+
 SERVING_MODES = frozenset({"leader", "follower", "observer", "standalone"})
 
 _REPORTED_ROLES: dict[str, Role] = {
@@ -170,6 +174,7 @@ class Evidence:
         # Whether the servers have reported the same modes before and after a commit.
         self._are_modes_confirmed = False
         self._retest_stall_at: Ms = 0
+        self._last_test_at: Ms = 0
         # Whether a server has ever reported that it leads. If so, leaderServes=no is unlikely.
         self._leaders_serve = False
 
@@ -196,6 +201,7 @@ class Evidence:
             self.working_at = max(self.working_at, min(earlier_replies, default=0))
 
     def add_commit_test(self, test: CommitTest) -> None:
+        self._last_test_at = test.started_at
         if any(test.results.values()):
             if self.has_reported_quorum and not any(record.failed_tests for record in self.servers.values()):
                 self._retest_stall_at = test.started_at + STALL_RETEST_INTERVAL_MS
@@ -237,6 +243,9 @@ class Evidence:
         Servers keep reporting their roles for syncLimit ticks after the leader has hung or been cut off.
         """
         serving = [record for record in self.servers.values() if record.is_serving and record.latest.mode]
+        is_test_current = self._modes_changed_at <= self._last_test_at > now - FAILURE_RETEST_INTERVAL_MS
+        if is_test_current and all(len(record.failed_tests) > 1 for record in serving):
+            return []
         is_stalled = any(record.stalled_probe_count >= STALLED_PROBE_COUNT for record in serving)
         is_in_doubt = (
             any(record.failed_tests for record in serving)

@@ -76,7 +76,7 @@ class LeaderHistory:
         if state.outage is not None and state.outage.lost_at is not None:
             self._loss = state.outage
         for server_id, record in state.evidence.servers.items():
-            if record.is_refusing:  # A new process counts from zero.
+            if record.silent_since is not None:  # The server may restart, and count from zero again.
                 self._election_metrics.pop(server_id, None)
         election = self.election
         if election is not None and self._is_leading(self.terms[election.number], election):

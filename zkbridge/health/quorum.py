@@ -140,12 +140,10 @@ class QuorumMonitor:
             role = state.role(server_id)
             if probe.mode and role in SERVING_ROLES:
                 continue
-            has_failed = role in (*NOT_SERVING_ROLES, "down") or (record.contact == "lost" and probe.failure != "tls")
-            # An address that has never answered counts only if it is certain, and nothing shows that the server works.
-            is_missing = role == "unknown" and not probe.mode and probe.failure != "tls"
-            if server_id in self._ensemble.restart_plan.restarting:
-                unchecked.append(server_id)
-            elif has_failed or (is_missing and probe.member.address_certainty == "known"):
+            # Silence counts only at an address that is certain. A failed TLS handshake says nothing about the server.
+            is_unreachable = not probe.mode and probe.member.address_certainty == "known" and probe.failure != "tls"
+            has_failed = is_unreachable or role in (*NOT_SERVING_ROLES, "down")
+            if has_failed and server_id not in self._ensemble.restart_plan.restarting:
                 problems.append(self._build_server_problem(server_id, now_ms))
             else:
                 unchecked.append(server_id)

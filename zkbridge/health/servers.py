@@ -38,5 +38,6 @@ class ServerChecks:
 
         inputs = context.inputs
         inputs.server_metrics.connect(on_report)
+        inputs.commit_test.connect(churn.add_commit_test)
         inputs.client_certificate.connect(resources.set_client_certificate)
         inputs.transactions.connect(lambda transactions, chroot, now_ms: churn.add_transactions(transactions, now_ms))

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, Check, CheckResult
 from zkbridge.health.server_reports import ServerReports, explain_missing_mntr
-from zkbridge.model.observations import ServerMetricsReport
+from zkbridge.model.observations import CommitTest, ServerMetricsReport
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Ms
@@ -50,10 +50,19 @@ class _ExpiryCounter:
 
     def __init__(self) -> None:
         self._counts: Counter[int] = Counter()
+        self._own_count = 0
+        self._own_until_ms: Ms = 0
+
+    def expect_own(self, count: int, now_ms: Ms) -> None:
+        """Disregard up to ``count`` of the next expiries, because Zooscope has abandoned that many sessions."""
+        self._own_count = count + (self._own_count if now_ms < self._own_until_ms else 0)
+        self._own_until_ms = now_ms + WINDOW_MS
 
     def add(self, count: int, now_ms: Ms) -> None:
-        if count > 0:
-            self._counts[int(now_ms // 1000)] += count
+        own_count = min(count, self._own_count) if now_ms < self._own_until_ms else 0
+        self._own_count -= own_count
+        if count > own_count:
+            self._counts[int(now_ms // 1000)] += count - own_count
 
     def count_burst(self, now_ms: Ms) -> int:
         """Return the number of expiries in the last minute if they are a burst, or else 0."""
@@ -83,6 +92,12 @@ class SessionChurnMonitor:
             previous = self._expired_by_server.get(report.server, total)
             self._expired_by_server[report.server] = total
             self._expiries_in_metrics.add(total - previous if total >= previous else total, report.at)
+
+    def add_commit_test(self, test: CommitTest, now_ms: Ms) -> None:
+        # The session of a test that timed out is still created when the ensemble recovers, and then expires.
+        if count := list(test.results.values()).count(False):
+            self._expiries_in_metrics.expect_own(count, now_ms)
+            self._expiries_in_transactions.expect_own(count, now_ms)
 
     def add_transactions(self, transactions: Iterable[Transaction | TransactionGap], now_ms: Ms) -> None:
         # Ignore old transactions, which the leader replays after the bridge restarts.
