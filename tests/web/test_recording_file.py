@@ -181,7 +181,6 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         "Health.counts",
         "Problem.incident",
         "Health.scans",
-        "Problem.resolved_at",
         "Silence.reason",
         "SkippedChecks.reason",
         "SkippedChecks.scan",
