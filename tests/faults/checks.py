@@ -166,6 +166,10 @@ def check_outages(truth: Truth) -> Iterator[Violation]:
     """Every long outage and every loss of data produces one incident and a notification."""
     record = truth.record
     firing = [sent for sent in record.notifications if sent.state == "firing"]
+    incident_ids = {incident.id for incident in record.incidents}
+    for sent in firing:
+        if sent.incident and sent.incident not in incident_ids:
+            yield Violation(sent.at, "missed", "outage", f"the incident of the notification {sent.message!r} is lost")
     required = [(gap, ENSEMBLE_UNAVAILABLE) for gap in list_required_outages(truth)]
     for period, check in [*required, *((period, DATA_LOSS) for period in truth.data_lost)]:
         name = f"{check} from {format_period(period)} ({period.seconds:.0f} s)"

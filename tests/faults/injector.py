@@ -70,9 +70,9 @@ class Injector:
 
     async def _complete_record(self) -> None:
         record = self._record
+        record.notifications = self._zooscope.read_notifications()
         record.events = sorted(await asyncio.to_thread(self._zooscope.read_events), key=lambda event: event.at)
         record.incidents = await asyncio.to_thread(self._zooscope.read_incidents)
-        record.notifications = self._zooscope.read_notifications()
         record.period = Period(record.injections[0].period.start - QUIET_SECONDS, time.time())
         record.terms = self._ensemble.list_terms()
 

@@ -104,7 +104,7 @@ def block(servers: str, start: float, end: float) -> Change:
     return add("states", *(State("blocked", server, start, end) for server in servers))
 
 
-def notify(problem: Problem, start: float, end: float, incident: str = "b") -> Change:
+def notify(problem: Problem, start: float, end: float, incident: str = "") -> Change:
     sent = [Notification(start, "firing", problem, incident), Notification(end, "resolved", problem, incident)]
     return add("notifications", *sent)
 
@@ -155,16 +155,17 @@ CASES: dict[str, tuple[list[Change], list[str]]] = {
     "late leader": ([edit("events", 3, at=126)], ["missed leader"]),
     "leader behind a blocked path": ([block("2", 115, 140), edit("events", 3, at=142)], []),
     "leader that was never reachable": ([block("2", 124, 300), remove("events", 3)], []),
-    "no incident": ([remove("incidents", 0)], ["missed outage"]),
+    "no incident": ([remove("incidents", 0)], ["missed outage", "missed outage"]),
+    "lost incident": ([edit("incidents", 0, id="b")], ["missed outage"]),
     "no notification": ([remove("notifications", slice(None))], ["missed outage"]),
     "outage while Zooscope is stopped": ([*restart_zooscope(107, 118), *NO_REPORT_OF_OUTAGE], []),
     "second incident": ([add("incidents", Incident("b", OUTAGE, 115, 121))], ["duplicate outage"]),
     "separate incident for a server": (
-        [add("incidents", Incident("b", SERVER_3, 101, 132)), notify(SERVER_3, 105, 140)],
+        [add("incidents", Incident("b", SERVER_3, 101, 132)), notify(SERVER_3, 105, 140, "b")],
         ["duplicate outage"],
     ),
     "server that outlasts the outage": (
-        [add("incidents", Incident("b", SERVER_3, 101, 132)), notify(SERVER_3, 128, 140)],
+        [add("incidents", Incident("b", SERVER_3, 101, 132)), notify(SERVER_3, 128, 140, "b")],
         [],
     ),
     "repeated notification": ([repeat_notification], ["duplicate notification"]),
