@@ -107,6 +107,14 @@ def test_counter_increase_is_reported_for_15_minutes(
     assert servers.outcome(check) == "passed"
 
 
+def test_error_that_a_follower_counts_when_it_loses_its_leader_is_no_problem(servers: SimulatedServers) -> None:
+    servers.set_report("2", session_counters=SessionCounters(False, 1, 1, 1, 0))
+    servers.run()
+    servers.set_faults("2", unrecoverable_errors=1)
+    servers.run(3)
+    assert servers.outcome("unrecoverable-errors") == "passed"
+
+
 async def test_digest_mismatch_outlasts_time_and_a_restart_of_zooscope(
     servers: SimulatedServers, tmp_path: Path
 ) -> None:

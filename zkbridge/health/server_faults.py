@@ -126,6 +126,9 @@ class _ServerFaults:
                 report.rejected_probes - self.last.rejected_probes,
             ),
         }
+        if self.last.session_counters is not None and not self.last.session_counters.is_leader:
+            # The threads of a follower often fail on the closed socket when it loses its leader, which is harmless.
+            amounts[UNRECOVERABLE_ERRORS] = 0
         self.last = report
         self.recent.append((report.at, amounts))
         while report.at - self.recent[0][0] > WINDOW_MS:
