@@ -32,7 +32,7 @@ SERVER_UNAVAILABLE = Check(
     "Server availability",
     "server",
     impact="If the server is outside the quorum, the ensemble survives fewer failures than it was designed for.",
-    remedy="Check the server's process, its log and its network. Bring it back before you restart any other server.",
+    remedy="Check the server's process, its log and its network. Fix it before you restart any other server.",
     pending_ms=15_000,
     recovery_ms=5_000,
 )
