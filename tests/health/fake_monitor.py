@@ -11,7 +11,9 @@ from zkbridge.protocol.problems import Measurement, Problem, Severity
 SIZE = Check("size", "Size", "znode", "Writes fail.", "Split the `data`.")
 OWNER = Check("owner", "Owner", "session", "Closing it fails.", "Use more sessions.")
 OPEN_ACL = Check("open-acl", "Open ACL", "znode", "Anyone can write.", "Set an ACL.", is_security=True)
-SLOW = Check("slow", "Slow", "server", "It is slow.", "Wait.", pending_ms=5_000, recovery_ms=3_000)
+SLOW = Check(
+    "slow", "Slow", "server", "It is slow.", "Wait.", pending_ms=5_000, recovery_ms=3_000, detects_flapping=True
+)
 OUTAGE = Check("outage", "Outage", "ensemble", "Nothing works.", "Start the servers.", pending_ms=8_000)
 
 

@@ -61,6 +61,17 @@ def test_condition_must_hold_without_interruption_for_the_pending_period(cluster
     assert (problem.state, problem.since) == ("active", began_at)
 
 
+@pytest.mark.parametrize(("absent_seconds", "incident_count"), [(6, 1), (30, 0)])
+def test_frequent_brief_occurrences_are_one_incident(
+    cluster: Cluster, absent_seconds: int, incident_count: int
+) -> None:
+    for _ in range(12):
+        cluster.observe(3, make_slow())
+        cluster.observe(absent_seconds)
+    assert [incident.until for incident in cluster.incidents] == [None] * incident_count
+    assert not cluster.observe(15)
+
+
 def test_recurrence_during_the_recovery_period_continues_the_incident(cluster: Cluster) -> None:
     (problem,) = cluster.observe(6, make_slow())
     (recovering,) = cluster.observe(3)

@@ -28,6 +28,7 @@ APPLICATION = Check(
     # Long enough for an election or a quick restart.
     pending_ms=15_000,
     recovery_ms=10_000,
+    detects_flapping=True,
 )
 _CRITICAL_IMPACT = "The application, or some of its data, is probably unavailable to its clients."
 _CRITICAL_REMEDY = (

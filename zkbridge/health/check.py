@@ -82,6 +82,7 @@ class Check:
         pending_ms: How long the condition must hold before its problem becomes active. Advice is active at once.
         recovery_ms: How long the condition must be absent before its problem is resolved. A recurrence within this
             period continues the same problem.
+        detects_flapping: Whether a condition that keeps returning is a problem even if each occurrence is brief.
     """
 
     id: str
@@ -93,6 +94,7 @@ class Check:
     is_security: bool = False
     pending_ms: float = 0
     recovery_ms: float = 0
+    detects_flapping: bool = False
 
     def get_problem_id(self, subject: str) -> str:
         """Return the ID of this check's problem about ``subject``. A long path is replaced with a checksum."""

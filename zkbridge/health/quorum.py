@@ -26,6 +26,7 @@ ENSEMBLE_UNAVAILABLE = Check(
     # An election takes a second or two. A leader that hangs is replaced after syncLimit, which is usually 10 s.
     pending_ms=6_000,
     recovery_ms=10_000,
+    detects_flapping=True,
 )
 SERVER_UNAVAILABLE = Check(
     "server-unavailable",
@@ -35,6 +36,7 @@ SERVER_UNAVAILABLE = Check(
     remedy="Check the server's process, its log and its network. Fix it before you restart any other server.",
     pending_ms=15_000,
     recovery_ms=5_000,
+    detects_flapping=True,
 )
 DATA_LOSS = Check(
     "data-loss",

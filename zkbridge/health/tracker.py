@@ -4,12 +4,15 @@ Checks report only what they see now. Everything that depends on time is decided
 
 - A condition must hold for the check's pending period before its problem becomes active or more severe.
 - It must be absent for the check's recovery period before the problem is resolved or becomes less severe.
+- A condition that keeps returning, as in a crash loop, is *flapping*. It is reported at once, and recovers slowly.
 - While a check has no data about a subject, its problem stays active, and is marked as unconfirmed.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -19,6 +22,12 @@ from zkbridge.health.incidents import IncidentLog
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.problems import SEVERITIES, Problem
 from zkbridge.storage.records import Collection, Record, RecordStore
+
+# In pending periods: a condition is flapping if its unreported occurrences add up to 2 within the last 10. It has then
+# recovered once it has been absent for 4.
+FLAPPING_TOTAL_PERIODS = 2
+FLAPPING_WINDOW_PERIODS = 10
+FLAPPING_RECOVERY_PERIODS = 4
 
 
 class _Entry(msgspec.Struct):
@@ -33,6 +42,15 @@ class _Entry(msgspec.Struct):
     problem: Problem
     worse_since_ms: Ms | None = None
     explained_at_ms: Ms = 0
+    is_flapping: bool = False
+
+
+class _Occurrence(NamedTuple):
+    """A condition that ended before its problem became active. ``periods`` is its duration in pending periods."""
+
+    problem_id: str
+    periods: float
+    expires_at_ms: Ms
 
 
 class ProblemTracker:
@@ -46,6 +64,7 @@ class ProblemTracker:
         self._incidents = incidents
         self._is_one_shot = is_one_shot
         self._entries: dict[str, _Entry] = {}
+        self._occurrences: list[_Occurrence] = []
 
     @property
     def active(self) -> list[Problem]:
@@ -81,9 +100,16 @@ class ProblemTracker:
         """
         results_by_check = {result.check.id: result for result in results}
         observed = {problem.id: problem for result in results for problem in result.problems}
+        self._occurrences = [item for item in self._occurrences if item.expires_at_ms > now_ms]
+        periods: defaultdict[str, float] = defaultdict(float)
+        for item in self._occurrences:
+            periods[item.problem_id] += item.periods
         for problem in observed.values():
             if problem.id not in self._entries:
-                self._entries[problem.id] = _Entry(replace(problem, since=problem.since or now_ms, caused_by=""))
+                self._entries[problem.id] = _Entry(
+                    replace(problem, since=problem.since or now_ms, caused_by=""),
+                    is_flapping=periods[problem.id] >= FLAPPING_TOTAL_PERIODS,
+                )
 
         resolved = []
         for problem_id, entry in list(self._entries.items()):
@@ -116,14 +142,22 @@ class ProblemTracker:
         cleared_at_ms = (known.resolved_at or now_ms) if change < 0 else None
         entry.problem = replace(known, unconfirmed_since=None, resolved_at=cleared_at_ms)
         entry.worse_since_ms = (entry.worse_since_ms or now_ms) if change > 0 else None
+        if known.state == "pending" and observed is None and check.detects_flapping:
+            periods = min(1, ((known.unconfirmed_since or now_ms) - (known.since or now_ms)) / check.pending_ms)
+            self._occurrences.append(
+                _Occurrence(known.id, periods, now_ms + FLAPPING_WINDOW_PERIODS * check.pending_ms)
+            )
         if known.state == "active":
-            if cleared_at_ms is not None and now_ms - cleared_at_ms < check.recovery_ms:
+            recovery_ms = FLAPPING_RECOVERY_PERIODS * check.pending_ms if entry.is_flapping else check.recovery_ms
+            if cleared_at_ms is not None and now_ms - cleared_at_ms < recovery_ms:
                 return False
             if entry.worse_since_ms is not None and not self._has_lasted(entry.worse_since_ms, check, now_ms):
                 return False
         # Advice has no incident, so a problem ends when it turns into advice, and begins when advice turns into one.
         if observed is None or (change < 0 and observed.severity == "advice"):
             return True
+        if entry.is_flapping:
+            observed = replace(observed, message=f"{observed.message} This keeps recurring.")
         since = entry.worse_since_ms if change > 0 and known.severity == "advice" else known.since
         entry.problem = replace(
             observed, state=known.state, since=since, caused_by=known.caused_by, incident=known.incident
@@ -142,7 +176,7 @@ class ProblemTracker:
         if problem.state == "pending":
             # Wait for a pending cause. Otherwise, one failure would be notified twice.
             is_cause_pending = cause is not None and cause.state == "pending"
-            if is_cause_pending or not self._has_lasted(problem.since or now_ms, check, now_ms):
+            if is_cause_pending or not (entry.is_flapping or self._has_lasted(problem.since or now_ms, check, now_ms)):
                 return
             problem = replace(problem, state="active")
         if cause is not None and cause.state == "active":
