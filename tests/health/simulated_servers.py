@@ -22,14 +22,14 @@ QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 
 
 
 @contextlib.asynccontextmanager
-async def persist_health(cluster: SimulatedCluster, directory: Path) -> AsyncIterator[None]:
+async def persist_health(cluster: SimulatedCluster, directory: Path) -> AsyncIterator[RecordStore]:
     """Restore the state of the health checks from ``directory``, and save it at the end, as a bridge does."""
     database = Database(HistoryConfig(str(directory), 1 << 30), cluster.context.hidden)
     records = RecordStore(database, lambda: cluster.now)
     cluster.features.health.persist(records)
     try:
         await records.synchronize()
-        yield
+        yield records
         await records.synchronize()
     finally:
         database.close().result()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 
 import pytest
@@ -9,10 +10,12 @@ import pytest
 from tests.health.fake_monitor import OUTAGE, SIZE, SLOW, FakeMonitor, make_problem
 from tests.health.simulated_servers import persist_health
 from tests.support.simulated_cluster import SimulatedCluster
+from tests.support.stored_state import read_files
 from zkbridge.health import incidents
 from zkbridge.health.check import CheckResult
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import Incident, Problem, Severity
+from zkbridge.storage import records
 
 DOWN = OUTAGE.build_problem("critical", "ensemble", "There is no quorum.")
 
@@ -178,3 +181,15 @@ async def test_problem_and_its_incident_continue_after_a_restart(tmp_path: Path)
         assert second.wait(30)[0].unconfirmed_since == first.now
         assert second.observe(1, make_slow()) == [before]
         assert second.incidents == first.incidents and len(second.incidents) == 2 and not second.events
+
+
+async def test_new_incident_is_saved_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(records, "SAVE_INTERVAL_SECONDS", 3_600)
+    cluster = Cluster()
+    async with persist_health(cluster, tmp_path) as store:
+        saving = asyncio.create_task(store.run())
+        (problem,) = cluster.observe(1, make_problem())
+        async with asyncio.timeout(10):
+            while problem.incident.encode() not in read_files(tmp_path):  # noqa: ASYNC110 - Another thread writes.
+                await asyncio.sleep(0.01)
+        saving.cancel()

@@ -28,6 +28,7 @@ class IncidentLog:
 
     def __init__(self, is_visible: Callable[[Sources], bool], event_observed: Signal[[Event]]) -> None:
         self.changed: Signal[[]] = Signal()
+        self._opened: Signal[[]] = Signal()
         self._is_visible = is_visible
         self._event_observed = event_observed
         self._incidents: dict[str, Incident] = {}
@@ -45,6 +46,8 @@ class IncidentLog:
                 self._store(replace(incident, until=observed_until_ms) if is_superseded else incident)
 
         records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count))
+        # A notification links to its incident, so a crash just after it must lose neither that nor the problem.
+        self._opened.connect(records.save_soon)
 
     def assign(self, problem: Problem) -> Problem:
         """Return an active problem with the ID of its incident. Open one, unless the problem joins its cause's."""
@@ -67,6 +70,7 @@ class IncidentLog:
             self._open[problem.id] = problem.incident
             self._store(Incident(problem.incident, since_ms, problem))
             self._report("problem-started", problem, since_ms)
+            self._opened.send()
         return problem
 
     def resolve(self, problem: Problem) -> None:

@@ -8,6 +8,7 @@ writes the missing records.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -88,6 +89,7 @@ class RecordStore:
         self._clock = clock
         self._collections: list[Collection[Any]] = []
         self._is_restored = False
+        self._is_save_due = asyncio.Event()
         self._versions: dict[str, object] = {}
         self._records: _Records = {}
         self._problem: ErrorInfo | None = None
@@ -103,8 +105,15 @@ class RecordStore:
     async def run(self) -> None:
         """Save periodically until canceled."""
         while self.is_enabled:
-            await asyncio.sleep(SAVE_INTERVAL_SECONDS)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(SAVE_INTERVAL_SECONDS):
+                    await self._is_save_due.wait()
+            self._is_save_due.clear()
             await self.synchronize()
+
+    def save_soon(self) -> None:
+        """Start the next save without waiting for the interval to end."""
+        self._is_save_due.set()
 
     async def synchronize(self) -> None:
         """Save the collections, or restore them if they have not been restored yet.
