@@ -13,6 +13,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from tests.support.stored_state import read_files
 from zkbridge.health import incidents
 from zkbridge.health.check import CheckResult
+from zkbridge.model.znode import Znode
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import Incident, Problem, Severity
 from zkbridge.storage import records
@@ -170,6 +171,13 @@ def test_warnings_do_not_displace_a_critical_incident(cluster: Cluster, monkeypa
     assert [incident.problem.subject for incident in cluster.incidents] == ["/3", "/2", "/critical"]
 
 
+def test_flood_of_warnings_leaves_a_critical_incident_in_the_topic(cluster: Cluster) -> None:
+    cluster.observe(1, make_problem("/critical"))
+    cluster.observe(1, *(make_problem(f"/{number}", "warning") for number in range(200)))
+    assert len(cluster.incidents) == incidents.MAX_LATEST_INCIDENTS + 1
+    assert cluster.incidents[-1].problem.subject == "/critical"
+
+
 async def test_problem_and_its_incident_continue_after_a_restart(tmp_path: Path) -> None:
     first = Cluster()
     async with persist_health(first, tmp_path):
@@ -193,3 +201,17 @@ async def test_new_incident_is_saved_at_once(tmp_path: Path, monkeypatch: pytest
             while problem.incident.encode() not in read_files(tmp_path):  # noqa: ASYNC110 - Another thread writes.
                 await asyncio.sleep(0.01)
         saving.cancel()
+
+
+async def test_incident_is_deleted_if_its_znode_became_unreadable_during_a_restart(tmp_path: Path) -> None:
+    first = Cluster()
+    async with persist_health(first, tmp_path):
+        first.observe(1, make_problem("/app/secret"))
+        first.observe(1)
+    second = SimulatedCluster(lab=False, live=False, now=first.now)
+    async with persist_health(second, tmp_path):
+        assert first.incidents and not second.value("incidents").incidents
+        second.tree.apply({"/app": Znode(is_unreadable=True)})
+        second.inputs.session.send(first.context.session, second.now)
+        second.tree.apply({"/app": None})
+        assert not second.value("incidents").incidents

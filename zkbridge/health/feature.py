@@ -50,8 +50,6 @@ from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.storage.records import RecordStore
 
-INCIDENTS_IN_TOPIC = 50
-
 # The status is healthy only if this check has passed.
 _QUORUM_CHECK = "ensemble-unavailable"
 
@@ -82,7 +80,7 @@ class HealthFeature:
         self._context = context
         self._ensemble = ensemble
         self._visibility = ProblemVisibility(context.hidden, context.tree)
-        self._incidents = IncidentLog(self._visibility.allows, context.event_observed)
+        self._incidents = IncidentLog(context)
         self.tracker = ProblemTracker(self._incidents, is_one_shot=is_one_shot)
         self._trends = ProblemTrends()
         self._silences = Silences()
@@ -135,8 +133,8 @@ class HealthFeature:
         )
         topics.register(
             "incidents",
-            lambda topic, now_ms: self._incidents.read(ReadIncidents(limit=INCIDENTS_IN_TOPIC)),
-            depends_on=[self._incidents.changed, context.inputs.revocation, context.inputs.session],
+            lambda topic, now_ms: self._incidents.list_latest(),
+            depends_on=[self._incidents.changed],
         )
 
     def add_monitor(self, monitor: Monitor) -> None:
@@ -196,7 +194,6 @@ class HealthFeature:
 
     def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
         self._visibility.revoke(revocation.protected)
-        self._incidents.discard_invisible()
         # ACLs can change many times per second, so evaluate right away only if a published problem must be hidden.
         if not all(self._visibility.allows(problem.sources) for problem in self.tracker.active):
             self.evaluate(now_ms)

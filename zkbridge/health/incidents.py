@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import uuid
+from collections import Counter
 from collections.abc import Callable, Iterable
 from heapq import nsmallest
 
@@ -11,11 +12,15 @@ from msgspec.structs import replace
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.problems import SEVERITIES, Incident, Incidents, Problem, ReadIncidents
+from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Collection, Record, RecordStore
+from zkbridge.storage.visibility import RecordVisibility
 
-# The limit applies to each severity separately, so that warnings never displace a critical incident.
+# These two limits apply to each severity separately, so that warnings never displace a critical incident.
 MAX_ENDED_INCIDENTS = 500
+MAX_LATEST_INCIDENTS = 50
+
 MAX_RELATED_PROBLEMS = 20
 
 
@@ -26,11 +31,12 @@ class IncidentLog:
         changed: Sent when an incident has changed.
     """
 
-    def __init__(self, is_visible: Callable[[Sources], bool], event_observed: Signal[[Event]]) -> None:
+    def __init__(self, context: Context) -> None:
         self.changed: Signal[[]] = Signal()
         self._opened: Signal[[]] = Signal()
-        self._is_visible = is_visible
-        self._event_observed = event_observed
+        self._visibility = RecordVisibility(context)
+        self._visibility.restricted.connect(self._retain)
+        self._event_observed = context.event_observed
         self._incidents: dict[str, Incident] = {}
         # Maps the ID of each problem that owns an open incident to the ID of that incident.
         self._open: dict[str, str] = {}
@@ -91,30 +97,36 @@ class IncidentLog:
             del self._incidents[key]
             self.changed.send()
 
-    def discard_invisible(self) -> None:
-        """Delete what has become unreadable. After a restart, Zooscope could not tell that about a deleted znode."""
-        self._incidents = {incident.id: incident for incident in self._filter(self._incidents.values())}
+    def _retain(self, is_visible: Callable[[Sources], bool]) -> None:
+        self._incidents = {incident.id: incident for incident in _filter(self._incidents.values(), is_visible)}
         self._open = {problem_id: key for problem_id, key in self._open.items() if key in self._incidents}
         self.changed.send()
 
     def read(self, request: ReadIncidents) -> Incidents:
         """Return the matching incidents that may be shown, newest first."""
-        matching = self._filter(
+        matching = (
             incident
             for incident in self._incidents.values()
             if request.id in ("", incident.id)
             and (request.until is None or incident.since <= request.until)
             and (request.since is None or incident.until is None or incident.until >= request.since)
         )
-        matching.sort(key=lambda incident: incident.since, reverse=True)
-        return Incidents(matching[: request.limit], has_more=len(matching) > request.limit)
+        visible = self._list_visible(matching)
+        return Incidents(visible[: request.limit], has_more=len(visible) > request.limit)
 
-    def _filter(self, incidents: Iterable[Incident]) -> list[Incident]:
-        return [
-            replace(incident, related=[problem for problem in incident.related if self._is_visible(problem.sources)])
-            for incident in incidents
-            if self._is_visible(incident.problem.sources)
-        ]
+    def list_latest(self) -> Incidents:
+        """Return the latest incidents of each severity, newest first."""
+        visible = self._list_visible(self._incidents.values())
+        counts: Counter[str] = Counter()
+        latest = []
+        for incident in visible:
+            counts[incident.problem.severity] += 1
+            if counts[incident.problem.severity] <= MAX_LATEST_INCIDENTS:
+                latest.append(incident)
+        return Incidents(latest, has_more=len(latest) < len(visible))
+
+    def _list_visible(self, incidents: Iterable[Incident]) -> list[Incident]:
+        return sorted(_filter(incidents, self._visibility.allows), key=lambda incident: incident.since, reverse=True)
 
     def _store(self, incident: Incident) -> None:
         self._incidents[incident.id] = incident
@@ -138,3 +150,11 @@ class IncidentLog:
             sources=problem.sources,
         )
         self._event_observed.send_robust(event)
+
+
+def _filter(incidents: Iterable[Incident], is_visible: Callable[[Sources], bool]) -> list[Incident]:
+    return [
+        replace(incident, related=[problem for problem in incident.related if is_visible(problem.sources)])
+        for incident in incidents
+        if is_visible(incident.problem.sources)
+    ]

@@ -1,4 +1,4 @@
-"""Decide whether a problem or an incident may be shown, based on the znodes that it reveals."""
+"""Decide whether a problem may be shown, based on the znodes that it reveals."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ MAX_REVOKED_PATHS = 1_000
 class ProblemVisibility:
     """Apply the visibility policy, and remember the znodes to which Zooscope has lost read access.
 
-    Scan results and incidents can mention znodes that no longer exist. A record that was hidden because its
-    znode became unreadable must stay hidden after that znode is deleted.
+    Scan results can mention znodes that no longer exist. A problem that was hidden because its znode
+    became unreadable must stay hidden after that znode is deleted.
     """
 
     def __init__(self, hidden: PathFilter, tree: MirroredTree) -> None:
