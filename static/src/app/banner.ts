@@ -45,18 +45,24 @@ export class Banner extends AppComponent {
     // Some pages list the problems themselves, and the lab's diagram and classroom demonstrate them.
     if (isCritical && (layout === "health" || layout === "clusters")) return nothing;
     const isDemonstration = layout === "overview" || layout === "classroom" || overviewHooks.hidesExplanations(view);
-    const { connection } = view;
     const connectionBanner = renderConnectionBanner(view);
     // If the connection is the reason for an unknown status, its own banner has the diagnosis.
     const isExplainedByConnection = health.status === "unknown" && connectionBanner !== nothing;
     const isOverview = layout === "production" && !view.status?.data_directory;
     const showsHealth = isOverview ? !isExplainedByConnection : isCritical && !isDemonstration;
     if (!showsHealth) return connectionBanner;
-    const hasLimitation = connection.state === "CATCHING UP" || (connection.state === "LIVE" && connection.hasWarning);
-    const note =
-      hasLimitation && !isCritical ? html`<p class="outage-note">${connection.reason}</p>` : renderOutageNote(view);
-    return renderHealthBanner(this, health, note, renderAcceptButton(view));
+    const outageNote = renderOutageNote(view);
+    const note = outageNote === nothing && !isCritical ? renderConnectionNote(view) : outageNote;
+    return renderHealthBanner(this, health, note, renderAcceptButton(view, health.problems?.[0]));
   }
+}
+
+/** Says briefly that the data is not live, or what limits the connection. */
+function renderConnectionNote({ connection, now }: ViewState): unknown {
+  if (connection.state === "DATA DIRECTORY") return nothing;
+  if (connection.state === "LIVE")
+    return connection.hasWarning ? html`<p class="outage-note">${connection.reason}</p>` : nothing;
+  return html`<b class="outage-note">${TITLES[connection.state]}${formatDurationSuffix(connection, now)}.</b>`;
 }
 
 /** Says since when and why the data is not live, and when the next attempt to connect is due. */
@@ -79,7 +85,7 @@ export function renderConnectionBanner(view: ViewState): TemplateResult | typeof
       ${connection.reason} ${retryAt === null ? nothing : `Retrying in ${secondsUntilRetry(retryAt, now)}\u00a0s.`}
       ${isDataFrozen ? html`Showing the last known state.` : nothing} ${renderOutageNote(view)}
     </p>
-    ${renderAcceptButton(view)}
+    ${renderAcceptButton(view, view.store.value("health")?.problems?.[0])}
   </div>`;
 }
 

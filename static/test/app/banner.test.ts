@@ -65,7 +65,7 @@ describe("after a loss of data", () => {
   it.each([
     ["without the permission", lostData, { permissions: new Set<string>() }],
     ["while the page receives no updates", lostData, { permissions, connection: BRIDGE_DOWN }],
-    ["for another problem", buildHealth(PROBLEMS.outage), { permissions }],
+    ["next to another problem", buildHealth(PROBLEMS.outage, ...lostData.problems!), { permissions }],
   ])("has no accept button %s", async (_, health, view) => {
     expect((await mountBanner(health, view)).texts("button")).toEqual([]);
   });

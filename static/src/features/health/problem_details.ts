@@ -41,8 +41,8 @@ export class ProblemDetails extends AppComponent {
       ${silence ? this.renderSilence(silence) : nothing}
       ${measurement ? keyed(severity, this.renderMeasurement(measurement)) : nothing} ${renderExplanation(problem)}
       <div class="problem-actions">
-        ${problem.check === "data-loss" ? renderAcceptButton(this.view) : nothing} ${incidentLink || nothing}
-        ${this.renderSubjectButton()} ${this.renderSilenceButton()}
+        ${renderAcceptButton(this.view, problem)} ${incidentLink || nothing} ${this.renderSubjectButton()}
+        ${this.renderSilenceButton()}
       </div>
       <footer>${this.renderSince()} ${this.renderDocsLink()}</footer>
     </section>`;

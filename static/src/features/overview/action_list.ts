@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
+import type { Problem } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon, severityMeter } from "../../ui/icons";
 import { ACCEPT_ENSEMBLE, type Action, type ActionImpact, isAvailable } from "./actions";
@@ -42,11 +43,10 @@ export function renderActionList(
   return html`${groups}`;
 }
 
-/** Renders the button that accepts the ensemble's state after it has lost data, while that problem is active. */
-export function renderAcceptButton(view: ViewState): unknown {
+/** Renders the button that accepts the ensemble's state after it has lost data, if that is the given problem. */
+export function renderAcceptButton(view: ViewState, problem: Problem | undefined): unknown {
   const { method, label } = ACCEPT_ENSEMBLE;
-  const hasLostData = view.store.value("health")?.problems?.some(({ check }) => check === "data-loss");
-  if (!hasLostData || !view.permissions.has(method) || view.connection.stale) return nothing;
+  if (problem?.check !== "data-loss" || !view.permissions.has(method) || view.connection.stale) return nothing;
   return html`<button
     class="btn-small"
     aria-busy=${view.runningActions.has(`${method} `)}

@@ -58,15 +58,16 @@ export class KeyMetrics extends AppComponent {
   protected override render(): TemplateResult {
     const { view } = this;
     const charts = this.parsedCharts?.data ?? null;
-    const metrics = [
-      getLatencyTile(view, charts),
-      getWritesTile(view, charts),
-      getSessionsTile(view, charts, this.sessions.value),
-      getZnodesTile(view, charts),
-      getDataSizeTile(view, charts, this.details),
+    // Without a connection or a quorum, the tree is outdated, but the servers are still polled.
+    const fromTree = (tile: Tile) => (areStatesCurrent(view) ? tile : this.markStale(tile));
+    const fromServers = (tile: Tile) => (tile.value === NO_VALUE || view.connection.stale ? fromTree(tile) : tile);
+    const tiles = [
+      fromServers(getLatencyTile(view, charts)),
+      fromTree(getWritesTile(view, charts)),
+      fromTree(getSessionsTile(view, charts, this.sessions.value)),
+      fromTree(getZnodesTile(view, charts)),
+      fromServers(getDataSizeTile(view, charts, this.details)),
     ];
-    // Without a connection or a quorum, the values may be outdated.
-    const tiles = areStatesCurrent(view) ? metrics : metrics.map((tile) => this.markStale(tile));
     return html`<ul class="tiles" aria-label="Key metrics">
       ${[getQuorumTile(view), ...tiles].map((tile) => renderTile(this, tile))}
     </ul>`;
