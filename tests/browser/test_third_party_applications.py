@@ -194,6 +194,7 @@ def test_long_names_fit_one_line_and_stay_distinguishable(page: Page, connect: C
         client.create(f"/service/{scope}/initialize", b"7", makepath=True)
         client.create(f"/service/{scope}/members/{scope}-1", b"{}", ephemeral=True, makepath=True)
         client.create(f"/service/{scope}/leader", f"{scope}-1".encode(), ephemeral=True)
+    expect(page.find(".event-feed li", scopes[1][-9:]).first).to_be_visible()
     client.delete(f"/service/{scopes[1]}/leader")
 
     for width, height in ((1600, 900), (390, 844)):

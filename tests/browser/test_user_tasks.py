@@ -213,6 +213,7 @@ def test_add_and_evaluate_alert_rule(admin: Page) -> None:
     rules = admin.tab.get_by_role("region", name="Rules")
     user = StepCounter(admin)
     user.click(admin.button("Add rule…"))
+    expect(admin.tab.get_by_label("Name")).to_be_focused()
     user.type_text("behind")
     user.click(admin.tab.get_by_label("Threshold (transactions)"))
     user.type_text("100000")
