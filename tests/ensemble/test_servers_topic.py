@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
+from zkbridge.model.observations import Member, MetricSummary, Probe, ProbeFailure, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.ensemble import MissingMetrics, Servers
 
 
@@ -69,8 +71,10 @@ def test_start_time_ignores_jitter() -> None:
     assert servers(cluster).details["2"].serving == cluster.now - 60_000
 
 
-def test_metrics_of_a_down_server_are_discarded() -> None:
+@pytest.mark.parametrize("failure", ["refused", "timeout"])
+def test_metrics_of_an_unreachable_server_are_discarded(failure: ProbeFailure) -> None:
     cluster = SimulatedCluster()
+    cluster.failure = failure
     cluster.probe()
     cluster.inputs.server_metrics.send(ServerMetricsReport("2", cluster.now, "mntr", watches=7), cluster.now)
     cluster.probe(s2="")

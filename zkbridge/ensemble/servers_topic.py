@@ -59,6 +59,7 @@ class ServerDetails:
                 probe.member.id: self._detail(probe.member.id, probe.latency_min, probe.latency_max, now)
                 for probe in ensemble_state.probes
                 if ensemble_state.role(probe.member.id) in _ROLES_WITH_DETAILS
+                and ensemble_state.evidence.servers[probe.member.id].contact != "lost"
             },
             summarize_quorum(
                 ensemble_state.rule,

@@ -284,7 +284,7 @@ class RollingRestart(Message, frozen=True):
 
 class Servers(Message, frozen=True):
     details: dict[str, ServerDetail]
-    """Metrics by server ID. Servers that are down or have no leader are omitted."""
+    """Metrics by server ID. Servers that are unreachable or have no leader are omitted."""
     quorum: QuorumSummary
     terms: dict[str, LeaderTerm]
     """The last 50 terms, keyed by an increasing number."""
