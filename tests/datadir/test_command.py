@@ -23,6 +23,7 @@ import pytest
 from dashboard.management.commands.datadir import Command
 from tests.support.data_files import (
     CLOSE_SESSION,
+    CREATE,
     CREATE_SESSION,
     LOG_HEADER,
     SNAPSHOT_HEADER,
@@ -30,6 +31,7 @@ from tests.support.data_files import (
     encode_buffer,
     encode_create,
     encode_log,
+    encode_old_create_body,
     encode_record,
     encode_snapshot,
     encode_znode,
@@ -42,6 +44,7 @@ from zkbridge.datadir.recover import format_time
 from zkbridge.datadir.report import format_check_text
 from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import read_snapshot
+from zkbridge.zookeeper.snapshots import STORED_FIELDS
 
 SNAPPY_HEADER = b"\x82SNAPPY\x00" + struct.pack("!ii", 1, 1)
 MAX_INT_BYTES = struct.pack("!i", 2**31 - 1)
@@ -129,6 +132,19 @@ def test_check_reports_damage_that_does_not_prevent_startup(
     assert json.loads(result.output)["servers"][0]["will_start"]
 
 
+def test_old_create_records_are_recovered_and_advance_the_sequence_counter(run: Run, tmp_path: Path) -> None:
+    records = [encode_record(zxid, CREATE, encode_old_create_body(f"/n{zxid}")) for zxid in (1, 2)]
+    data_dir = write_data_dir(
+        tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": LOG_HEADER + b"".join(records)}
+    )
+    assert run("check", data_dir, "--format", "json").codes == []
+    assert run("recover", data_dir, "--output", tmp_path / "new").status == 0
+    assert list_recovered(tmp_path / "new") == ["/n1", "/n2"]
+    root = read_snapshot(locate(tmp_path / "new").snapshots[0]).database.znodes["/"]
+    *_, counter, _, _, pzxid = STORED_FIELDS.unpack_from(root, -STORED_FIELDS.size)
+    assert (counter, pzxid) == (2, 2)
+
+
 def test_check_fails_for_an_empty_directory(run: Run, tmp_path: Path) -> None:
     result = run("check", write_data_dir(tmp_path, {}), "--format", "json")
     assert (result.status, result.codes, json.loads(result.output)["best"]) == (1, ["no-data"], None)
@@ -162,7 +178,7 @@ HOSTILE_FILES = {
     "invalid snappy": lambda: ("snapshot.1.snappy", SNAPPY_HEADER + encode_buffer(b"\xff" * 9)),
     "record length": lambda: ("log.2", LOG_HEADER + bytes(8) + MAX_INT_BYTES),
     "false record boundaries": lambda: ("log.2", LOG_HEADER + b"B\0\0\0\0\0\0\0\1\0\x10\0\0" * 100_000),
-    "nested multi": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, struct.pack("!iii", 1, 14, 0))),
+    "null operation": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, struct.pack("!iii", 1, 2, -1))),
     "operation count": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, MAX_INT_BYTES)),
     "invalid path": lambda: ("log.2", LOG_HEADER + encode_create(2, "relative")),
     "unknown type": lambda: ("log.2", LOG_HEADER + encode_record(2, 99, b"")),

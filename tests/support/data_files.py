@@ -15,6 +15,12 @@ START_TIME_MS = 1_700_000_000_000
 CREATE = 1
 DELETE = 2
 SET_DATA = 5
+SET_ACL = 7
+CHECK = 13
+MULTI = 14
+CREATE2 = 15
+CREATE_TTL = 21
+ERROR = -1
 CREATE_SESSION = -10
 CLOSE_SESSION = -11
 
@@ -42,6 +48,11 @@ def encode_record(zxid: int, kind: int, body: bytes) -> bytes:
 def encode_create(zxid: int, path: str, data: bytes = b"", *, counter: int = 1, is_ephemeral: bool = False) -> bytes:
     body = encode_buffer(path.encode()) + encode_buffer(data) + encode_acl() + struct.pack("!?i", is_ephemeral, counter)
     return encode_record(zxid, CREATE, body)
+
+
+def encode_old_create_body(path: str) -> bytes:
+    """Encode a creation as ZooKeeper did before 3.4, without the parent's counter."""
+    return encode_buffer(path.encode()) + encode_buffer(b"") + encode_acl() + b"\0"
 
 
 def list_files(data_dir: Path, prefix: str) -> list[Path]:

@@ -84,7 +84,9 @@ def encode_paths(*items: str) -> bytes:
         (
             OpCode.MULTI,
             encode_multi(
-                (OpCode.DELETE, encode_string("/a")), (OpCode.CHECK, b""), (OpCode.SET_DATA, encode_set_data("/b", 1))
+                (OpCode.DELETE, encode_string("/a")),
+                (OpCode.CHECK, encode_string("/b") + bytes(4)),
+                (OpCode.SET_DATA, encode_set_data("/b", 1)),
             ),
             {"writes": (Write("deleted", "/a"), Write("data", "/b", 1, b"two"))},
         ),

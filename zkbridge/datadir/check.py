@@ -34,6 +34,7 @@ from zkbridge.datadir.server import ReplayError, ServerDatabase, ServerSettings,
 from zkbridge.datadir.snapshot_file import Snapshot, SnapshotError, looks_complete, read_snapshot, verify_checksum
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import QUOTA_ROOT
+from zkbridge.zookeeper.transactions import CHECK
 
 MAX_PROBLEMS_PER_SEVERITY = 50
 MAX_SNAPSHOT_ATTEMPTS = 100  # A server tries at most this many snapshots (FileSnap.deserialize).
@@ -276,6 +277,9 @@ class _Check:
                     replay.note_existing_zxid(zxid, file)
             elif item.length > max_record_bytes:
                 self._add_oversized_record(item)
+            elif item.type == CHECK:
+                message = f'Transaction {format_hex(zxid)} is a check outside a multi ("Unsupported Txn").'
+                self._add_fatal_problem("replay-failed", file.path, message, RESYNC_REMEDY, item.offset, zxid)
             elif zxid > snapshot.file.zxid or replay.last_record is not None:
                 self._apply(replay, item)
         if report.will_start:

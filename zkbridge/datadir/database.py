@@ -18,6 +18,7 @@ CONFIG_PATH = "/zookeeper/config"
 
 _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
+_MAX_COUNTER = 2**31 - 1
 _NULL_DATA = _INT.pack(-1)
 _FIELDS_START = -STORED_FIELDS.size
 # The offsets of the fields of a stored znode, counted from its end.
@@ -175,12 +176,12 @@ class Database:
         parent = self.znodes.get(parent_path)
         if parent is None:
             return False
-        if write.parent_counter > _COUNTER_AND_PZXID.unpack_from(parent, _COUNTER_START)[0]:
+        old_counter = _COUNTER_AND_PZXID.unpack_from(parent, _COUNTER_START)[0]
+        # Records from before ZooKeeper 3.4 have no counter.
+        counter = min(old_counter + 1, _MAX_COUNTER) if write.parent_counter == -1 else write.parent_counter
+        if counter > old_counter:
             self.znodes[parent_path] = (
-                parent[:_COUNTER_START]
-                + _INT.pack(write.parent_counter)
-                + parent[_AVERSION_START:_PZXID_START]
-                + _LONG.pack(zxid)
+                parent[:_COUNTER_START] + _INT.pack(counter) + parent[_AVERSION_START:_PZXID_START] + _LONG.pack(zxid)
             )
         return True
 

@@ -29,7 +29,7 @@ from zkbridge.datadir.files import (
 from zkbridge.model.transactions import Transaction
 from zkbridge.zookeeper.requests import MalformedReplyError
 from zkbridge.zookeeper.snapshots import FieldLengthError
-from zkbridge.zookeeper.transactions import UnknownTransactionError, parse_transaction_and_digest
+from zkbridge.zookeeper.transactions import UnknownTransactionError, parse_transaction_and_digest, type_of
 
 MAGIC = b"ZKLG"
 CHUNK_BYTES = 1024 * 1024
@@ -49,12 +49,14 @@ class LogRecord(msgspec.Struct, frozen=True, gc=False):
 
     Attributes:
         length: The size of the transaction in bytes. A server checks this against its transaction size limit.
+        type: The transaction's opcode.
         digest: The leader's digest of the tree after the transaction, or None if the record has no digest.
     """
 
     file: DataFile
     offset: int
     length: int
+    type: int
     transaction: Transaction
     digest: int | None
 
@@ -152,7 +154,7 @@ def _read_log(raw: BinaryIO, file: DataFile) -> Iterator[LogRecord | LogDamage]:
                 kind = DamageKind.UNKNOWN_TYPE if isinstance(error, UnknownTransactionError) else DamageKind.MALFORMED
                 length = error.length if isinstance(error, FieldLengthError) else length
             else:
-                yield LogRecord(file, offset, length, transaction, digest)
+                yield LogRecord(file, offset, length, type_of(payload), transaction, digest)
                 offset += _RECORD_HEADER.size + length + len(_END_MARKER)
                 continue
         if next(_read_nonzero_chunks(raw, offset), None) is None:

@@ -25,6 +25,8 @@ REJECTS_GAPS_SINCE: Version = (3, 9, 4)  # ZOOKEEPER-4925
 REPAIRS_ACLS_SINCE: tuple[Version, ...] = ((3, 8, 5), (3, 9, 4))  # ZOOKEEPER-4846
 TOLERATES_STRAY_QUOTA_SINCE: tuple[Version, ...] = ((3, 8, 8), (3, 9, 7))  # CVE-2026-100300
 
+MAX_TTL_MS = 2**40 - 1  # EphemeralType.TTL.maxValue
+
 
 def has_fix(version: Version, fixed_in: tuple[Version, ...]) -> bool:
     """Return whether ``version`` includes a fix. ``fixed_in`` lists the first fixed release of each branch."""
@@ -77,8 +79,9 @@ class ServerDatabase(Database):
     def _create(self, write: Write, transaction: Transaction) -> None:
         path = write.path
         parent = parent_of(path)
-        if "/" not in path:
-            raise ReplayError(f"has the invalid path {path[:200]!r}")
+        _require_slash(path)
+        if write.znode_kind == "ttl" and not 0 < write.ttl_ms <= MAX_TTL_MS:
+            raise ReplayError(f"has the invalid TTL {write.ttl_ms}")
         if parent not in self.znodes:
             return
         self._require_acl(parent)
@@ -96,6 +99,7 @@ class ServerDatabase(Database):
             self.znodes[path] = with_acl_id(self.znodes[path], acl_id)
 
     def _delete(self, path: Path, zxid: int) -> None:
+        _require_slash(path)
         parent = parent_of(path)
         if path in self.znodes and parent in self.znodes:
             self._release_acl(self._require_acl(path))
@@ -136,3 +140,8 @@ class ServerDatabase(Database):
         if not self._reference_counts[acl_id]:
             del self._reference_counts[acl_id]
             self._acl_ids.pop(self.acls.pop(acl_id), None)
+
+
+def _require_slash(path: Path) -> None:
+    if "/" not in path:
+        raise ReplayError(f"has the invalid path {path[:200]!r}")

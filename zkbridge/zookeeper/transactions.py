@@ -5,6 +5,7 @@ A record has a header, a type-specific body and, since ZooKeeper 3.6, a digest o
 
 from __future__ import annotations
 
+import contextlib
 import struct
 from collections.abc import Callable
 
@@ -14,29 +15,30 @@ from zkbridge.model.transactions import Transaction, Write
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
-from zkbridge.zookeeper.requests import MalformedReplyError, encode_acl, read_acl
+from zkbridge.zookeeper.requests import MalformedReplyError, decode_permissions, encode_acl
 from zkbridge.zookeeper.snapshots import FieldLengthError
 
 _TXN_HEADER = struct.Struct("!qiqqi")  # Session, cxid, zxid, time, type. No two transactions have the same header.
 TXN_HEADER_BYTES = _TXN_HEADER.size
 _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
-_OPERATION_HEADER = struct.Struct("!ii")  # The type and length of one operation in a multi.
 _DIGEST = struct.Struct("!iq")  # Version and value.
 _DIGEST_VERSION = 2
 _ENCODED_OPEN_ACL = encode_acl(OPEN_ACL)
 
 # create, create2, createContainer, createTTL.
 _CREATE_TYPES: dict[int, ZnodeKind] = {1: "persistent", 15: "persistent", 19: "container", 21: "ttl"}
+_CREATE = 1
 _MAY_BE_EPHEMERAL = (1, 15)
 _DELETE_TYPES = (2, 20)  # delete, deleteContainer.
 _SET_DATA_TYPES = (5, 16)  # setData, reconfig.
 _SET_ACL = 7
-_CHECK = 13
+CHECK = 13
 _MULTI = 14
 _CREATE_SESSION = -10
 _CLOSE_SESSION = -11
 _ERROR = -1
+_MULTI_OPERATION_TYPES = (*_CREATE_TYPES, *_DELETE_TYPES, 5, CHECK)
 
 
 class UnknownTransactionError(MalformedReplyError):
@@ -49,6 +51,12 @@ def zxid_of(record: bytes) -> int:
         raise MalformedReplyError("a truncated transaction")
     zxid: int = _TXN_HEADER.unpack_from(record)[2]
     return zxid
+
+
+def type_of(record: bytes) -> int:
+    """Return the type of a record that has been parsed successfully."""
+    kind: int = _TXN_HEADER.unpack_from(record)[4]
+    return kind
 
 
 def parse_transaction(record: bytes) -> Transaction:
@@ -90,27 +98,28 @@ def parse_transaction_and_digest(record: bytes) -> tuple[Transaction, int | None
 def _parse_writes(kind: int, record: bytes, offset: int) -> tuple[tuple[Write, ...], int]:
     """Return the writes in the body of a transaction, and the offset at which the body ends."""
     if kind in _SET_DATA_TYPES:
-        path, offset = _parse_path(record, offset)
+        path, offset = _parse_string(record, offset)
         data, offset = _parse_data(record, offset)
         return (Write("data", path, _INT.unpack_from(record, offset)[0], data),), offset + _INT.size
     if kind in _CREATE_TYPES:
         return _parse_create(kind, record, offset)
     if kind in _DELETE_TYPES:
-        path, offset = _parse_path(record, offset)
+        path, offset = _parse_string(record, offset)
         return (Write("deleted", path),), offset
     if kind == _SET_ACL:
-        path, offset = _parse_path(record, offset)
+        path, offset = _parse_string(record, offset)
         acl, offset = _parse_acl(record, offset)
         return (Write("acl", path, _INT.unpack_from(record, offset)[0], acl=acl),), offset + _INT.size
     if kind == _MULTI:
         return _parse_multi(record, offset)
-    if kind in (_ERROR, _CHECK):
+    if kind in (_ERROR, CHECK):
+        _INT.unpack_from(record, offset)  # The body is ignored, but a server rejects the record if it has none.
         return (), len(record)
     raise UnknownTransactionError(f"a transaction of unknown type {kind}")
 
 
 def _parse_create(kind: int, record: bytes, offset: int) -> tuple[tuple[Write], int]:
-    path, offset = _parse_path(record, offset)
+    path, offset = _parse_string(record, offset)
     data, offset = _parse_data(record, offset)
     acl, offset = _parse_acl(record, offset)
     znode_kind = _CREATE_TYPES[kind]
@@ -118,8 +127,11 @@ def _parse_create(kind: int, record: bytes, offset: int) -> tuple[tuple[Write], 
         if record[offset]:
             znode_kind = "ephemeral"
         offset += 1
-    (counter,) = _INT.unpack_from(record, offset)
-    offset += _INT.size
+    if kind == _CREATE and len(record) - offset < _INT.size:
+        counter = -1  # Before ZooKeeper 3.4, the record ended here (CreateTxnV0). Servers still read that format.
+    else:
+        (counter,) = _INT.unpack_from(record, offset)
+        offset += _INT.size
     ttl_ms = 0
     if znode_kind == "ttl":
         (ttl_ms,) = _LONG.unpack_from(record, offset)
@@ -131,18 +143,26 @@ def _parse_create(kind: int, record: bytes, offset: int) -> tuple[tuple[Write], 
 def _parse_multi(record: bytes, offset: int) -> tuple[tuple[Write, ...], int]:
     (count,) = _INT.unpack_from(record, offset)
     offset += _INT.size
-    writes: list[Write] = []
-    has_failed = False
+    operations: list[tuple[int, bytes]] = []
     for _ in range(count):
-        kind, length = _OPERATION_HEADER.unpack_from(record, offset)
-        offset += _OPERATION_HEADER.size + max(length, 0)
-        if offset > len(record):
-            raise FieldLengthError(length)
-        if kind == _MULTI:
-            raise MalformedReplyError("a multi within a multi")
-        has_failed = has_failed or kind == _ERROR
-        writes += _parse_writes(kind, record[offset - max(length, 0) : offset], 0)[0]
-    return () if has_failed else tuple(writes), offset
+        (kind,) = _INT.unpack_from(record, offset)
+        body, offset = _parse_data(record, offset + _INT.size)
+        if body is None:
+            raise UnknownTransactionError("a multi with a null operation")
+        operations.append((kind, body))
+    if any(kind == _ERROR for kind, _ in operations):
+        return (), offset
+    # A server applies the operations before the first invalid one, and carries on with the next transaction.
+    writes: list[Write] = []
+    with contextlib.suppress(struct.error, IndexError, MalformedReplyError):
+        for kind, body in operations:
+            if kind not in _MULTI_OPERATION_TYPES:
+                break
+            parsed, _ = _parse_writes(kind, body, 0)
+            if kind == _CREATE and parsed[0].parent_counter == -1:  # The old format is not accepted here.
+                break
+            writes += parsed
+    return tuple(writes), offset
 
 
 def _parse_data(record: bytes, offset: int) -> tuple[bytes | None, int]:
@@ -155,7 +175,7 @@ def _parse_data(record: bytes, offset: int) -> tuple[bytes | None, int]:
     return record[offset : offset + length], offset + length
 
 
-def _parse_path(record: bytes, offset: int) -> tuple[Path, int]:
+def _parse_string(record: bytes, offset: int) -> tuple[str, int]:
     encoded, offset = _parse_data(record, offset)
     return (encoded or b"").decode("utf-8", "replace"), offset
 
@@ -163,7 +183,14 @@ def _parse_path(record: bytes, offset: int) -> tuple[Path, int]:
 def _parse_acl(record: bytes, offset: int) -> tuple[tuple[AclEntry, ...], int]:
     if record.startswith(_ENCODED_OPEN_ACL, offset):  # Fast path for the most common ACL.
         return OPEN_ACL, offset + len(_ENCODED_OPEN_ACL)
-    acl, offset = read_acl(record, offset)
+    (count,) = _INT.unpack_from(record, offset)
+    offset += _INT.size
+    acl: list[AclEntry] = []
+    for _ in range(count):
+        (permissions,) = _INT.unpack_from(record, offset)
+        scheme, offset = _parse_string(record, offset + _INT.size)
+        name, offset = _parse_string(record, offset)
+        acl.append(AclEntry(scheme, name, decode_permissions(permissions)))
     return tuple(acl), offset
 
 
@@ -177,7 +204,7 @@ def _parse_closed_ephemerals(record: bytes, start: int) -> tuple[list[Path], int
         offset = start + _INT.size
         paths: list[Path] = []
         for _ in range(count):
-            path, offset = _parse_path(record, offset)
+            path, offset = _parse_string(record, offset)
             if not path.startswith("/"):
                 return [], start
             paths.append(path)
