@@ -222,7 +222,8 @@ def test_decompression_bomb_stops_at_the_memory_limit(run: Run, tmp_path: Path) 
 def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tmp_path: Path) -> None:
     files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1, 2), "log.5": encode_log(5, 6)}
     data_dir = write_data_dir(tmp_path / "data", files)
-    result = run("recover", data_dir, "--output", tmp_path / "new")
+    assert run("recover", data_dir, "--output", tmp_path / "new").status == 2  # ZooKeeper 3.8 reads past the gap.
+    result = run("recover", data_dir, "--output", tmp_path / "new", "--allow-data-loss")
     assert "Stopped early The transactions between 0x2 and 0x5 are missing (2 in all)." in result.output
     assert list_recovered(tmp_path / "new") == ["/n1", "/n2"]
     entries = map(json.loads, (tmp_path / "new/left-out.jsonl").read_text().splitlines())
@@ -231,6 +232,22 @@ def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tm
         result = run("recover", data_dir, "--output", tmp_path / "refused", *point)
         assert result.status == 2 and "are missing" in result.error
     assert {path.name for path in tmp_path.iterdir()} == {"data", "new"}
+
+
+@pytest.mark.parametrize("end_zxid", [3, None], ids=["trailer", "no trailer"])
+@pytest.mark.parametrize("logs", [{}, {"log.1": encode_log(1, 2)}], ids=["no logs", "logs end at the snapshot"])
+def test_recovery_needs_consent_to_write_less_than_a_server_loads(
+    end_zxid: int | None, logs: dict[str, bytes], run: Run, tmp_path: Path
+) -> None:
+    fuzzy_snapshot = encode_snapshot(*(encode_znode(f"/n{zxid}", zxid=zxid) for zxid in (1, 2, 3)), end_zxid=end_zxid)
+    data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "snapshot.2": fuzzy_snapshot, **logs})
+    result = run("recover", data_dir, "--output", tmp_path / "new")
+    assert result.status == 2 and "reaches 7 znodes" in result.error and "--allow-data-loss" in result.error
+    assert list(tmp_path.iterdir()) == [data_dir]
+    result = run("recover", data_dir, "--output", tmp_path / "new", "--allow-data-loss")
+    assert result.status == 0 and "reaches 7 znodes" in result.output
+    assert list_recovered(tmp_path / "new") == (["/n1", "/n2"] if logs else [])
+    assert run("recover", data_dir, "--output", tmp_path / "chosen", "--zxid", "0x0").status == 0
 
 
 @pytest.mark.parametrize("end_zxid", [4, None], ids=["trailer", "no trailer"])
@@ -300,7 +317,7 @@ def test_gap_at_the_end_of_an_epoch_is_detected_within_a_single_log(run: Run, tm
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": log})
     result = run("check", data_dir, "--format", "json")
     assert (result.status, result.codes) == (1, ["gap"])
-    assert "Stopped early" in run("recover", data_dir, "--output", tmp_path / "new").output
+    assert "Stopped early" in run("recover", data_dir, "--output", tmp_path / "new", "--allow-data-loss").output
     assert list_recovered(tmp_path / "new") == ["/n1"]
 
 

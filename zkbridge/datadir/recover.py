@@ -47,18 +47,25 @@ LEFT_OUT_FILE = "left-out.jsonl"
 MAX_EPOCH = 2**31 - 2  # Zxids are signed, and the next leader must still be able to increment the epoch.
 MAX_LISTED_DAMAGES = 20
 
+DATA_LOSS_REMEDY = (
+    "Nothing was written. Add the missing logs, or use another server's copy. 'zooscope datadir open' shows the later "
+    "state, which may be inconsistent. To write the earlier state anyway, add --allow-data-loss."
+)
+
 
 @dataclass(frozen=True)
 class RecoveryOptions:
     """The point to recover to, and how to write the result.
 
     At most one of ``zxid`` and ``time_ms`` is set. If neither is set, recovery ends at the last good transaction.
+    ``allows_data_loss`` accepts that result even if a server would load more from the same directory.
     """
 
     zxid: int | None = None
     time_ms: int | None = None
     min_epoch: int = 0
     closes_sessions: bool = False
+    allows_data_loss: bool = False
 
 
 @dataclass
@@ -108,13 +115,20 @@ def recover(
     The directory appears only after it is complete and has passed `check`.
 
     Raises:
-        DataDirectoryError: If the requested state cannot be reproduced exactly, or ``output`` cannot be used.
+        DataDirectoryError: If the requested state cannot be reproduced exactly, if the result would lose data without
+            the user's consent, or if ``output`` cannot be used.
         OSError: If a file cannot be read or written.
     """
     _validate_output(directory, output)
     recovery = Recovery(output, closes_sessions=options.closes_sessions)
     with _create_atomically(output) as staging:
         _write_directory(directory, staging, options, _Loader(directory, settings, on_progress), recovery)
+        is_point_chosen = options.zxid is not None or options.time_ms is not None
+        if not is_point_chosen and (loss := _describe_loss(directory, recovery, settings, on_progress)):
+            if not options.allows_data_loss:
+                reasons = [f"  {reason}" for reason in (recovery.stop_reason, *recovery.warnings) if reason]
+                raise DataDirectoryError("\n".join([loss, *reasons, DATA_LOSS_REMEDY]))
+            recovery.warnings.insert(0, loss)
         result = check(locate(staging), settings, on_progress)
         if not result.is_intact:
             problem = result.problems[0]
@@ -130,6 +144,28 @@ def format_time(time_ms: float) -> str:
     except OverflowError:
         return "an invalid time"
     return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def _describe_loss(
+    directory: DataDirectory, recovery: Recovery, settings: ServerSettings, on_progress: ProgressCallback
+) -> str:
+    """Explain how the result falls short of what a server loads from ``directory``. Return "" if it does not."""
+    if not recovery.stop_reason and recovery.snapshot in directory.snapshots[-1:]:
+        return ""  # Nothing was skipped, so the directory need not be read again.
+    report = check(directory, settings, on_progress)
+    if report.snapshot is None or report.last_zxid is None:
+        return ""
+    # A fuzzy snapshot has changes beyond the last zxid that the server reports.
+    loads_newer_snapshot = report.will_start and (
+        recovery.snapshot is None or report.snapshot.zxid > recovery.snapshot.zxid
+    )
+    if report.last_zxid <= recovery.zxid and not loads_newer_snapshot:
+        return ""
+    return (
+        f"The last exact state is earlier than what a server reads from this directory. It has "
+        f"{recovery.znode_count:,} znodes at zxid {format_hex(recovery.zxid)}, whereas a server loads "
+        f"{report.snapshot.path.name} and reaches {report.znode_count:,} znodes at zxid {format_hex(report.last_zxid)}."
+    )
 
 
 def _validate_output(directory: DataDirectory, output: Path) -> None:

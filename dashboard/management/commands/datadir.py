@@ -128,6 +128,9 @@ class Command(ReportCommand):
             "--close-sessions", action="store_true", help="close all sessions and delete their ephemeral znodes"
         )
         parser.add_argument(
+            "--allow-data-loss", action="store_true", help="write the result even if a server would load more from DIR"
+        )
+        parser.add_argument(
             "--min-epoch",
             default="0",
             metavar="N",
@@ -255,12 +258,13 @@ def _recover(
     zxid: int | None,
     time: int | None,
     close_sessions: bool,
+    allow_data_loss: bool,
     min_epoch: str,
     max_memory_mb: str,
     **options: Any,
 ) -> int:
     epoch = parse_integer("--min-epoch", min_epoch, range(1_000_000_000))
-    recovery_options = RecoveryOptions(zxid, time, epoch, close_sessions)
+    recovery_options = RecoveryOptions(zxid, time, epoch, close_sessions, allow_data_loss)
     # Treat these signals like Ctrl-C, so that the incomplete output is removed.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(signal_number) is not signal.SIG_IGN:

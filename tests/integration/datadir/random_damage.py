@@ -27,6 +27,8 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(1800)]
 CASE_COUNT = int(os.environ.get("DAMAGES") or 100)
 SEED = int(os.environ.get("SEED") or random.randrange(1_000_000))
 
+LOSS_WARNING = "The last exact state is earlier"
+
 VARIANTS = {
     "three epochs": {},
     "many ACLs": {"epoch_count": 1, "acl_count": 250},
@@ -98,7 +100,8 @@ def test_check_and_recover_agree_with_zookeeper(
         report = check(locate(data_dir), sample_directory.settings)
         mismatches = []
         try:
-            recovery = recover(locate(data_dir), case_dir / "recovered", RecoveryOptions(), sample_directory.settings)
+            options = RecoveryOptions(allows_data_loss=True)
+            recovery = recover(locate(data_dir), case_dir / "recovered", options, sample_directory.settings)
         except DataDirectoryError as error:
             if not str(error).startswith("Cannot reproduce any point exactly"):
                 mismatches.append(f"recovery failed: {error}")
@@ -108,7 +111,11 @@ def test_check_and_recover_agree_with_zookeeper(
                 True, recovery.epoch << 32, recovery.znode_count
             ):
                 mismatches.append("ZooKeeper does not load the recovered directory")
-            mismatches += [warning for warning in recovery.warnings if not warning.startswith("A newer snapshot")]
+            reports_loss = any(warning.startswith(LOSS_WARNING) for warning in recovery.warnings)
+            if recovery.zxid < (report.last_zxid or 0) and not reports_loss:
+                mismatches.append("the result has less than a server loads, without a warning")
+            expected_warnings = ("A newer snapshot", LOSS_WARNING)
+            mismatches += [warning for warning in recovery.warnings if not warning.startswith(expected_warnings)]
         # Run ZooKeeper's loader last, because it can modify the directory.
         outcome, reason = load_with_zookeeper(data_dir)
         if outcome != to_startup_outcome(report):
