@@ -9,6 +9,7 @@ import gzip
 import json
 import os
 import random
+import shutil
 import signal
 import struct
 import zlib
@@ -143,6 +144,14 @@ def test_old_create_records_are_recovered_and_advance_the_sequence_counter(run: 
     root = read_snapshot(locate(tmp_path / "new").snapshots[0]).database.znodes["/"]
     *_, counter, _, _, pzxid = STORED_FIELDS.unpack_from(root, -STORED_FIELDS.size)
     assert (counter, pzxid) == (2, 2)
+
+
+def test_check_reports_a_disk_without_room_for_a_snapshot(run: Run, tmp_path: Path) -> None:
+    """A sparse file stands in for a snapshot that is larger than the free space."""
+    write_data_dir(tmp_path, {"snapshot.0": b"", "snapshot.1": EMPTY_SNAPSHOT, "log.2": encode_log(2, 3)[:-5]})
+    os.truncate(tmp_path / "version-2/snapshot.0", shutil.disk_usage(tmp_path).total)
+    assert run("check", tmp_path, "--format", "json").codes == ["damaged-snapshot", "torn-record", "disk-full"]
+    assert "will start" not in run("check", tmp_path).output
 
 
 def test_check_fails_for_an_empty_directory(run: Run, tmp_path: Path) -> None:

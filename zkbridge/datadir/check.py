@@ -9,6 +9,7 @@ servers.
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -38,13 +39,14 @@ from zkbridge.zookeeper.transactions import CHECK
 
 MAX_PROBLEMS_PER_SEVERITY = 50
 MAX_SNAPSHOT_ATTEMPTS = 100  # A server tries at most this many snapshots (FileSnap.deserialize).
+LOG_PREALLOCATION_BYTES = 64 * 1024 * 1024  # The default of preAllocSize.
 
 RESYNC_REMEDY = (
     "If the other servers have a quorum, move this server's version-2 away and restart it, so that it syncs from the "
     "leader. Otherwise, run 'zooscope datadir recover' on the best copy."
 )
 GAP_REMEDY = f"Do not start the server with this data. Restore the missing log if you can. {RESYNC_REMEDY}"
-OLD_FILE_REMEDY = "No action is needed to start the server, but earlier points in time may not be recoverable."
+OLD_FILE_REMEDY = "This does not keep the server from starting, but earlier points in time may not be recoverable."
 
 Severity = Literal["error", "warning"]
 ZxidRange = tuple[int, int]  # The first and the last zxid, both inclusive.
@@ -158,6 +160,7 @@ class _Check:
         else:
             self._check_logs(snapshot)
         self._check_epochs()
+        self._check_free_space()
         for file in self._directory.misplaced[:1]:
             self._add_fatal_problem(
                 "misplaced-file",
@@ -225,7 +228,7 @@ class _Check:
             return
         if is_candidate:
             message += " The server skips it."
-            remedy = "No action is needed if an older snapshot and the logs since then are intact."
+            remedy = "Nothing is lost if an older snapshot and the later logs are intact. A full disk can cause this."
             if error.length > self._settings.max_record_bytes:
                 remedy += " If the server has a higher jute.maxbuffer, specify it with --jute-maxbuffer."
         self._add_problem(Problem("warning", "damaged-snapshot", file.path, message, remedy, error.offset))
@@ -357,7 +360,10 @@ class _Check:
             return
         if damage.is_torn and not is_fatal:
             code = "torn-record"
-            remedy = "No action is needed. This is normal after a crash, and in a copy of a running server's files."
+            remedy = (
+                "The log needs no repair. This is normal after a crash, and in a copy of a running server's files. It "
+                "also happens when the server's disk is full, so check its free space."
+            )
         elif is_read_by_server and damage.kind is not DamageKind.EMPTY_FILE:
             message += " The server ignores the rest of the file."
         elif not is_read_by_server and self._report.will_start:
@@ -417,6 +423,30 @@ class _Check:
                 "--time, add --close-sessions), or set zookeeper.closeSessionTxn.enabled=false on all of them."
             )
             self._add_problem(Problem("warning", "oversized-session", snapshot.path, message, remedy))
+
+    def _check_free_space(self) -> None:
+        """Warn if the disk has no room for the snapshot and the log that a server begins when it starts."""
+        directory = self._directory
+        needed_bytes = LOG_PREALLOCATION_BYTES + max((file.size for file in directory.snapshots), default=0)
+        for path in dict.fromkeys((directory.snapshot_dir, directory.log_dir)):
+            disk = os.statvfs(path)
+            free_bytes = disk.f_bavail * disk.f_frsize
+            if disk.f_flag & os.ST_RDONLY or not disk.f_blocks:
+                continue  # No server runs from a read-only copy, and some file systems do not report their size.
+            if free_bytes < needed_bytes:
+                message = (
+                    f"The disk has {free_bytes // 1_000_000:,} MB free, but a new snapshot and log need about "
+                    f"{needed_bytes // 1_000_000:,} MB."
+                )
+            elif disk.f_files and not disk.f_favail:
+                message = "The disk has no free inodes, so no file can be created."
+            else:
+                continue
+            remedy = (
+                "If a server runs from this disk, free some space first, because it exits when it cannot write. Remove "
+                "old snapshots and logs with zkCleanup.sh rather than by hand, and set autopurge.purgeInterval."
+            )
+            self._add_problem(Problem("warning", "disk-full", path, message, remedy))
 
     def _check_epochs(self) -> None:
         report = self._report

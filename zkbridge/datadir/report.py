@@ -88,6 +88,8 @@ def _format_verdict(report: ServerReport) -> str:
         return "WILL NOT START"
     if not report.is_intact:
         return "will start, but DATA IS MISSING"
+    if any(problem.code == "disk-full" for problem in report.problems):
+        return "intact, but THE DISK IS FULL"
     return (
         f"will start, with {format_count(len(report.problems), 'warning')}" if report.problems else "will start, intact"
     )
