@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
-from collections.abc import Callable
+import resource
+import sys
+import traceback
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,15 +38,44 @@ def ignore_progress(step: str, done: int, total: int) -> None:
     pass
 
 
-def check_memory(step: str, limit_mb: int) -> None:
-    """Raise `DataDirectoryError` if this process exceeds the memory limit.
+def check_memory(step: str, limit_mb: int, needed_bytes: int = 0) -> None:
+    """Raise `DataDirectoryError` if this process exceeds the memory limit, or would with ``needed_bytes`` more.
 
     The check is needed because a small compressed file can expand to a tree of any size.
     """
-    if psutil.Process().memory_info().rss > limit_mb * 1_000_000:
-        raise DataDirectoryError(
-            f"{step} needs more than {limit_mb:,} MB of memory. If the tree is that large, raise --max-memory-mb."
-        )
+    if psutil.Process().memory_info().rss + needed_bytes > limit_mb * 1_000_000:
+        raise _build_memory_error(step, limit_mb)
+
+
+@contextlib.contextmanager
+def limit_memory(step: str, limit_mb: int, margin_mb: int = 0) -> Iterator[None]:
+    """Make the kernel refuse allocations beyond the limit plus a margin. Raise `DataDirectoryError` if it does.
+
+    `check_memory` runs only between records, but a single record can expand to many times its size. This limit applies
+    to the whole process. Only Linux enforces it.
+    """
+    check_memory(step, limit_mb)
+    old_limits = resource.getrlimit(resource.RLIMIT_DATA)
+    if sys.platform == "linux":
+        # The kernel counts allocated rather than resident memory, so add the remaining allowance to the former.
+        memory = psutil.Process().memory_info()
+        limit_bytes = memory.data + (limit_mb + margin_mb) * 1_000_000 - memory.rss
+        if old_limits[0] == resource.RLIM_INFINITY or limit_bytes < old_limits[0]:
+            resource.setrlimit(resource.RLIMIT_DATA, (limit_bytes, old_limits[1]))
+    try:
+        try:
+            yield
+        finally:
+            resource.setrlimit(resource.RLIMIT_DATA, old_limits)
+    except MemoryError as error:
+        traceback.clear_frames(error.__traceback__)
+        raise _build_memory_error(step, limit_mb) from None
+
+
+def _build_memory_error(step: str, limit_mb: int) -> DataDirectoryError:
+    return DataDirectoryError(
+        f"{step} needs more than {limit_mb:,} MB of memory. If this machine has more, raise --max-memory-mb."
+    )
 
 
 def epoch_of(zxid: int) -> int:

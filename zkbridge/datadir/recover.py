@@ -12,6 +12,7 @@ import json
 import os
 import shutil
 import tempfile
+import traceback
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -187,7 +188,8 @@ def _create_atomically(output: Path) -> Iterator[Path]:
         for path in [*staging.rglob("*"), staging]:
             _sync(path)
         staging.rename(output)
-    except BaseException:
+    except BaseException as error:
+        traceback.clear_frames(error.__traceback__)  # After a MemoryError, free enough memory to clean up.
         shutil.rmtree(staging, ignore_errors=True)
         raise
     _sync(output.parent)

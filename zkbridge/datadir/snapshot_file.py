@@ -332,6 +332,9 @@ def _read_snappy(raw: BinaryIO) -> Iterator[bytes]:
         if not 0 < length <= MAX_RECORD_BYTES:
             raise cramjam.DecompressionError(f"a block of {length:,} bytes")
         block = raw.read(length)
-        if cramjam.snappy.decompress_raw_len(block) > MAX_RECORD_BYTES:
+        size = cramjam.snappy.decompress_raw_len(block)
+        if size > MAX_RECORD_BYTES:
             raise cramjam.DecompressionError("a block that is too large")
-        yield bytes(cramjam.snappy.decompress_raw(block))
+        content = bytearray(size)  # If cramjam itself ran out of memory, it would abort the process.
+        cramjam.snappy.decompress_raw_into(block, content)
+        yield bytes(content)

@@ -85,10 +85,11 @@ class OfflineConnection(Connection):
         self.timeline = Timeline()
         batches = self._loader.read_history(self.timeline)
         try:
-            batch = await asyncio.to_thread(next, batches, None)
-            while batch is not None:
-                # The history process stores one batch while the next one is read.
-                _, batch = await asyncio.gather(store(batch), asyncio.to_thread(next, batches, None))
+            with self._loader.limit_memory():
+                batch = await asyncio.to_thread(next, batches, None)
+                while batch is not None:
+                    # The history process stores one batch while the next one is read.
+                    _, batch = await asyncio.gather(store(batch), asyncio.to_thread(next, batches, None))
         except LoadingCanceledError:
             raise asyncio.CancelledError from None
         except DataDirectoryError as error:
@@ -99,7 +100,8 @@ class OfflineConnection(Connection):
 
     async def _load_tree(self) -> None:
         try:
-            loaded = await asyncio.to_thread(self._loader.load_tree, self.config.preview_bytes)
+            with self._loader.limit_memory():
+                loaded = await asyncio.to_thread(self._loader.load_tree, self.config.preview_bytes)
         except LoadingCanceledError:
             return
         except (DataDirectoryError, OSError) as error:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 from msgspec.structs import replace
@@ -19,6 +20,7 @@ from zkbridge.datadir.files import (
     DataFile,
     ProgressCallback,
     check_memory,
+    limit_memory,
 )
 from zkbridge.datadir.log_file import LogDamage, is_successor, read_logs
 from zkbridge.datadir.report import replace_control_characters
@@ -38,7 +40,12 @@ from zkbridge.zookeeper.snapshots import STORED_FIELDS
 MAX_PROBLEMS = 20
 PROGRESS_INTERVAL_ZNODES = 10_000
 
+# The kernel's limit can make any thread of the bridge fail. The margin lets `check_memory` stop gradual growth first.
+MEMORY_MARGIN_MB = 64
+HISTORY_BYTES_PER_WRITE = 1_000  # A generous estimate of the memory for one row of the history.
+
 _LENGTH_BYTES = 4
+_STEP = "Loading the data directory"
 
 CHECK_HINT = f"Run '{CLI_COMMAND} datadir check' for details."
 
@@ -88,6 +95,9 @@ class Loader:
 
     def cancel(self) -> None:
         self._is_canceled = True
+
+    def limit_memory(self) -> AbstractContextManager[None]:
+        return limit_memory(_STEP, self._max_memory_mb, MEMORY_MARGIN_MB)
 
     def load_tree(self, preview_bytes: int) -> LoadedTree:
         """Apply the logs to the newest intact snapshot. Raise `DataDirectoryError` or `OSError` if that fails."""
@@ -196,6 +206,8 @@ class Loader:
                 self._add_damage_problem(item)
             elif item.transaction.zxid > zxid:
                 zxid = item.transaction.zxid
+                if (write_count := len(item.transaction.writes)) > PROGRESS_INTERVAL_ZNODES:
+                    check_memory(_STEP, self._max_memory_mb, write_count * HISTORY_BYTES_PER_WRITE)
                 yield item.transaction
 
     def _convert_to_tree(self, database: Database, preview_bytes: int) -> tuple[FreshTree, ZnodeDetails]:
@@ -235,7 +247,7 @@ class Loader:
     def _set_percent(self, percent: float) -> None:
         if self._is_canceled:
             raise LoadingCanceledError
-        check_memory("Loading the data directory", self._max_memory_mb)
+        check_memory(_STEP, self._max_memory_mb)
         self.percent = min(int(percent), 99)
 
     def _add_damage_problem(self, damage: LogDamage) -> None:

@@ -33,7 +33,14 @@ from dashboard.management.reporting import (
     write_report,
 )
 from zkbridge.datadir.check import check
-from zkbridge.datadir.files import DataDirectoryError, ProgressCallback, check_memory, describe_os_error, locate
+from zkbridge.datadir.files import (
+    DataDirectoryError,
+    ProgressCallback,
+    check_memory,
+    describe_os_error,
+    limit_memory,
+    locate,
+)
 from zkbridge.datadir.recover import RecoveryOptions, recover
 from zkbridge.datadir.report import format_check_json, format_check_text, format_recovery, replace_control_characters
 from zkbridge.datadir.server import ServerSettings, Version
@@ -178,7 +185,7 @@ def _add_memory_argument(parser: CommandParser) -> None:
         "--max-memory-mb",
         default=str(DEFAULT_MAX_MEMORY_MB),
         metavar="MB",
-        help=f"stop if the tree needs more memory than this (default: {DEFAULT_MAX_MEMORY_MB})",
+        help=f"stop if the files need more memory than this (default: {DEFAULT_MAX_MEMORY_MB})",
     )
 
 
@@ -286,7 +293,8 @@ def _track_progress_and_memory(max_memory_mb: str) -> Iterator[ProgressCallback]
         progress.show_line(f"{replace_control_characters(step)}: {min(done / max(total, 1), 1):.0%}")
 
     try:
-        yield on_progress
+        with limit_memory("Reading the files", limit_mb):
+            yield on_progress
     finally:
         progress.clear()
 
@@ -294,8 +302,6 @@ def _track_progress_and_memory(max_memory_mb: str) -> Iterator[ProgressCallback]
 def _format_error(error: Exception) -> str:
     if isinstance(error, DataDirectoryError | OptionError | ImproperlyConfigured):
         return replace_control_characters(str(error))
-    if isinstance(error, MemoryError):
-        return "There is not enough memory for the tree. Run the command on a machine that has more."
     if isinstance(error, OSError):
         return replace_control_characters(describe_os_error(error))
     return "".join([*traceback.format_exception(error), "The command failed with an internal error."])
