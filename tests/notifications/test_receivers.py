@@ -123,7 +123,10 @@ async def test_client_error_through_apprise_is_permanent(receiver: Receiver) -> 
     assert failure == Failure("HTTP 400", is_permanent=True)
 
 
-async def test_email_is_sent_as_plain_text() -> None:
+@pytest.mark.parametrize(
+    ("code", "failure"), [(250, None), (451, Failure("SMTP 451")), (554, Failure("SMTP 554", is_permanent=True))]
+)
+async def test_email_is_sent_as_plain_text_and_its_outcome_is_reported(code: int, failure: Failure | None) -> None:
     pytest.importorskip("apprise")
     mail = bytearray()
 
@@ -134,13 +137,15 @@ async def test_email_is_sent_as_plain_text() -> None:
             if line.upper() == b"DATA\r\n":
                 writer.write(b"354 go on\r\n")
                 mail.extend((await reader.readuntil(b"\r\n.\r\n"))[:-3])
-            writer.write(b"250 done\r\n")
+                writer.write(b"%d done\r\n" % code)
+            else:
+                writer.write(b"250 done\r\n")
         writer.close()
 
     async with await asyncio.start_server(serve_smtp, "127.0.0.1", 0) as server:
         port = server.sockets[0].getsockname()[1]
         url = f"mailto://127.0.0.1:{port}/?from=zooscope@example.com&to=ann@example.com&mode=insecure"
-        assert await AppriseReceiver(url, "mail").send(make_notification(text="<img src=x>")) is None
+        assert await AppriseReceiver(url, "mail").send(make_notification(text="<img src=x>")) == failure
     sent = message_from_bytes(mail, policy=default)
     assert sent.get_content_type() == "text/plain" and "<img src=x>" in sent.get_content()
 

@@ -2,12 +2,13 @@
 
 The process reads a JSON object with the keys ``addresses``, ``title``, ``body`` and ``type`` from stdin. ``addresses``
 is a list of Apprise URLs. If there is no title, the process only validates the URLs. It prints an object with
-``failed``, the indexes of the URLs that failed or are unsupported, and ``status``, the last HTTP status or 0. It never
-prints the URLs themselves, because they contain credentials.
+``failed``, the indexes of the URLs that failed or are unsupported, ``status``, the last HTTP status or 0, and
+``smtp_code``, a mail server's reply to the message or 0. It never prints the URLs, because they contain credentials.
 """
 
 import json
 import logging
+import smtplib
 import sys
 from typing import Any
 
@@ -26,8 +27,17 @@ def main() -> None:
         statuses.append(response.status_code)
         return response
 
+    smtp_codes = [0]
+    send_data = smtplib.SMTP.data
+
+    def send_data_and_record_code(connection: smtplib.SMTP, message: bytes | str) -> tuple[int, bytes]:
+        code, text = send_data(connection, message)
+        smtp_codes.append(code)
+        return code, text
+
     # Apprise does not report why a delivery failed, but a rejected message must not be retried forever.
     requests.Session.send = send_and_record_status  # type: ignore[method-assign,assignment]
+    smtplib.SMTP.data = send_data_and_record_code  # type: ignore[method-assign,assignment]
     failed_indexes = []
     for index, url in enumerate(request["addresses"]):
         service = apprise.Apprise()
@@ -36,7 +46,7 @@ def main() -> None:
             succeeded = bool(service.notify(request["body"], request["title"], request["type"], body_format="text"))
         if not succeeded:
             failed_indexes.append(index)
-    json.dump({"failed": failed_indexes, "status": statuses[-1]}, sys.stdout)
+    json.dump({"failed": failed_indexes, "status": statuses[-1], "smtp_code": smtp_codes[-1]}, sys.stdout)
 
 
 if __name__ == "__main__":

@@ -106,6 +106,8 @@ class AppriseReceiver:
                 await process.wait()
         if not result["failed"]:
             return None
+        if result["smtp_code"] >= 400:
+            return Failure(f"SMTP {result['smtp_code']}", is_permanent=result["smtp_code"] >= 500)
         return _describe_status(result["status"]) if result["status"] >= 400 else Failure("delivery failed")
 
 
