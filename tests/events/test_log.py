@@ -18,6 +18,7 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
 from zkbridge.protocol.recording_export import TopicExporter
+from zkbridge.protocol.topics import parse_topic
 
 FAILOVER: list[EventKind] = ["server-unreachable", "quorum-lost", "leader-elected", "quorum-restored", "server-serving"]
 
@@ -163,3 +164,14 @@ async def test_records_are_erased_when_their_znodes_become_unreadable(tmp_path: 
     second.stop()
     stored = read_files(tmp_path)
     assert b"pg2" not in stored and DB.encode() not in stored
+
+
+def test_acls_are_rechecked_for_routine_events_that_displace_old_ones() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/app/member")
+    for kind in FAILOVER * 2:
+        report(cluster, kind)
+    cluster.now += 2 * RECENT_MS
+    report(cluster, "member-left", sources=Sources(["/app/member"]))
+    assert "member-left" in list_first_rows(cluster)
+    assert "/app" in cluster.topics.get_revealed_paths(parse_topic("events"))

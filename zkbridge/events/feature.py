@@ -25,6 +25,7 @@ class EventsFeature:
         self._context = context
         self._visibility = RecordVisibility(context)
         self.log = EventLog(context.started_at, self._visibility.allows)
+        self._feed_built_at = context.started_at
         self._start = Event("zooscope-started", context.started_at, "zooscope", id=self.log.generate_id())
         if not context.profile.is_data_directory:
             self.log.add(self._start)
@@ -55,10 +56,12 @@ class EventsFeature:
             self.log.add(replace(self._start, earliest=stopped_at, duration_ms=self._start.at - stopped_at))
 
     def _build_feed(self, topic: Topic, now_ms: Ms) -> Events:
+        self._feed_built_at = now_ms
         return self.log.build_feed(topic.parameters.get("path", ""), now_ms)
 
     def _list_revealed_paths(self, topic: Topic) -> set[Path]:
-        sources = [event.sources for event in self._build_feed(topic, self._context.started_at).events]
+        # Which events are in the feed depends on their age.
+        sources = [event.sources for event in self._build_feed(topic, self._feed_built_at).events]
         paths = {path for source in sources for path in (*source.data, *map(parent_of, source.paths))}
         return {path for path in paths if path in self._context.tree}
 
