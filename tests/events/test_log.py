@@ -48,6 +48,14 @@ def test_overseer_queue_bursts_and_lock_churn_do_not_displace_a_failover(age_ms:
     assert set(rows) - {*FAILOVER, "zooscope-started"}, "routine events must fill the remaining rows"
 
 
+def test_flood_of_problems_does_not_displace_a_failover() -> None:
+    cluster = SimulatedCluster(lab=False)
+    flood: list[EventKind] = ["problem-started"] * 20
+    for kind in FAILOVER + flood:
+        report(cluster, kind)
+    assert list_first_rows(cluster) == flood[:3] + FAILOVER[::-1] and cluster.value("events").has_more
+
+
 def test_flood_of_other_events_does_not_evict_a_failover() -> None:
     cluster = SimulatedCluster(lab=False)
     report(cluster, "leader-elected", server="2")

@@ -24,6 +24,8 @@ FIRST_ROWS = 8
 # Routine events never push a notable event of this age out of the first rows. They can push out a few older ones.
 RECENT_MS = 3_600_000
 MAX_DISPLACED_ROWS = 3
+# One failure can start hundreds of problems. The Health page lists them all.
+MAX_PROBLEM_ROWS = 3
 
 
 class Category(Enum):
@@ -122,10 +124,13 @@ class EventLog:
         routine_categories = (Category.ZNODES,) if path else (Category.MEMBERS, Category.ZNODES)
         notable: list[Event] = []
         routine: list[Event] = []
+        total = 0
         for category, events in self._events.items():
             matching = [event for event in events.values() if _is_under(event, path)] if path else events.values()
+            newest = list(islice(self._list_visible(matching), FEED_ROWS + 1))
+            total += len(newest)
             rows = routine if category in routine_categories else notable
-            rows.extend(islice(self._list_visible(matching), FEED_ROWS + 1))
+            rows.extend(newest[:MAX_PROBLEM_ROWS] if category is Category.PROBLEMS and not path else newest)
 
         def is_recent(event: Event) -> bool:
             return now_ms - event.at < RECENT_MS
@@ -134,7 +139,7 @@ class EventLog:
         routine_rows = max(0, displaceable_rows, FIRST_ROWS - len(notable))
         routine.sort(key=lambda event: (event.kind not in BURST_KINDS and is_recent(event), event.at), reverse=True)
         feed = sorted((*notable, *routine[:routine_rows]), key=_get_order, reverse=True)[:FEED_ROWS]
-        return Events([_render(event) for event in feed], has_more=len(feed) < len(notable) + len(routine))
+        return Events([_render(event) for event in feed], has_more=len(feed) < total)
 
     def _store(self, event: Event) -> None:
         events = self._events[get_category(event)]
