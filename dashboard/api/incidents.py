@@ -16,7 +16,7 @@ from dashboard.api.schemas import UnixMs, file_response, protocol_response
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol.charts import Charts
-from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind, Events
+from zkbridge.protocol.events import BURST_KINDS, ENSEMBLE_KINDS, MAX_EVENTS_PER_PAGE, Event, EventKind, Events
 from zkbridge.protocol.overview import IncidentReport
 from zkbridge.protocol.problems import Incidents
 from zkbridge.protocol.sessions import EndedSessions
@@ -32,7 +32,7 @@ MAX_EXPORTED_SESSIONS = 200
 # on both sides of the incident.
 MARGIN_MS = 60_000
 
-KINDS_WITHOUT_BURSTS = [kind for kind in get_args(EventKind) if not kind.startswith(("znodes-", "acls-"))]
+KINDS_WITHOUT_BURSTS = [kind for kind in get_args(EventKind) if kind not in BURST_KINDS]
 
 
 class IncidentQuery(Schema):
@@ -81,13 +81,17 @@ async def _read_report(request: ApiRequest, incident_id: str) -> IncidentReport:
     since = incident.since - MARGIN_MS
     until = now_ms if incident.until is None else min(now_ms, incident.until + MARGIN_MS)
     period = {"since": since, "until": until}
-    query = {**period, "limit": MAX_EVENTS_PER_PAGE}
-    events = msgspec.convert(await query_bridge(request, "events.read", query), Events)
-    has_more_events = events.has_more
-    if has_more_events:
-        # Routine traffic must not displace the start of the incident.
-        result = await query_bridge(request, "events.read", {**query, "kind": KINDS_WITHOUT_BURSTS})
-        events = msgspec.convert(result, Events)
+    # If there are too many events, ask again for fewer kinds, so that a flood cannot displace the start of an outage.
+    events: dict[str, Event] = {}
+    has_more_events = False
+    for kinds in ([], KINDS_WITHOUT_BURSTS, ENSEMBLE_KINDS):
+        query = {**period, "kind": kinds, "limit": MAX_EVENTS_PER_PAGE}
+        page = msgspec.convert(await query_bridge(request, "events.read", query), Events)
+        events |= {event.id: event for event in page.events}
+        if not page.has_more:
+            break
+        has_more_events = True
     charts = msgspec.convert(await query_bridge(request, "charts.read", period), Charts)
     series = await asyncio.to_thread(charts.to_series)
-    return IncidentReport(incident, since, until, events.events[::-1], series, has_more_events)
+    ordered = sorted(events.values(), key=lambda event: (event.at, event.id))
+    return IncidentReport(incident, since, until, ordered, series, has_more_events)

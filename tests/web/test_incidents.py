@@ -18,8 +18,8 @@ from zkbridge.protocol.sessions import EndedSession, EndedSessions
 START_MS = 1_767_225_600_000
 INCIDENT = Incident("abc", START_MS, make_problem(), START_MS + 70_000, related=[make_problem("/b", "warning")])
 EVENTS = [
-    Event("leader-elected", START_MS + 9_200, "probe", earliest=START_MS + 7_900, message="Elected."),
-    Event("server-unreachable", START_MS + 500, "probe", message="Unreachable."),
+    Event("leader-elected", START_MS + 9_200, "probe", earliest=START_MS + 7_900, id="2", message="Elected."),
+    Event("server-unreachable", START_MS + 500, "probe", id="1", message="Unreachable."),
 ]
 SESSION = EndedSession("0x1", START_MS + 30_000, name="a|b\n<img>", cause="expired", estimated=True)
 
@@ -49,11 +49,12 @@ async def test_incident_has_the_events_and_charts_around_it(viewer: SignedInUser
         assert (query["since"], query["until"]) == (START_MS - MARGIN_MS, START_MS + 70_000 + MARGIN_MS)
 
 
-async def test_bursts_are_dropped_if_there_are_too_many_events(viewer: SignedInUser, hub: FakeHub) -> None:
+async def test_flood_of_events_does_not_displace_those_of_the_ensemble(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["events.read"] = msgspec.to_builtins(Events(EVENTS, has_more=True))
-    assert (await viewer.browser.get("/api/incidents/abc")).json()["has_more_events"]
+    report = (await viewer.browser.get("/api/incidents/abc")).json()
+    assert report["has_more_events"] and len(report["events"]) == len(EVENTS)
     kinds = hub.get_calls("events.read")[-1]["kind"]
-    assert "leader-elected" in kinds and "znodes-created" not in kinds
+    assert "leader-elected" in kinds and {"znodes-created", "member-left", "problem-started"}.isdisjoint(kinds)
 
 
 async def test_unknown_incident_is_not_found(viewer: SignedInUser, hub: FakeHub) -> None:

@@ -47,6 +47,20 @@ user's request, or its own process."""
 
 BURST_KINDS: tuple[EventKind, ...] = ("znodes-created", "znodes-changed", "znodes-deleted", "acls-changed")
 
+# The events that tell whether the ensemble was working, and whether Zooscope could see it.
+ENSEMBLE_KINDS: list[EventKind] = [
+    "server-unreachable",
+    "server-not-serving",
+    "server-serving",
+    "leader-elected",
+    "quorum-lost",
+    "quorum-restored",
+    "data-lost",
+    "zooscope-started",
+    "zooscope-disconnected",
+    "zooscope-connected",
+]
+
 MAX_EVENTS_PER_PAGE = 1_000
 
 

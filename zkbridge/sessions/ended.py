@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from zkbridge.events.log import EventLog
 from zkbridge.protocol.base import Hex, Ms, Sources
-from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, Event, EventKind, ReadEvents
+from zkbridge.protocol.events import ENSEMBLE_KINDS, MAX_EVENTS_PER_PAGE, Event, ReadEvents
 from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
@@ -24,19 +24,6 @@ MAX_RECENT_SESSIONS = 100
 # Without a last contact, events from this long before a session's end are listed. By default, servers limit the timeout
 # to 40 s.
 DEFAULT_LOOKBACK_MS = 60_000
-
-_ENSEMBLE_EVENTS: list[EventKind] = [
-    "server-unreachable",
-    "server-not-serving",
-    "server-serving",
-    "leader-elected",
-    "quorum-lost",
-    "quorum-restored",
-    "data-lost",
-    "zooscope-started",
-    "zooscope-disconnected",
-    "zooscope-connected",
-]
 
 
 class EndedSessionLog:
@@ -105,7 +92,7 @@ class EndedSessionLog:
         """Return what happened to the ensemble from the last contact with these sessions until their end."""
         since = min(map(_get_lookback_start, sessions))
         until = max(ended.at for ended in sessions)
-        return self._events.read(ReadEvents(since, until, _ENSEMBLE_EVENTS, limit=MAX_EVENTS_PER_PAGE)).events
+        return self._events.read(ReadEvents(since, until, ENSEMBLE_KINDS, limit=MAX_EVENTS_PER_PAGE)).events
 
     def list_records(self) -> dict[str, Record[EndedSession]]:
         return {ended.id: Record(ended.at, ended) for ended in self._list_all()}
