@@ -7,7 +7,16 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from tests.faults.record import Comparison, Event, Notification, Period, Problem, Record, View
+from tests.faults.record import (
+    PROBE_SESSION_TIMEOUT_SECONDS,
+    Comparison,
+    Event,
+    Notification,
+    Period,
+    Problem,
+    Record,
+    View,
+)
 from tests.faults.truth import Fact, Truth, intersect, union
 
 # The requirements.
@@ -31,8 +40,8 @@ SERVER_UNAVAILABLE = "server-unavailable"
 DISCONNECTED = "disconnected"
 DATA_LOSS = "data-loss"
 AVAILABILITY_CHECKS = (ENSEMBLE_UNAVAILABLE, SERVER_UNAVAILABLE, DISCONNECTED, DATA_LOSS)
-# The only clients are the probing client, which resumes its three sessions, and Zooscope itself.
 SESSION_EXPIRIES = "session-expiries"
+SESSION_EXPIRIES_WINDOW_SECONDS = 60
 
 KNOWN_STATUSES = ("healthy", "warning", "critical")
 
@@ -222,8 +231,12 @@ def _is_justified(truth: Truth, sent: Notification) -> bool:
     elif problem.check == SERVER_UNAVAILABLE:
         # The leader can report a server missing that still considers itself a follower.
         causes = union(causes, truth.record.periods("partitioned", truth.identify(problem.subject)))
+    elif problem.check == SESSION_EXPIRIES:
+        # The probing client's sessions survive a shorter outage, so those that expired were Zooscope's own.
+        long_outages = (outage for outage in truth.outages if outage.seconds > PROBE_SESSION_TIMEOUT_SECONDS)
+        return any(outage.overlaps(sent.at - SESSION_EXPIRIES_WINDOW_SECONDS, sent.at) for outage in long_outages)
     else:  # Other warnings, such as of a slow fsync, depend on the machine.
-        return problem.check != SESSION_EXPIRIES
+        return True
     return any(
         (cause.seconds >= MIN_HARMFUL_SECONDS or problem.check == DATA_LOSS)
         and cause.overlaps(sent.at - NOTIFICATION_DELAY_SECONDS, sent.at)

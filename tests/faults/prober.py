@@ -12,11 +12,11 @@ import struct
 import time
 
 from tests.faults.ensemble import DIRECT_HOST
+from tests.faults.record import PROBE_SESSION_TIMEOUT_SECONDS
 
 PROBE_PATH = "/probe"
 WRITE_INTERVAL_SECONDS = 0.5
 RECONNECT_DELAY_SECONDS = 0.2
-SESSION_TIMEOUT_SECONDS = 40
 # A later acknowledgment, such as from a server that was paused, does not show when the write was committed.
 MAX_WRITE_SECONDS = 2.0
 
@@ -39,7 +39,9 @@ class Connection:
     async def connect(self) -> None:
         self._streams = await asyncio.open_connection(DIRECT_HOST, self._port)
         session_id, password = self._session
-        request = struct.pack(">iqiq", 0, 0, SESSION_TIMEOUT_SECONDS * 1000, session_id) + _buffer(password) + b"\0"
+        request = (
+            struct.pack(">iqiq", 0, 0, PROBE_SESSION_TIMEOUT_SECONDS * 1000, session_id) + _buffer(password) + b"\0"
+        )
         timeout_ms, session_id, password = struct.unpack_from(">4xiq4x16s", await self._exchange(request))
         self._session = (session_id, password) if timeout_ms > 0 else _NEW_SESSION
         if timeout_ms <= 0:
@@ -75,7 +77,7 @@ class Connection:
         assert self._streams is not None
         reader, writer = self._streams
         writer.write(_buffer(request))
-        async with asyncio.timeout(SESSION_TIMEOUT_SECONDS):
+        async with asyncio.timeout(PROBE_SESSION_TIMEOUT_SECONDS):
             (length,) = struct.unpack(">i", await reader.readexactly(4))
             return await reader.readexactly(length)
 

@@ -16,6 +16,9 @@ TICK_SECONDS = 2
 INIT_LIMIT_TICKS = 10
 SYNC_LIMIT_TICKS = 5
 
+# The maximum that the servers grant.
+PROBE_SESSION_TIMEOUT_SECONDS = 20 * TICK_SECONDS
+
 Condition = Literal["running", "paused", "silent", "blocked", "partitioned", "zooscope", "data-lost", "stalled"]
 """A state that the injector records.
 
