@@ -98,15 +98,16 @@ def test_only_the_worst_problems_are_reported() -> None:
     assert sorted(cluster.get_severities("znode-data-size")) == paths[-20:]
 
 
-def test_existing_problem_is_retained_when_worse_ones_fill_the_list() -> None:
+def test_problem_cannot_resolve_while_worse_ones_fill_the_list() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
+    worse = make_paths("/", 150)
     cluster.put("/first", data_length=8_000)
-    cluster.evaluate()
-    cluster.put(*make_paths("/", 150), data_length=9_900)
-    severities = cluster.get_severities("znode-data-size")
-    assert (len(severities), severities["/first"]) == (21, "warning")
-    cluster.put("/first", data_length=5_000)
-    assert "/first" not in cluster.get_severities("znode-data-size")
+    cluster.put(*worse, data_length=9_900)
+    result = cluster.evaluate()["znode-data-size"]
+    assert not result.would_report("/first") and result.would_report("/deleted")
+    cluster.delete(*worse)
+    result = cluster.evaluate()["znode-data-size"]
+    assert result.would_report("/first") and [problem.subject for problem in result.problems] == ["/first"]
 
 
 def test_warnings_do_not_crowd_out_a_slightly_larger_critical_problem() -> None:

@@ -17,10 +17,6 @@ from zkbridge.protocol.problems import Severity
 
 Subject = TypeVar("Subject", bound=Hashable)
 
-# A problem is "overtaken" when it is no longer among the `MAX_PROBLEMS_PER_CHECK` worst problems. It is still reported,
-# so that it is not resolved by mistake. This is the maximum number of overtaken problems to report.
-MAX_OVERTAKEN_PROBLEMS = 30
-
 # To limit the work per check, only this many of the largest subjects are rated, plus any that are already tracked.
 MAX_RATED_SUBJECTS = 5 * MAX_PROBLEMS_PER_CHECK
 
@@ -72,11 +68,7 @@ class Thresholds(Generic[Subject]):
             return fraction >= highest_threshold, fraction / (RECOVERY_FRACTION if subject in self._states else 1)
 
         worst = nlargest(MAX_PROBLEMS_PER_CHECK, fractions, key=get_rank)
-        reported = [subject for subject, state in self._states.items() if state.threshold and subject in fractions]
-        overtaken = nlargest(
-            MAX_OVERTAKEN_PROBLEMS, (subject for subject in reported if subject not in worst), key=get_rank
-        )
-        self._states = {subject: self._states.get(subject) or _SubjectState() for subject in worst + overtaken}
+        self._states = {subject: self._states.get(subject) or _SubjectState() for subject in worst}
         ratings = {}
         for subject, state in self._states.items():
             fraction = fractions[subject]

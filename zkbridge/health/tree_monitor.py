@@ -32,7 +32,7 @@ from zkbridge.health.tree_checks import (
 from zkbridge.health.tree_index import TreeIndex
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.limits import Limit
-from zkbridge.model.observations import format_hex
+from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import STAT, parent_of
@@ -73,6 +73,7 @@ UNREADABLE_REASON = (
     "Some znodes are unreadable. Give Zooscope credentials (`digest_file` or `sasl`) that can read them."
 )
 CHROOT_REASON = "Znodes outside the chroot are not checked. Add a cluster entry without a chroot."
+TOO_MANY_REASON = f"Only the {MAX_PROBLEMS_PER_CHECK} worst problems of a check are examined. Fix those first."
 TOO_EARLY_REASON = f"Needs {format_duration(MIN_DURATION_MS)} of observation."
 
 logger = logging.getLogger(__name__)
@@ -172,6 +173,9 @@ class TreeMonitor:
     def _mark_if_partial(self, result: CheckResult) -> CheckResult:
         if result.skip_reason:
             return result
+        if len(result.problems) >= MAX_PROBLEMS_PER_CHECK:
+            # A problem that is no longer listed may only have been overtaken by worse ones.
+            return replace(result, skip_reason=TOO_MANY_REASON, is_partial=True, is_unknown_subject=self._exists)
         result = replace(result, is_unknown_subject=lambda path: path in self._tree.unreadable)
         if self._context.chroot and result.check in ENSEMBLE_WIDE_CHECKS:
             return replace(result, skip_reason=CHROOT_REASON, is_partial=True)
@@ -180,6 +184,9 @@ class TreeMonitor:
         if self._tree.unreadable:
             return replace(result, skip_reason=UNREADABLE_REASON, is_partial=True)
         return result
+
+    def _exists(self, subject: Path | Hex) -> bool:
+        return subject in self._tree if subject.startswith("/") else parse_hex(subject) in self._tree.owners
 
     def _check_data_sizes(self, now_ms: Ms) -> Iterator[Problem]:
         limit = self._context.limits.packet_bytes
