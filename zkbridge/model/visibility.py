@@ -94,6 +94,8 @@ class Visibility:
 
     def allows(self, sources: Sources, protected_until: Mapping[Path, int] = _NO_PATHS) -> bool:
         """Return whether a record derived from ``sources`` may be shown. The record's zxid is treated as unknown."""
+        if not (self.configured or self._tree.unreadable or protected_until):
+            return True  # This is the usual case, and every active problem is checked every second.
         if not all(self.access(path, ANY_ZXID, protected_until).shows_name for path in sources.paths):
             return False
         return all(self.access(path, ANY_ZXID, protected_until).shows_data for path in sources.data)
