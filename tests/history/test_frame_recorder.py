@@ -40,7 +40,7 @@ class Harness:
         self.cluster = cluster
         self.problems = list[ErrorInfo | None]()
         values = TopicCache(cluster.topics)
-        lab = cluster.features.context.profile.is_detailed
+        lab = cluster.features.context.profile.is_managed
         self.recorder = FrameRecorder(
             Database(HistoryConfig(str(directory), 1 << 30), NO_FILTER),
             values,

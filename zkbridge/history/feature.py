@@ -118,7 +118,7 @@ class HistoryFeature:
             services.clock,
             partial(self._context.inputs.storage_error.send, "frames"),
             self.markers.collect,
-            is_detailed=self._context.profile.is_detailed,
+            is_detailed=self._context.profile.is_managed,
             list_sources=self.list_sources,
         )
         inputs = self._context.inputs

@@ -51,7 +51,6 @@ class LabInfo(msgspec.Struct, frozen=True):
         """Return the lab's `ClusterProfile`. The election and registry paths are left empty if they are hidden."""
         return ClusterProfile(
             is_managed=True,
-            is_detailed=True,
             tick_ms=self.tick_ms,
             election="" if hidden.hides(self.election) else self.election,
             registry="" if hidden.hides(self.registry) else self.registry,

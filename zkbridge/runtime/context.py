@@ -23,8 +23,7 @@ class ClusterProfile:
     The defaults describe an external cluster, which Zooscope observes but does not run.
 
     Attributes:
-        is_managed: Zooscope started the cluster's processes, and can restart them.
-        is_detailed: Time travel keeps every update of a recorded topic, and records the lab's topics too.
+        is_managed: Zooscope started the cluster's processes, and can restart them. This is true only of the lab.
         is_data_directory: The tree and the history are read from the files in a ZooKeeper data directory, so nothing
             is recorded.
         tick_ms: The servers' tickTime, or 0 if it is not known.
@@ -34,7 +33,6 @@ class ClusterProfile:
     """
 
     is_managed: bool = False
-    is_detailed: bool = False
     is_data_directory: bool = False
     tick_ms: int = 0
     election: Path | None = None
