@@ -161,6 +161,8 @@ def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
                 errors.make_problem("bad-request", "This X-Request-Id was already used for another action.")
             ) from None
         raise
+    except RequestError:
+        raise
     except Exception:
         logger.exception("Could not write the audit log entry for %s; the action was not run", entry.action)
         raise RequestError(

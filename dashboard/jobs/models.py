@@ -41,6 +41,8 @@ class Job(models.Model):
     report = models.JSONField(null=True, encoder=PortableJsonEncoder)
     # True if a user has asked to cancel the job. The job then stops after its current step.
     canceling = models.BooleanField(default=False)
+    # True if this is a dry run that a later job has used as its approval.
+    is_used = models.BooleanField(default=False)
     # Identifies the web process that runs the job.
     worker = models.CharField(max_length=40, blank=True)
     started_at = models.DateTimeField(default=timezone.now)

@@ -18,6 +18,7 @@ from django.utils import timezone
 
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
+from dashboard.core.errors import RequestError
 from dashboard.jobs.context import Outcome
 from dashboard.jobs.models import Job
 from zkbridge.protocol import prefixes
@@ -36,13 +37,28 @@ ABANDONED = ErrorInfo(
     "Check the current state before you retry.",
 )
 
+DRY_RUN_USED = ErrorInfo(
+    "invalid-state",
+    "The dry run has already been used.",
+    "This request changed nothing. Start another dry run and review its report.",
+)
+
 
 @sync_to_async
 def create(job: Job) -> None:
-    """Save a new job and its audit log entries atomically. Raise `DuplicateRequestError` for a repeated request."""
+    """Atomically save a new job and its audit log entries, and use up the dry run that its parameters name.
+
+    Raises:
+        DuplicateRequestError: The request is a repetition of an earlier one.
+        RequestError: Another job has used the dry run.
+    """
     with transaction.atomic():
         for entry in job.audit_entries:
             audit_log.open_entry(entry)
+        dry_run_id = job.parameters.get("dry_run_id")
+        # The update is conditional, so only one of several concurrent requests succeeds, even across web processes.
+        if dry_run_id and not Job.objects.filter(pk=UUID(dry_run_id), is_used=False).update(is_used=True):
+            raise RequestError(DRY_RUN_USED)
         job.save()
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from datetime import timedelta
 from typing import Any
+from uuid import uuid4
 
 import pytest
 from django.contrib.auth.models import Group
@@ -56,6 +58,27 @@ async def test_filtered_delete_requires_a_matching_dry_run_by_the_same_user(
     assert problem(await operator.post(DELETE_URL, request | {"dry_run_id": job["id"]})) == "bad-request"
 
 
+async def test_only_one_of_several_concurrent_requests_applies_a_dry_run(operator: SignedInUser) -> None:
+    dry_run = await run_job(operator, DELETE_URL, {**FILTER, "dry_run": True})
+    spellings = (dry_run["id"], dry_run["id"].upper(), dry_run["id"].replace("-", ""), f"urn:uuid:{dry_run['id']}")
+    requests = [{**FILTER, "confirm": "/a", "dry_run_id": spelling} for spelling in spellings]
+    responses = await asyncio.gather(*(operator.post(DELETE_URL, request) for request in requests))
+    (accepted,) = (response for response in responses if response.status_code == 202)
+    assert {problem(response) for response in responses if response is not accepted} == {"invalid-state"}
+    job = await wait_for_job(operator, accepted.json()["job"]["id"])
+    assert job["report"]["counts"]["delete"] == 1
+    await Job.objects.filter(pk=job["id"]).adelete()
+    assert problem(await operator.post(DELETE_URL, requests[0])) == "invalid-state"
+
+
+async def test_retried_request_returns_the_job_that_used_the_dry_run(operator: SignedInUser) -> None:
+    dry_run = await run_job(operator, DELETE_URL, {**FILTER, "dry_run": True})
+    request = {**FILTER, "confirm": "/a", "dry_run_id": dry_run["id"]}
+    headers = {"X-Request-Id": str(uuid4())}
+    first, second = [await run_job(operator, DELETE_URL, request, headers=headers) for _ in range(2)]
+    assert first["id"] == second["id"]
+
+
 async def test_dry_run_expires_after_an_hour(operator: SignedInUser, hub: FakeTree) -> None:
     dry_run = await run_job(operator, DELETE_URL, {**FILTER, "dry_run": True})
     request = {**FILTER, "confirm": "/a", "dry_run_id": dry_run["id"]}
@@ -105,6 +128,7 @@ async def test_upload_that_deletes_extra_znodes_requires_a_dry_run_of_the_same_z
     assert job["message"] == "Wrote 1 of 1 znode to /a and deleted 1."
     entry = await AuditEntry.objects.alatest("id")
     assert (entry.action, entry.result, entry.parameters["delete_extra"]) == ("subtree.import", "ok", True)
+    assert problem(await upload(operator, query)) == "invalid-state"
 
 
 async def test_download_is_audited(operator: SignedInUser) -> None:
