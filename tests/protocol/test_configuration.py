@@ -385,3 +385,13 @@ def test_config_stores_the_name_of_the_redis_url_variable() -> None:
     environ = {f"ZOOSCOPE_BRIDGES_{name}": "redis://:s3cret@h" for name in names} | {"ZOOSCOPE_BRIDGES_LISTEN": "h:1"}
     bridges = from_variables(environ, "one", "/").bridges
     assert bridges is not None and (bridges.redis_url, bridges.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")
+
+
+@pytest.mark.parametrize("zookeeper", ["zk", "zk/chroot"])
+def test_hidden_and_redacted_paths_include_their_quotas(zookeeper: str) -> None:
+    table = {"zookeeper": zookeeper, "hidden": ["/a/b", "/zookeeper/config"], "redacted": ["/", "/c"]}
+    (cluster,) = parse_clusters({"clusters": {"a": table}}, "clusters.toml", "/")
+    assert cluster.hidden == ("/a/b", "/zookeeper/config", "/zookeeper/quota/a/b")
+    assert cluster.redacted == ("/", "/c", "/zookeeper/quota/c")
+    table |= {"hidden": list(cluster.hidden), "redacted": list(cluster.redacted)}
+    assert parse_clusters({"clusters": {"a": table}}, "clusters.toml", "/") == (cluster,)

@@ -379,9 +379,21 @@ def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_
         values[_ROUTES] = alert_rules.parse_routes(table.get(_ROUTES, []), values[_ALERTS])
     except alert_rules.InvalidRuleError as error:
         raise _InvalidKeyError(error.message, error.key, _ROUTES) from None
+    for key in ("hidden", "redacted"):
+        values[key] = _with_quota_paths(values.get(key, ()))
     cluster = Cluster(**values)
     _check_cluster(cluster)
     return cluster
+
+
+def _with_quota_paths(paths: tuple[str, ...]) -> tuple[str, ...]:
+    """Add the subtrees that hold the quotas of ``paths``. They repeat the names of the znodes that have a quota.
+
+    This applies under a chroot too, because zkCli's setquota then creates /zookeeper/quota inside the chroot. Paths in
+    /zookeeper are skipped, so that parsing the result again, as the launcher's processes do, adds nothing.
+    """
+    quota_paths = (f"/zookeeper/quota{path}" for path in paths if path != "/" and not covers("/zookeeper", path))
+    return tuple(dict.fromkeys((*paths, *quota_paths)))
 
 
 def _parse_rules(tables: Any) -> dict[str, alert_rules.Rule]:

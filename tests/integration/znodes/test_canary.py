@@ -48,6 +48,10 @@ class Area:
     def child(self) -> str:
         return f"{self.root}/{self.marker('name')}"
 
+    @property
+    def quota(self) -> str:
+        return f"/zookeeper/quota{self.child}"
+
     def marker(self, kind: str) -> str:
         return f"{kind}{hashlib.sha256(f'{self.title} {kind}'.encode()).hexdigest()[:14]}"
 
@@ -72,6 +76,8 @@ AREAS = (
     *(OPEN, HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME),
     *(HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED),
 )
+# Unlike the settings, a znode's ACL does not cover its quota.
+AREAS_WITH_QUOTA = (OPEN, HIDDEN, HIDDEN_LATER, REDACTED, REDACTED_LATER)
 
 ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
@@ -139,6 +145,10 @@ class Deployment:
         client.create(f"{area.child}/large", area.marker("value").encode() * 500)
         label = area.marker("label").encode()
         client.create(f"{area.election}/lock-", label, ephemeral=True, sequence=True, makepath=True)
+        if area in AREAS_WITH_QUOTA:
+            client.create(area.quota, area.marker("value").encode(), makepath=True)
+            client.create(f"{area.quota}/zookeeper_limits", b"count=1000,bytes=-1")
+            client.create(f"{area.quota}/zookeeper_stats", b"count=0,bytes=0")
 
     def exercise(self, area: Area) -> None:
         """Generate changes, watches and traced requests in the area.
@@ -151,6 +161,9 @@ class Deployment:
         client.create(f"{area.child}-deleted", area.marker("value").encode())
         client.delete(f"{area.child}-deleted")
         client.get(area.child, watch=lambda event: None)
+        if area in AREAS_WITH_QUOTA:
+            client.set(f"{area.quota}/zookeeper_limits", b"count=2000,bytes=-1")
+            client.get(area.quota, watch=lambda event: None)
         client.create(f"/public/{area.title}-", ephemeral=True, sequence=True)
 
     def wait_for_incidents(self, areas: Sequence[Area]) -> None:
@@ -186,7 +199,7 @@ class Deployment:
             wait_for(f"{path} is unreadable", lambda: '"unreadable": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
 
     async def read_everything(self) -> canary.Outputs:
-        roots = [area.root for area in AREAS]
+        roots = [*(area.root for area in AREAS), "/zookeeper/quota"]
         elections = [area.election for area in AREAS]
         sessions = [hex(client.client_id[0]) for client in self.clients.values()]
         topics = canary.list_topics(
@@ -304,6 +317,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
     assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
+    assert any(OPEN.quota.encode() in content for source, content in outputs.items() if source.startswith("search"))
     export = f"/api/incidents/{deployment.incident_ids[0]}/export"
     for area in with_problems:
         assert_present(area.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS, export)
