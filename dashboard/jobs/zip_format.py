@@ -42,6 +42,12 @@ RATIO_EXEMPT_BYTES = 10_000_000
 # "C:" as a drive, and ignores trailing dots and spaces.
 _ESCAPING_PATH = re.compile(r"^/|^[A-Za-z]:|\\|(?:^|/)[. ]+(?:/|\Z)")
 
+# Matches the names that a file system can treat as ".git": in any case, with characters that HFS+ ignores, with a
+# suffix that NTFS ignores, or as a short name. Git runs commands that the configuration in such a directory names, and
+# shell prompts and editors run Git without being asked.
+_GIT_NAME = re.compile(r"(?:\.git|git~1)[. ]*(?::.*)?", re.IGNORECASE)
+_IGNORED_BY_HFS = re.compile(r"[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
+
 _MISSING_VALUE = "the complete value is not available"
 
 _ENCRYPTED_FLAG = 0x1
@@ -160,6 +166,8 @@ def _find_omission_reason(item: ZnodeItem, *, has_children: bool) -> str:
     """Return why a znode and its descendants are omitted, or ""."""
     if not has_file_name(item.path):
         return "no valid file name"
+    if _GIT_NAME.fullmatch(_IGNORED_BY_HFS.sub("", name_of(item.path))):
+        return "unsafe to extract, because Git can run commands from it"
     if not item.unreadable:
         return ""
     if not item.missing_reason:

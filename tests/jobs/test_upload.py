@@ -128,6 +128,13 @@ async def test_delete_extra_keeps_znodes_that_were_omitted_from_the_download(dir
     assert "(1 omitted from the download)" in outcome.message
 
 
+@pytest.mark.parametrize("name", [".git", ".GiT", ".git. ", "GIT~1", ".git::$INDEX_ALLOCATION", ".g\u200cit"])
+async def test_download_omits_git_directories_and_lists_them(name: str) -> None:
+    files = read_zip(await download(FakeTree(f"/c/conf/{name}/config", "/c/conf/.gitignore")))
+    assert files.keys() == {"conf/", "conf/.gitignore", OMITTED_FILE}
+    assert f"/conf/{name}: unsafe" in files[OMITTED_FILE].decode()
+
+
 async def test_delete_extra_rejects_zip_without_files() -> None:
     content = make_zip({"conf/": b"", "conf/.DS_Store": b"x"})
     assert await failure_code(approve(FakeTree("/c/file"), content)) == "bad-request"

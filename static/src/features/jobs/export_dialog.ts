@@ -20,7 +20,7 @@ type ExportFormat = "ndjson" | "zip";
 
 const FORMATS: readonly Choice<ExportFormat>[] = [
   { value: "ndjson", label: "JSON lines", description: "Types, data and ACLs. You can import it into any cluster." },
-  { value: "zip", label: "zip of files", description: "One file per znode, without ACLs and ephemeral znodes." },
+  { value: "zip", label: "zip of files", description: "One file per znode, without ACLs, ephemerals and .git." },
 ];
 
 interface ExportedSubtree {
