@@ -513,7 +513,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> HttpResponse:
 @router.post("/diff", response=ACCEPTED_RESPONSE, summary="Diff two subtrees")
 async def diff(request: ApiRequest, body: DiffRequest) -> HttpResponse:
     for path in (body.left, body.right):
-        validate_path(path)
+        _validate_diff_path(path)
 
     def create_work(context: JobContext) -> SubtreeDiff:
         context.client.allows_stale = True
@@ -532,7 +532,7 @@ async def diff(request: ApiRequest, body: DiffRequest) -> HttpResponse:
     openapi_extra=file_request(NDJSON),
 )
 async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
-    validate_path(path)
+    _validate_diff_path(path)
     upload = await diff_uploads.receive(request)
 
     def create_work(context: JobContext) -> SubtreeDiff:
@@ -548,7 +548,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
 @router.post("/diff-history", response=ACCEPTED_RESPONSE, summary="Diff a subtree between two points in time")
 async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> HttpResponse:
     """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
-    validate_path(body.path)
+    _validate_diff_path(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
 
     def create_work(context: JobContext) -> HistoryDiff:
@@ -622,6 +622,11 @@ def _check_confirmation(path: str, confirm: str) -> None:
         )
 
 
+def _validate_diff_path(path: str) -> None:
+    """Apply the length limit of new znodes, because any viewer can start a diff, and its paths are stored."""
+    validate_path(path, new=True)
+
+
 def _validate_non_root_path(path: str) -> str:
     if validate_path(path) == "/":
         raise RequestError(
@@ -654,6 +659,7 @@ def _check_disjoint(path: str, to: str) -> None:
 
 @router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
 async def list_jobs(request: ApiRequest) -> HttpResponse:
+    """Reports are omitted. To get a job's report, use `GET /api/jobs/{id}`."""
     await store.close_abandoned()
     username = None if await _can_view_all_jobs(request) else request.auth.get_username()
     cluster = clusters.get_cluster(request)
@@ -803,7 +809,7 @@ def serialize_job(job: models.Job) -> dict[str, Any]:
         fields["total"] = job.total
     if job.problem:
         fields["problem"] = {"hint": "", **job.problem}
-    if job.report:
+    if "report" not in job.get_deferred_fields() and job.report:
         fields["report"] = job.report
     if job.ended_at is not None:
         fields["ended_at"] = job.ended_at.timestamp() * 1000

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import UTC, datetime
@@ -357,7 +358,10 @@ def get_applied_indexes(result: BatchResult, size: int) -> list[int]:
 
 MAX_LISTED_DIFFERENCES = 1_000
 
-MAX_LISTED_PATH_CHARACTERS = 1_000_000
+# The total size of the listed paths, as JSON.
+MAX_LISTED_PATH_BYTES = 200_000
+
+MAX_TEXT_LENGTH = 2_000
 
 
 class Report:
@@ -366,7 +370,7 @@ class Report:
     def __init__(self) -> None:
         self.counts: Counter[str] = Counter()
         self._differences: list[dict[str, Any]] = []
-        self._path_characters = 0
+        self._path_bytes = 0
         self._is_truncated = False
 
     @property
@@ -379,21 +383,27 @@ class Report:
         self.counts[status] += 1
         if not listed:
             return
-        self._path_characters += len(path)
-        self._is_truncated = (
-            len(self._differences) == MAX_LISTED_DIFFERENCES or self._path_characters > MAX_LISTED_PATH_CHARACTERS
-        )
-        if not self._is_truncated:
-            entry: dict[str, Any] = {"path": path, "status": status}
-            if differs:
-                entry["differs"] = list(differs)
-            self._differences.append(entry)
+        path_bytes = self._path_bytes + len(json.dumps(path))
+        if len(self._differences) == MAX_LISTED_DIFFERENCES or path_bytes > MAX_LISTED_PATH_BYTES:
+            self._is_truncated = True
+            return
+        self._path_bytes = path_bytes
+        entry: dict[str, Any] = {"path": path, "status": status}
+        if differs:
+            entry["differs"] = list(differs)
+        self._differences.append(entry)
 
     def serialize(self, *statuses: str) -> dict[str, Any]:
         """Serialize the report. The counts include every status in ``statuses``, even if no znode has that status."""
         counts = {status: self.counts[status] for status in statuses} | dict(self.counts)
         differences = sorted(self._differences, key=lambda entry: subtree.sort_key(entry["path"]))
         return {"counts": counts, "differences": differences, "truncated": self._is_truncated}
+
+
+def shorten(text: str) -> str:
+    """Limit text that can quote a znode's path or an uploaded file. The end is kept, because warnings come last."""
+    half = MAX_TEXT_LENGTH // 2
+    return text if len(text) <= MAX_TEXT_LENGTH else f"{text[: half - 1]}…{text[-half:]}"
 
 
 def format_count(count: int) -> str:

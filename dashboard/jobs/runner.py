@@ -8,11 +8,21 @@ from collections.abc import Callable
 from typing import Protocol
 from uuid import uuid4
 
+from msgspec.structs import replace
+
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Result
 from dashboard.audit.models import AuditEntry
 from dashboard.core.sharing import CapacityError, FairQueue, Ticket
-from dashboard.jobs.context import BridgeClient, JobCanceledError, JobContext, JobFailedError, Outcome, ResultLostError
+from dashboard.jobs.context import (
+    BridgeClient,
+    JobCanceledError,
+    JobContext,
+    JobFailedError,
+    Outcome,
+    ResultLostError,
+    shorten,
+)
 from dashboard.jobs.models import Job
 from dashboard.jobs.store import save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallError
@@ -65,7 +75,7 @@ async def _run_job(job: Job, context: JobContext, create_work: Callable[[JobCont
     work = create_work(context)
     progress_task = asyncio.create_task(_report_progress(job, context, slot))
     try:
-        outcome = await _run_work(job, work, context, slot)
+        outcome = _shorten_texts(await _run_work(job, work, context, slot))
     finally:
         progress_task.cancel()
         work.close()
@@ -107,6 +117,13 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
         )
 
 
+def _shorten_texts(outcome: Outcome) -> Outcome:
+    problem = outcome.problem
+    if problem is not None:
+        problem = replace(problem, message=shorten(problem.message), hint=shorten(problem.hint))
+    return replace(outcome, message=shorten(outcome.message), problem=problem)
+
+
 async def _describe_current_state(work: JobWork) -> str:
     try:
         return await work.describe_current_state()
@@ -120,7 +137,7 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
     saved_at = 0.0
     loop = asyncio.get_running_loop()
     while True:
-        progress = (context.done, context.total, context.message)
+        progress = (context.done, context.total, shorten(context.message))
         try:
             if progress != saved_progress or loop.time() - saved_at >= HEARTBEAT_INTERVAL_SECONDS:
                 saved_progress = progress

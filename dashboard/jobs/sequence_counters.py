@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from dashboard.jobs.context import shorten
 from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol.znodes import get_sequence_number
 
@@ -95,7 +96,7 @@ class SequenceCounterCheck:
         if parent.target_counter > highest:
             return
         breaks_order = parent.target_counter <= parent.highest_in_target
-        resets = [*self._resets, CounterReset(parent.path, parent.target_counter, highest, breaks_order)]
+        resets = [*self._resets, CounterReset(shorten(parent.path), parent.target_counter, highest, breaks_order)]
         # Resets that break the order are listed first.
         self._resets = heapq.nsmallest(MAX_LISTED, resets, key=lambda reset: not reset.breaks_order)
         self._reset_count += 1

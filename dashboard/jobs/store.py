@@ -28,6 +28,12 @@ from zkbridge.protocol.clusters import Cluster
 # A running job counts as abandoned after this long without a heartbeat. Workers send one every three seconds.
 HEARTBEAT_TIMEOUT = timedelta(seconds=20)
 
+# How long finished jobs are kept, and how many per cluster. Any viewer can run diffs, so they have their own limit and
+# cannot displace the other jobs.
+RETENTION = timedelta(days=30)
+MAX_RETAINED_DIFFS = 200
+MAX_RETAINED_OTHER_JOBS = 1_000
+
 # When this process read the clusters' configuration.
 CONFIGURED_AT = timezone.now()
 
@@ -52,6 +58,7 @@ def create(job: Job) -> None:
         DuplicateRequestError: The request is a repetition of an earlier one.
         RequestError: Another job has used the dry run.
     """
+    _delete_old_jobs(job.cluster)
     with transaction.atomic():
         for entry in job.audit_entries:
             audit_log.open_entry(entry)
@@ -60,6 +67,17 @@ def create(job: Job) -> None:
         if dry_run_id and not Job.objects.filter(pk=UUID(dry_run_id), is_used=False).update(is_used=True):
             raise RequestError(DRY_RUN_USED)
         job.save()
+
+
+def _delete_old_jobs(cluster: str) -> None:
+    Job.objects.filter(ended_at__lt=timezone.now() - RETENTION).delete()
+    finished = Job.objects.filter(cluster=cluster, ended_at__isnull=False).order_by("-ended_at")
+    for jobs, limit in (
+        (finished.filter(kind="subtree.diff"), MAX_RETAINED_DIFFS),
+        (finished.exclude(kind="subtree.diff"), MAX_RETAINED_OTHER_JOBS),
+    ):
+        # Leave room for the new job.
+        Job.objects.filter(pk__in=jobs.values("pk")[limit - 1 :]).delete()
 
 
 @sync_to_async
@@ -133,8 +151,8 @@ async def get_by_audit_entry(entry: AuditEntry) -> Job | None:
 
 @sync_to_async
 def list_recent(cluster: str, username: str | None, limit: int) -> list[Job]:
-    """Return a user's latest jobs on a cluster. If ``username`` is None, include the jobs of all users."""
-    jobs = Job.objects.filter(cluster=cluster)
+    """Return a user's latest jobs on a cluster, without reports. If ``username`` is None, include all users."""
+    jobs = Job.objects.filter(cluster=cluster).defer("report")
     if username is not None:
         jobs = jobs.filter(user=username)
     return list(jobs[:limit])

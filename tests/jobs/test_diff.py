@@ -70,7 +70,7 @@ def test_report_limits_total_path_length() -> None:
     serialized = report.serialize()
     assert (serialized["counts"], len(serialized["differences"]), serialized["truncated"]) == (
         {"only-left": 100},
-        66,
+        13,
         True,
     )
 

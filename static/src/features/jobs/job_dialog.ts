@@ -61,6 +61,8 @@ export class JobDialog extends Dialog {
     } else if (job && isNew) {
       // A small job can end before the response to its request arrives.
       this.selectRenamedZnode(job);
+    } else if (job && !job.report) {
+      void this.services.jobs.loadReport(job.id);
     }
   }
 

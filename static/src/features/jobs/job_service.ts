@@ -28,7 +28,7 @@ const RETRY_DELAY_MS = 4_000;
  * Jobs run in the backend, so they continue after the page is closed.
  */
 export class JobService extends Observable {
-  /** The user's jobs, newest first. */
+  /** The user's jobs, newest first. A job that this page did not see running has no report until `loadReport`. */
   all: readonly Job[] = [];
   /** Whether the popover that lists the jobs is open. */
   isTrayOpen = false;
@@ -124,13 +124,30 @@ export class JobService extends Observable {
     clearTimeout(this.pollTimer);
     const countBeforeRequest = this.startedJobCount;
     const { ok, value } = await this.api.request("GET", "/api/jobs");
-    // If a job was started during the request, the response may omit it.
-    if (this.startedJobCount !== countBeforeRequest) return this.refresh();
+    if (!ok) return this.schedulePoll(RETRY_DELAY_MS);
     const { user } = this.permissions;
     // Keep only the user's own jobs. The API returns everyone's jobs to users who can read the audit log.
     // If the user's name is not known (""), keep all jobs.
-    if (ok) this.setJobs(value.jobs.filter((job) => user === "" || job.user === user));
-    else this.schedulePoll(RETRY_DELAY_MS);
+    const ownJobs = value.jobs.filter((job) => user === "" || job.user === user);
+    const jobs = await Promise.all(ownJobs.map((job) => this.withReport(job)));
+    // If a job was started during the requests, the list may omit it.
+    if (this.startedJobCount !== countBeforeRequest) return this.refresh();
+    this.setJobs(jobs);
+  }
+
+  /** Fetches the report of a job that has ended. */
+  async loadReport(id: string): Promise<void> {
+    const { ok, value } = await this.api.request("GET", "/api/jobs/{id}", { params: { id } });
+    if (ok) this.setJobs(this.all.map((job) => (job.id === id ? value.job : job)));
+  }
+
+  /** The list omits reports, so a job that was running ends for this page only when its report has been fetched. */
+  private async withReport(listed: Job): Promise<Job> {
+    const known = this.find(listed.id);
+    if (known && known.state !== "running") return known;
+    if (!known || listed.state === "running") return listed;
+    const { ok, value } = await this.api.request("GET", "/api/jobs/{id}", { params: { id: listed.id } });
+    return ok ? value.job : known;
   }
 
   private reset(): void {

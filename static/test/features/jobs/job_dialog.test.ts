@@ -29,7 +29,10 @@ it("selects the renamed znode when a running job finishes", async () => {
   const page = await openRename("running");
   expect(page.selectedPaths).toEqual([]);
   // The next poll reports the job as done.
-  page.server.handlers.unshift(respond("/api/jobs", { jobs: [RENAME] }));
+  page.server.handlers.unshift(
+    respond("/api/jobs", { jobs: [RENAME] }),
+    respond(`/api/jobs/${RENAME.id}`, { job: RENAME }),
+  );
   await page.services.jobs.refresh();
   await page.settle();
   expect(page.selectedPaths).toEqual(["/app/new"]);

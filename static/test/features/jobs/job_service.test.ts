@@ -14,6 +14,7 @@ const POLL_INTERVAL_MS = 600;
 const RETRY_DELAY_MS = 4_000;
 
 const RUNNING_JOB = createJob({ id: "job-1", kind: "subtree.delete", path: "/app", state: "running" });
+const REPORT = { counts: { delete: 1 }, differences: [], truncated: false };
 const DELETE_REQUEST = { body: { path: "/app", confirm: "/app", znodes: 1 } };
 
 /** The jobs that the fake server returns for a poll. */
@@ -29,7 +30,10 @@ beforeEach(() => {
   listedJobs = [RUNNING_JOB];
   server = new FakeApi();
   // A GET request is a poll. Any other request starts a job.
-  server.handlers.push(({ method }) => (method === "GET" ? { jobs: listedJobs } : [202, { job: RUNNING_JOB }]));
+  server.handlers.push(
+    ({ pathname }) => (pathname === "/api/jobs/job-1" ? { job: { ...listedJobs[0], report: REPORT } } : undefined),
+    ({ method }) => (method === "GET" ? { jobs: listedJobs } : [202, { job: RUNNING_JOB }]),
+  );
   fetchSpy = vi.spyOn(server, "fetch");
   const client = new ApiClient(() => {}, server.fetch);
   const toasts = new ToastQueue();
@@ -109,5 +113,13 @@ it("keeps polling a new job if a list from before its start arrives late", async
   const finishedJob: Job = { ...RUNNING_JOB, state: "done" };
   listedJobs = [finishedJob];
   await vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
-  expect(onEnd).toHaveBeenCalledWith(finishedJob);
+  expect(onEnd).toHaveBeenCalledWith({ ...finishedJob, report: REPORT });
+});
+
+it("keeps a loaded report, although the list omits it", async () => {
+  listedJobs = [createJob()];
+  await jobs.refresh();
+  await jobs.loadReport("job-1");
+  await jobs.refresh();
+  expect(jobs.find("job-1")?.report).toEqual(REPORT);
 });
