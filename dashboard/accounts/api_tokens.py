@@ -29,6 +29,7 @@ MAX_LIFETIME_DAYS = 365
 # tokens have no identifiable owner and are never revoked by a password change.
 MAX_LINK_USER_LIFETIME_DAYS = 1
 MAX_ACTIVE_TOKENS = 50  # Per user.
+MAX_NEW_TOKENS_PER_DAY = 200  # Per user. Even a viewer can create tokens, and each one adds to the audit log.
 MAX_NAME_LENGTH = 60
 
 _TOKEN_PATTERN = re.compile(r"zs_[A-Za-z0-9_-]{43}")
@@ -77,6 +78,9 @@ def create(
         raise TokenCreationError("API tokens require an account with a password, or an operator login link.")
     if active_tokens(user).count() >= MAX_ACTIVE_TOKENS:
         raise TokenCreationError(f"You have reached the limit of {MAX_ACTIVE_TOKENS} active tokens. Revoke one first.")
+    recent_tokens = ApiToken.objects.filter(user=user, created_at__gt=timezone.now() - timedelta(days=1))
+    if recent_tokens.count() >= MAX_NEW_TOKENS_PER_DAY:
+        raise TokenCreationError(f"You have created {MAX_NEW_TOKENS_PER_DAY} tokens within a day. Try again later.")
     secret = TOKEN_PREFIX + secrets.token_urlsafe(32)
     token = ApiToken.objects.create(
         user=user,

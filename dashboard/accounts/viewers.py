@@ -110,6 +110,8 @@ class SessionStore(db.SessionStore):
         if data.get(BACKEND_SESSION_KEY) == VIEWER_BACKEND:
             self._session_key = signing.dumps(data, salt=_SALT)
         else:
+            if must_create:
+                self.clear_expired()  # Django leaves this to a scheduled job, which Zooscope does not have.
             super().save(must_create)
 
     async def aload(self) -> dict[str, Any]:

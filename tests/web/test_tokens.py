@@ -11,12 +11,14 @@ from uuid import uuid4
 import pytest
 from asgiref.sync import sync_to_async
 from django.contrib.auth import get_user_model
+from django.contrib.sessions.models import Session
 from django.http import HttpResponse
 from django.utils import timezone
 
 from dashboard.accounts import access_links, api_tokens, rate_limit, users
 from dashboard.accounts.models import ApiToken, Grant
 from dashboard.accounts.permissions import ClusterPermissions
+from dashboard.accounts.viewers import SessionStore
 from dashboard.audit.models import AuditEntry
 from dashboard.pages.tokens import _group_permissions
 from dashboard.settings import MaskTokens
@@ -234,6 +236,22 @@ async def test_active_tokens_per_user_are_limited(ann: Any, monkeypatch: pytest.
         await create_token(ann)
     await ApiToken.objects.aupdate(expires_at=timezone.now())
     await create_token(ann)
+
+
+async def test_revoking_tokens_does_not_lift_the_daily_limit(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(api_tokens, "MAX_NEW_TOKENS_PER_DAY", 1)
+    await create_token(ann)
+    await ApiToken.objects.aupdate(revoked_at=timezone.now())
+    with pytest.raises(api_tokens.TokenCreationError, match="within a day"):
+        await create_token(ann)
+    await ApiToken.objects.aupdate(created_at=timezone.now() - timedelta(days=1))
+    await create_token(ann)
+
+
+async def test_new_session_deletes_expired_sessions(ann: Any) -> None:
+    await Session.objects.acreate(session_key="expired", expire_date=timezone.now())
+    await sync_to_async(SessionStore().create)()
+    assert not await Session.objects.filter(session_key="expired").aexists()
 
 
 async def test_tokens_expire_within_a_day_for_users_signed_in_by_link(operator: SignedInUser) -> None:
