@@ -5,8 +5,9 @@ from __future__ import annotations
 import time
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import StorageState, expect
 
+from tests.browser.conftest import OpenPage
 from tests.browser.page import Page
 from tests.browser.servers import server_roles, servers_in_role, start_server
 from tests.support import latency_targets
@@ -52,3 +53,32 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
         "the node that was added has joined", lambda: new_node in operator.nodes_in_state("alive", "leader"), 20
     )
     expect(operator.find(".slot-banner .connection-banner")).to_have_count(0)
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("ready_deployment")
+def test_warning_that_appears_in_an_open_dialog_does_not_force_the_action(
+    operator: Page, open_page: OpenPage, operator_state: StorageState
+) -> None:
+    operator.open()
+    leader = operator.wait_until("a server is the leader", lambda: servers_in_role(operator, "quorum leader"))[0]
+    first, second = (number for number in "123" if number != leader)
+    operator.server(first).click()
+    operator.find(".action-group .action-row button", "Kill").first.click()
+    dialog = operator.find("dialog[open]")
+    cancel = dialog.get_by_role("button", name="Cancel")
+    expect(cancel).to_be_focused()
+    other_tab = open_page(operator_state).open()
+    kill_server(other_tab, second)
+    expect(dialog).to_contain_text("would lose the quorum")
+    operator.expected_errors.add("409")
+    with operator.tab.expect_response(f"**/servers/{first}/kill") as response:
+        dialog.locator(".btn-danger").click()
+    assert response.value.json()["problem"]["code"] == "would-lose-quorum"
+    expect(cancel).to_be_focused()
+    operator.tab.keyboard.press("Enter")
+    expect(dialog).to_have_count(0)
+    start_server(other_tab, second)
+    operator.wait_until(
+        "all servers are serving", lambda: set(server_roles(operator).values()) == {"follower", "quorum leader"}, 40
+    )

@@ -12,6 +12,12 @@ import { type ActionRequest, getConfirmation } from "./confirmation";
 export class ConfirmDialog extends Dialog {
   readonly kind = "confirm";
 
+  /**
+   * Whether the dialog has warned about the quorum ever since it opened. A warning that appears later may not have been
+   * read, so it does not force the action. The backend then rejects the action, and the user is asked again.
+   */
+  private hasAlwaysWarned = true;
+
   constructor(
     readonly request: ActionRequest,
     /** `force` is true if the user has accepted losing the quorum. */
@@ -25,6 +31,7 @@ export class ConfirmDialog extends Dialog {
     if (!confirmation)
       return messageDialog("Not found", html`<p>${escapeInvisible(this.request.id)} no longer exists.</p>`, this.close);
     const { title, paragraphs, buttonLabel, losesQuorum } = confirmation;
+    this.hasAlwaysWarned &&= losesQuorum;
     const explanation = paragraphs.map((text, index) => {
       // If the action would break the quorum, the first paragraph is the warning about that.
       const isWarning = losesQuorum && index === 0;
@@ -35,7 +42,7 @@ export class ConfirmDialog extends Dialog {
     const buttons = formButtons({
       label: escapeInvisible(buttonLabel),
       destructive: true,
-      focus: "submit",
+      focus: "cancel",
       onCancel: this.close,
     });
     return form(
@@ -43,7 +50,7 @@ export class ConfirmDialog extends Dialog {
         ${explanation}${buttons}`,
       () => {
         this.close();
-        this.onConfirm(losesQuorum);
+        this.onConfirm(this.hasAlwaysWarned);
       },
     );
   }

@@ -1,5 +1,5 @@
 import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
-import { formatBytes, formatCount, pluralize } from "../../format/numbers";
+import { formatBytes, pluralize } from "../../format/numbers";
 import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { saveFile } from "../../ui/download";
@@ -19,7 +19,7 @@ const INCOMPLETE_EXPORT: ErrorInfo = {
 type BackupState =
   | { phase: "idle"; problem: ErrorInfo | null }
   | { phase: "running"; receivedBytes: number }
-  | { phase: "saved"; summary: string };
+  | { phase: "saved"; fileNames: readonly string[]; trailers: readonly ExportTrailer[] };
 
 /**
  * Offers to export subtrees before they are deleted. The controller downloads the files instead of linking to them, so
@@ -53,7 +53,7 @@ export class BackupController implements ReactiveController {
     const { state } = this;
     const { permissions } = this.host.services;
     if (!this.getPaths().every((path) => permissions.paths.allows("subtree.export", path))) return nothing;
-    if (state.phase === "saved") return note("plain", state.summary);
+    if (state.phase === "saved") return renderResult(state.fileNames, state.trailers);
     const isRunning = state.phase === "running";
     return html`<div class="backup">
       <button type="button" class="btn-quiet" aria-busy=${isRunning} @click=${() => void this.download()}>
@@ -68,8 +68,7 @@ export class BackupController implements ReactiveController {
     this.abortController = new AbortController();
     this.setState({ phase: "running", receivedBytes: 0 });
     const fileNames: string[] = [];
-    let exportedCount = 0;
-    let unreadableCount = 0;
+    const trailers: ExportTrailer[] = [];
     for (const path of this.getPaths()) {
       const { ok, value, problem } = await this.host.services.api.request("GET", "/api/export", {
         query: { path, allow_stale: false },
@@ -80,12 +79,9 @@ export class BackupController implements ReactiveController {
       const trailer = ok ? await readTrailer(value.file) : null;
       if (!ok || !trailer) return this.setState({ phase: "idle", problem: problem ?? INCOMPLETE_EXPORT });
       fileNames.push(saveFile(value.file, value.headers));
-      exportedCount += trailer.znodes;
-      unreadableCount += trailer.omitted_count ?? 0;
+      trailers.push(trailer);
     }
-    let summary = `Exported ${pluralize(exportedCount, "znode")} to ${fileNames.join(", ")}.`;
-    if (unreadableCount > 0) summary += ` ${formatCount(unreadableCount)} could not be read.`;
-    this.setState({ phase: "saved", summary });
+    this.setState({ phase: "saved", fileNames, trailers });
   }
 
   private setState(state: BackupState): void {
@@ -99,6 +95,25 @@ interface ExportTrailer {
   znodes: number;
   /** The number of znodes that could not be read. */
   omitted_count?: number;
+  /** The numbers of ACLs whose password digests are hidden, and of ACLs that are unknown. */
+  hidden_acls?: number;
+  missing_acls?: number;
+}
+
+function renderResult(fileNames: readonly string[], trailers: readonly ExportTrailer[]): TemplateResult {
+  const sum = (field: keyof ExportTrailer): number => trailers.reduce((total, each) => total + (each[field] ?? 0), 0);
+  // A page is not told when the browser blocks its further downloads.
+  const files =
+    fileNames.length > 1 ? `${fileNames.length} files. Check that your browser saved them all` : fileNames[0];
+  const summary = `Exported ${pluralize(sum("znodes"), "znode")} to ${files}.`;
+  const unreadableCount = sum("omitted_count");
+  const lostAclCount = sum("hidden_acls") + sum("missing_acls");
+  const losses = [
+    ...(unreadableCount > 0 ? [pluralize(unreadableCount, "unreadable znode")] : []),
+    ...(lostAclCount > 0 ? [pluralize(lostAclCount, "ACL")] : []),
+  ];
+  if (!losses.length) return note("plain", summary);
+  return note("unknown", `The backup is incomplete: it cannot restore ${losses.join(" or ")}. ${summary}`);
 }
 
 /** Parses the last line of an export. Returns null if the file is truncated. */

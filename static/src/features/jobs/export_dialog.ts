@@ -44,7 +44,7 @@ export class ExportDialog extends Dialog {
     this.subtrees = paths.map((path) => ({
       path,
       counter: new SubtreeCounter(this, () => [path], { allowStale: true }),
-      hiddenAcls: new HiddenAclCheck(this, () => path),
+      hiddenAcls: new HiddenAclCheck(this, () => [path]),
     }));
   }
 

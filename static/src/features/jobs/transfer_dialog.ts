@@ -47,7 +47,7 @@ export class TransferDialog extends Dialog {
   private readonly destination: DestinationField;
   private readonly writeOptions = new WriteOptions(this);
   /** Warns about ACLs that cannot be copied, because ZooKeeper hides their password digests from Zooscope. */
-  private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
+  private readonly hiddenAcls = new HiddenAclCheck(this, () => [this.path]);
   /** Counts the source's znodes. The count is refreshed until the user edits the destination or starts to confirm. */
   private readonly counter: SubtreeCounter = new SubtreeCounter(this, () => [this.path], {
     shouldRefresh: () => !this.destination.isEdited && this.confirmation === "",

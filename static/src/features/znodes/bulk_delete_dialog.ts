@@ -8,6 +8,7 @@ import { Dialog } from "../../ui/dialog";
 import { note } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
 import { FormController } from "../../ui/form_controller";
+import { HiddenAclCheck } from "../../ui/hidden_acl_check";
 import { SubtreeCounter } from "../../ui/subtree_counter";
 import type { SubtreeSize } from "../../ui/subtree_summary";
 import { BackupController } from "../jobs";
@@ -49,6 +50,7 @@ export class BulkDeleteDialog extends Dialog {
   private readonly counter = new SubtreeCounter(this, () => this.paths, {
     shouldRefresh: () => !this.confirmed && this.confirmation === "",
   });
+  private readonly hiddenAcls = new HiddenAclCheck(this, () => this.paths);
   /** Offers to export the subtrees first. Its `pendingLabel` is set while an export is running. */
   private readonly backup = new BackupController(this, () => this.paths);
   /** Deletes each path as a separate step. Its phase is "ready" until the deletion starts. */
@@ -92,7 +94,7 @@ export class BulkDeleteDialog extends Dialog {
 
   private get isValid(): boolean {
     const znodeCount = this.counter.total?.znodes;
-    if (!znodeCount || this.backup.pendingLabel || this.forbiddenPath) return false;
+    if (!znodeCount || this.hiddenAcls.isRunning || this.backup.isRunning || this.forbiddenPath) return false;
     if (!this.subtreePaths.length) return true;
     // The hint shows the count with thousands separators, which are optional.
     return this.confirmation.replaceAll(",", "").trim() === `delete ${znodeCount}`;
@@ -101,7 +103,7 @@ export class BulkDeleteDialog extends Dialog {
   protected override render(): TemplateResult {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
     const { total, problem } = this.counter;
-    const isCounting = !total && !problem;
+    const isCounting = (!total && !problem) || this.hiddenAcls.isRunning;
     const subtreeCount = this.subtreePaths.length;
     // Until the count arrives, use the numbers of children that the znodes had when they were selected.
     const needsTypedConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
@@ -115,7 +117,7 @@ export class BulkDeleteDialog extends Dialog {
     });
     return this.form.render(
       html`<h2 id="dialog-title">${this.heading}?</h2>
-        ${this.counter.render()} ${this.backup.render()}
+        ${this.counter.render()} ${this.hiddenAcls.render()} ${this.backup.render()}
         <p>${subtreeCount < this.paths.length ? LEAF_RULE : nothing} ${subtreeCount > 0 ? SUBTREE_RULE : nothing}</p>
         ${this.batch.renderSteps((path) => describeSize(this.counter.get(path)))}
         ${subtreeCount > 0 ? this.renderSubtreeWarning(subtreeCount) : nothing}

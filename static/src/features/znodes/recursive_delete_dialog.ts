@@ -23,7 +23,7 @@ export class RecursiveDeleteDialog extends Dialog {
   private readonly counter = new SubtreeCounter(this, () => [this.path], {
     shouldRefresh: () => this.confirmation === "",
   });
-  private readonly hiddenAcls = new HiddenAclCheck(this, () => this.path);
+  private readonly hiddenAcls = new HiddenAclCheck(this, () => [this.path]);
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController<JobResponse>(this, {
     describe: () => `Delete ${truncateName(this.path)}`,

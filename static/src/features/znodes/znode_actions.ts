@@ -99,7 +99,7 @@ export class ZnodeActions extends Observable {
     else if (id === "edit") this.services.editor.open?.(path);
     else if (id === "upload" || id === "delete-filtered") void this.loadDialog(id, path);
     else if (paths.length === 1) this.services.dialogs.open(this.createDialog(id, path));
-    else this.services.dialogs.open(this.createBulkDialog(id, paths));
+    else this.openBulkDialog(id, paths);
   }
 
   /**
@@ -201,12 +201,14 @@ export class ZnodeActions extends Observable {
     }
   }
 
-  /** Only "delete", "acl" and "export" have a dialog for several znodes. */
-  private createBulkDialog(id: ZnodeActionId, paths: readonly string[]): Dialog {
-    if (id === "acl") return new BulkAclDialog(paths);
-    if (id === "export") return new ExportDialog(paths);
+  private openBulkDialog(id: ZnodeActionId, paths: readonly string[]): void {
+    const { dialogs, znodeSelection } = this.services;
     // The selection supplies the versions to delete. It can change while the menu is open, so `paths` limits it.
-    return new BulkDeleteDialog(this.services.znodeSelection.all.filter(({ path }) => paths.includes(path)));
+    const selected = znodeSelection.all.filter(({ path }) => paths.includes(path));
+    if (id === "acl") dialogs.open(new BulkAclDialog(paths));
+    else if (id === "export") dialogs.open(new ExportDialog(paths));
+    else if (id === "delete") dialogs.open(new BulkDeleteDialog(selected));
+    else throw new Error(`The action ${id} has no dialog for several znodes.`);
   }
 
   private async copyPaths(paths: readonly string[]): Promise<void> {

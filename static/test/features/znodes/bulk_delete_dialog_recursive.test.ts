@@ -1,6 +1,8 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
+import { getZnodeAction } from "../../../src/features/znodes/actions";
 import { acceptDeletions, openBulkDelete, reportSubtree, selected, writeRequests } from "./bulk_delete_support";
+import { mountAsOperator } from "./fixture";
 
 const finishedJob = (path: string) => ({
   id: `j${path}`,
@@ -102,4 +104,13 @@ describe("deleting several znodes, some with children", () => {
       expect(page.button("Delete 1,500 znodes").disabled).toBe(false);
     }
   });
+});
+
+it("does not fall back to deleting for an action without a dialog for several znodes", async () => {
+  const page = await mountAsOperator();
+  const action = getZnodeAction("compare");
+  action.supportsMultiple = true;
+  onTestFinished(() => void (action.supportsMultiple = false));
+  await expect(async () => page.runAction("compare", "/a", "/b")).rejects.toThrow("no dialog");
+  expect(page.services.dialogs.current).toBeNull();
 });

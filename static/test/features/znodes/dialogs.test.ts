@@ -27,7 +27,7 @@ it.each(["delete", "delete-recursively"] as const)(
     );
     await openDialog(page, action, "/app");
     await waitFor(() =>
-      expect(page.text()).toContain("Among the first 2,000 znodes, the ACLs of 3 znodes cannot be restored"),
+      expect(page.text()).toContain("The ACLs of at least 3 znodes cannot be restored"),
     );
   },
 );

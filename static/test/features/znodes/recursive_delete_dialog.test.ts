@@ -127,7 +127,7 @@ describe("backup before deletion", () => {
     await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
-    expect(page.text()).toContain("1 could not be read.");
+    expect(page.text()).toContain("it cannot restore 1 unreadable znode.");
     expect(page.writes).toEqual([]);
   });
 
