@@ -26,21 +26,29 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
 
 
 @pytest.mark.parametrize(
-    ("path", "commands"),
+    ("chroot", "path", "commands"),
     [
-        ("/app", ["setAcl -R /app auth::cdrwa"]),
-        ("/", ["setAcl / auth::cdrwa,world:anyone:r"]),
+        ("", "/app", ["setAcl -R /app auth::cdrwa"]),
+        ("", "/", ["setAcl / auth::cdrwa,world:anyone:r"]),
         (
+            "",
             "/zookeeper",
             ["setAcl /zookeeper auth::cdrwa,world:anyone:r", "setAcl -R /zookeeper/quota auth::cdrwa,world:anyone:r"],
         ),
+        ("/solr", "/", ["setAcl /solr auth::cdrwa,world:anyone:r"]),
+        ("/solr", "/zookeeper", ["setAcl -R /solr/zookeeper auth::cdrwa"]),
+        ("/my app", "/$x", ["setAcl -R '/my app/$x' auth::cdrwa"]),
+        ("/it's", "/", []),
+        *(("", path, []) for path in ("/a' world:anyone:cdrwa '", "/a!!", "/a\\b", "/a\u2028b", "/größe")),
+        pytest.param("", "/" + "x" * 600, [], id="long name"),
+        pytest.param("", "/app/" + "x" * 600, [], id="long child"),
     ],
 )
-def test_suggested_commands_keep_zooscope_access_and_skip_the_config_znode(path: str, commands: list[str]) -> None:
-    summary = AclSummary()
+def test_suggested_commands_name_the_exact_znode_or_are_omitted(chroot: str, path: str, commands: list[str]) -> None:
+    summary = AclSummary(chroot)
     summary.add_permissions(path, "cdrwa")
     (problem,) = summary.build_results([])[0].problems
-    assert problem.snippet.splitlines()[1:] == ["addauth digest ZOOSCOPE_USER:PASSWORD", *commands]
+    assert problem.snippet.splitlines() == commands
 
 
 def test_any_number_of_writable_subtrees_is_one_piece_of_advice() -> None:

@@ -325,3 +325,9 @@ def test_checks_are_skipped_if_ensemble_may_have_undiscovered_servers(mode: str,
     servers.run()
     for check in (*METRIC_CHECKS, "version-mismatch", "settings-mismatch", "end-of-life"):
         assert servers.outcome(check) == outcome, check
+
+
+def test_suggested_file_limit_is_above_the_current_one(servers: SimulatedServers) -> None:
+    servers.set_report("3", open_files=99_000, max_files=100_000)
+    servers.run()
+    assert servers.find("file-descriptors").snippet == "LimitNOFILE=200000"

@@ -711,6 +711,6 @@ def _acl_denied_error(identities: Identities) -> CommandError:
     return CommandError(
         "acl-denied",
         message,
-        "As the ZooKeeper superuser, run: setAcl /zookeeper/config world:anyone:r,digest:USER:HASH:rw. See "
+        f"As the ZooKeeper superuser, add write permission for Zooscope to the ACL of {CONFIG_PATH}. See "
         "docs/guide/reconfiguration.md.",
     )

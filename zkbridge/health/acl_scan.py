@@ -29,7 +29,7 @@ async def scan_acls(
     Raises:
         ScanError: The connection was lost.
     """
-    summary = AclSummary()
+    summary = AclSummary(session.hosts.chroot)
     hosts = session.hosts
     remaining = _iterate_paths(tree)
     while paths := list(islice(remaining, BATCH_SIZE)):

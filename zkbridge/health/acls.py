@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 import shlex
 from collections import Counter
@@ -27,13 +28,19 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.problems import Problem
 
+# The snippets have no `addauth`, because a placeholder would work as a password and lock the application out.
+_ZKCLI_STEPS = (
+    "Connect `zkCli.sh` without a chroot, and run `addauth` for each user that needs access, including Zooscope's. "
+    "`setAcl -R` gives the whole subtree to those users alone. Paths with unusual characters get no command."
+)
+
 WORLD_WRITABLE = Check(
     "world-writable",
     "World-writable znodes",
     "ensemble",
     impact="Any client that can connect to ZooKeeper can change or delete this data, without credentials.",
     remedy="Configure the application to authenticate and to create its znodes with an ACL. Then restrict the existing "
-    "znodes in `zkCli.sh`, with an `addauth` for each user that needs access, including Zooscope's.",
+    f"znodes. {_ZKCLI_STEPS}",
     is_security=True,
 )
 
@@ -42,11 +49,14 @@ WORLD_READABLE_CREDENTIALS = Check(
     "World-readable credentials",
     "znode",
     impact="Any client that can connect to ZooKeeper can read them, and use them or crack them offline.",
-    remedy="Restrict the znodes to the application's user in `zkCli.sh`, then rotate the credentials.",
+    remedy=f"Restrict the znodes, then rotate the credentials. {_ZKCLI_STEPS}",
     is_security=True,
 )
 
 MAX_LISTED_SUBTREES = 10
+
+# zkCli.sh cannot escape quotes, its line editor interprets "!" and "\\", and other text depends on the locale.
+_PASTABLE_PATH = re.compile(r"[A-Za-z0-9 _.,:=@%+#$/-]+")
 
 _ANYONE = frozenset({("world", "anyone"), ("ip", "0.0.0.0/0")})
 _WRITE_PERMISSIONS = frozenset("wcda")  # Write, create, delete and admin.
@@ -145,8 +155,9 @@ class AclSummary:
         unreadable_count: The number of znodes whose ACL or children Zooscope is not allowed to read.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, chroot: Path = "") -> None:
         self.unreadable_count = 0
+        self._chroot = chroot
         self._writable: dict[str, _WritableSubtree] = {}
         self._credential_counts: Counter[tuple[Path, CredentialStore]] = Counter()
 
@@ -156,9 +167,9 @@ class AclSummary:
         # Group the znodes by their top-level ancestor, and put "/" in a group of its own. The root is usually writable,
         # so a single group would merge everything into one entry for "/".
         top_level_name = path.split("/", 2)[1]
-        subtree = self._writable.setdefault(top_level_name, _WritableSubtree(shorten_path(path)))
-        while not covers(subtree.root, path):
-            subtree.root = parent_of(subtree.root)
+        subtree = self._writable.setdefault(top_level_name, _WritableSubtree(path))
+        if not covers(subtree.root, path):
+            subtree.root = posixpath.commonpath([subtree.root, path])
         subtree.count += 1
 
     def add_readable_credentials(self, path: Path, store: CredentialStore, data: bytes | None) -> None:
@@ -175,9 +186,9 @@ class AclSummary:
         ``scope_reasons`` contains messages that describe which parts of the tree the configuration excludes.
         """
         subtrees = sorted(self._writable.values(), key=lambda subtree: (-subtree.count, subtree.root))
-        writable = [_build_writable_problem(subtrees)] if subtrees else []
+        writable = [_build_writable_problem(subtrees, self._chroot)] if subtrees else []
         credentials = [
-            _build_credentials_problem(path, store, count)
+            _build_credentials_problem(path, store, count, self._chroot)
             for (path, store), count in self._credential_counts.most_common(MAX_PROBLEMS_PER_CHECK)
         ]
         reasons = list(scope_reasons)
@@ -190,7 +201,7 @@ class AclSummary:
         ]
 
 
-def _build_writable_problem(subtrees: Sequence[_WritableSubtree]) -> Problem:
+def _build_writable_problem(subtrees: Sequence[_WritableSubtree], chroot: Path) -> Problem:
     """Build one problem for all subtrees. They have one cause: clients create znodes with an open ACL."""
     listed = subtrees[:MAX_LISTED_SUBTREES]
     entries = [f"{subtree.count:,} at {format_path(subtree.root)}" for subtree in listed]
@@ -202,29 +213,30 @@ def _build_writable_problem(subtrees: Sequence[_WritableSubtree]) -> Problem:
         ENSEMBLE,
         f"Anyone can modify {format_count(sum(subtree.count for subtree in subtrees), 'znode')}.",
         evidence=f"The ACL scan found {format_list(entries)}.",
-        sources=Sources.of(roots),
+        sources=Sources.of([shorten_path(root) for root in roots]),
     )
-    return replace(problem, snippet=_format_set_acl(roots))
+    return replace(problem, snippet="\n".join(filter(None, (_restrict_writable(root, chroot) for root in roots))))
 
 
-def _build_credentials_problem(path: Path, store: CredentialStore, count: int) -> Problem:
+def _build_credentials_problem(path: Path, store: CredentialStore, count: int, chroot: Path) -> Problem:
     children = f"{format_count(count, 'child', 'children')} of " if store.is_directory else ""
     message = f"Anyone can read {store.contents} in {children}{format_path(path)}."
     problem = WORLD_READABLE_CREDENTIALS.build_problem("advice", path, message, evidence="The ACL scan.")
-    snippet = _format_set_acl([path]) if len(path) <= MAX_PATH_CHARS else ""
+    snippet = _format_set_acl(path, chroot, "-R {} auth::cdrwa")
     return replace(problem, remedy=f"{store.advice} {problem.remedy}", snippet=snippet)
 
 
-def _format_set_acl(paths: Iterable[Path]) -> str:
-    commands = ["addauth digest APP_USER:PASSWORD", "addauth digest ZOOSCOPE_USER:PASSWORD"]
-    for path in paths:
-        if path == "/":
-            # Clients that know nothing about ACLs must still be able to list the root.
-            commands.append("setAcl / auth::cdrwa,world:anyone:r")
-        elif path == "/zookeeper":
-            # A recursive change fails with NoAuth at /zookeeper/config, which is read-only by default.
-            commands.append("setAcl /zookeeper auth::cdrwa,world:anyone:r")
-            commands.append("setAcl -R /zookeeper/quota auth::cdrwa,world:anyone:r")
-        else:
-            commands.append(f"setAcl -R {shlex.quote(path)} auth::cdrwa")
-    return "\n".join(commands)
+def _restrict_writable(root: Path, chroot: Path) -> str:
+    if chroot + root == "/zookeeper":
+        # A recursive change fails with NoAuth at /zookeeper/config, which is read-only by default.
+        return "setAcl /zookeeper auth::cdrwa,world:anyone:r\nsetAcl -R /zookeeper/quota auth::cdrwa,world:anyone:r"
+    # Clients that know nothing about ACLs must still be able to list the root.
+    return _format_set_acl(root, chroot, "{} auth::cdrwa,world:anyone:r" if root == "/" else "-R {} auth::cdrwa")
+
+
+def _format_set_acl(path: Path, chroot: Path, arguments: str) -> str:
+    """Return a command with the absolute path in place of ``{}``, or '' if zkCli.sh might read a different path."""
+    absolute_path = (chroot + path).rstrip("/") or "/"
+    if len(path) > MAX_PATH_CHARS or not _PASTABLE_PATH.fullmatch(absolute_path):
+        return ""
+    return f"setAcl {arguments.format(shlex.quote(absolute_path))}"

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from msgspec.structs import replace
+
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, ZOOSCOPE, Check, CheckResult
 from zkbridge.health.server_reports import ServerReports, explain_missing_mntr, skip_servers
@@ -27,6 +29,7 @@ ZXID_PRECISION = 1_000_000
 
 FILES_WARNING_FRACTION = 0.8
 FILES_CRITICAL_FRACTION = 0.95
+MIN_SUGGESTED_FILES = 65_536
 
 # Slightly more than a day, so that a server with a daily purge job is not reported as never purging.
 MAX_PURGE_INTERVAL_MS = 25 * HOUR_MS
@@ -54,7 +57,6 @@ FILE_DESCRIPTORS = Check(
     impact="At the limit, the server accepts no connections, and it fails when it needs a new log or snapshot file.",
     remedy="Look for a client that leaks connections. Otherwise raise the limit (`ulimit -n`, or this setting in the "
     "systemd unit) and restart the server.",
-    snippet="LimitNOFILE=65536",
 )
 DATA_DIRECTORY_GROWTH = Check(
     "data-directory-growth",
@@ -199,7 +201,7 @@ def _check_files(
     rating = thresholds.rate({server_id: open_files / max_files}, at_ms).get(server_id)
     if rating is None:
         return None
-    return FILE_DESCRIPTORS.build_problem(
+    problem = FILE_DESCRIPTORS.build_problem(
         rating.severity,
         server_id,
         f"Server {server_id} uses {open_files:,} of its {max_files:,} file descriptors.",
@@ -207,6 +209,7 @@ def _check_files(
         measurement=Measurement(open_files, "count", max_files, "server"),
         limit_reached_at=rating.limit_reached_at,
     )
+    return replace(problem, snippet=f"LimitNOFILE={max(MIN_SUGGESTED_FILES, 2 * max_files)}")
 
 
 def _explain_missing_files(report: ServerMetricsReport) -> str:
