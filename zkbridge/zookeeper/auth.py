@@ -29,6 +29,12 @@ DIGEST_MD5_HINT = (
     "client certificate."
 )
 
+# Both settings cause the same error code, so a client cannot tell which scheme is required.
+REQUIRED_SCHEME_HINT = (
+    "If the servers set sessionRequireClientSASLAuth=true, configure sasl: a digest does not satisfy that setting. If "
+    "they set enforce.auth.schemes, configure credentials for one of those schemes."
+)
+
 LOGIN_TIMEOUT_HINT = "The credentials were not rejected. Check that the server responds and, for Kerberos, the KDC."
 
 
@@ -161,7 +167,8 @@ async def check_admitted(connection: WireConnection) -> None:
     if error == CONNECTION_LOSS:
         raise ConnectionLostError("the server opened a session and then closed the connection")
     if error in (SASL_REQUIRED, AUTH_FAILED):
-        raise AuthenticationError("the server requires authentication, but no credentials are configured")
+        message = "the server requires SASL or another authentication scheme that Zooscope has not used"
+        raise AuthenticationError(message, REQUIRED_SCHEME_HINT)
 
 
 async def _send_credentials(

@@ -102,8 +102,16 @@ async def connection_problem(cluster: Cluster) -> str:
 
 async def test_missing_credentials_are_reported(server: SecuredServer) -> None:
     message = await connection_problem(Cluster("anonymous", f"{HOST}:{server.plain_port}"))
-    reason = "the server requires authentication, but no credentials are configured."
-    assert message == f"auth-refused: {HOST}:{server.plain_port}: {reason}"
+    assert message.startswith(f"auth-refused: {HOST}:{server.plain_port}: the server requires SASL")
+
+
+@pytest.mark.thorough
+async def test_digest_is_reported_as_insufficient_if_the_server_requires_sasl(tmp_path: Path) -> None:
+    (tmp_path / "digest").write_text("ann:hers")
+    with secured_server(tmp_path, jvm_options=["-Dzookeeper.sessionRequireClientSASLAuth=true"]) as server:
+        cluster = Cluster("digest", f"{HOST}:{server.plain_port}", digest_file=str(tmp_path / "digest"))
+        message = await connection_problem(cluster)
+    assert message.startswith("auth-refused: ") and "requires SASL" in message and "no credentials" not in message
 
 
 async def test_wrong_password_is_reported(server: SecuredServer, tmp_path: Path) -> None:
