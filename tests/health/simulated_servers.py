@@ -48,7 +48,9 @@ class SimulatedServers(SimulatedCluster):
             for server_id in map(str, range(1, size + 1))
         }
         self.reports = {
-            server_id: ServerMetricsReport(server_id, 0, "mntr", open_files=50, max_files=1_000, faults=QUIET)
+            server_id: ServerMetricsReport(
+                server_id, 0, "mntr", watches=9, open_files=50, max_files=1_000, faults=QUIET
+            )
             for server_id in self.probes
         }
         self.set_probe("1", mode="leader" if size > 1 else "standalone")

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from tests.health.simulated_servers import QUIET, SimulatedServers, persist_health
 from zkbridge.health.check import NEEDS_WHITELIST
+from zkbridge.health.releases import list_vulnerabilities
 from zkbridge.health.server_faults import RECOVERY_MS, WINDOW_MS
 from zkbridge.health.server_resources import DAY_MS, HOUR_MS
 from zkbridge.model.observations import (
@@ -29,6 +30,7 @@ METRIC_CHECKS = (
     "unrecoverable-errors",
     "rejected-connections",
     "file-descriptors",
+    "watch-count",
 )
 
 
@@ -271,7 +273,7 @@ def test_mismatch_problems_list_the_value_on_each_server(servers: SimulatedServe
 @pytest.mark.parametrize(
     ("version", "end_of_life", "vulnerabilities"),
     [
-        ("3.6.3", "advice", "skipped"),
+        ("3.6.3", "advice", "advice"),
         ("3.7.1", "advice", "advice"),
         ("3.8.7", "passed", "advice"),
         ("3.8.8", "passed", "passed"),
@@ -331,3 +333,28 @@ def test_suggested_file_limit_is_above_the_current_one(servers: SimulatedServers
     servers.set_report("3", open_files=99_000, max_files=100_000)
     servers.run()
     assert servers.find("file-descriptors").snippet == "LimitNOFILE=200000"
+
+
+def test_branches_that_never_received_a_fix_are_vulnerable() -> None:
+    unfixed = {"CVE-2026-100300", "CVE-2026-100235", "CVE-2024-23944"}
+    assert set(list_vulnerabilities((3, 6, 3))) == {*unfixed, "CVE-2023-44981"}
+    assert set(list_vulnerabilities((3, 7, 2))) == {*unfixed, "CVE-2026-100302"}
+    assert "CVE-2024-23944" not in list_vulnerabilities((3, 5, 10))
+
+
+@pytest.mark.parametrize(
+    ("size", "version", "outcome"),
+    [(3, "3.9.2", "passed"), (3, "3.9.3", "advice"), (3, "3.9.4", "passed"), (1, "3.9.3", "passed")],
+)
+def test_release_that_can_lose_data_in_an_ensemble_is_reported(size: int, version: str, outcome: str) -> None:
+    servers = SimulatedServers(size)
+    servers.set_probe("1", version=version)
+    servers.run()
+    assert servers.outcome("known-defects") == outcome
+
+
+@pytest.mark.parametrize(("watches", "outcome"), [(999_999, "passed"), (1_500_000, "advice"), (None, "skipped")])
+def test_a_million_watches_are_reported(servers: SimulatedServers, watches: int | None, outcome: str) -> None:
+    servers.set_report("2", watches=watches)
+    servers.run()
+    assert servers.outcome("watch-count") == outcome

@@ -15,31 +15,45 @@ TABLE_DATE = datetime(2026, 12, 26, tzinfo=UTC)
 CURRENT_RELEASES: tuple[Version, ...] = ((3, 8, 8), (3, 9, 7), (3, 10, 0))
 
 
-class Advisory(NamedTuple):
-    """A set of vulnerabilities. For each affected branch, ``fixed_in`` has the first release that fixes them.
+# A stale follower that becomes the leader can pass on a history with a hole (ZOOKEEPER-4925).
+DATA_LOSS_RELEASE: Version = (3, 9, 3)
 
-    A branch that is not listed is either unaffected, or was not assessed because it had reached its end of life.
+
+class Advisory(NamedTuple):
+    """A set of vulnerabilities.
+
+    Attributes:
+        since: The oldest release that the advisory names. Older ones are unaffected, or were not assessed.
+        fixed_in: The first fixed release of each branch, in ascending order. Older branches were never fixed.
     """
 
     cves: tuple[str, ...]
+    since: Version
     fixed_in: tuple[Version, ...]
 
+    def affects(self, version: Version) -> bool:
+        fix = next((fixed for fixed in self.fixed_in if fixed[:2] >= version[:2]), None)
+        return fix is not None and self.since <= version < fix
 
-# Sorted from newest to oldest.
+
+# Sorted from newest to oldest. Where an advisory's description names more releases than its header, it is followed.
 ADVISORIES = (
-    Advisory(
-        ("CVE-2026-115448", "CVE-2026-100300", "CVE-2026-100302", "CVE-2026-100252", "CVE-2026-100235"),
-        ((3, 8, 8), (3, 9, 7)),
-    ),
+    Advisory(("CVE-2026-115448", "CVE-2026-100252"), (3, 8, 0), ((3, 8, 8), (3, 9, 7))),
+    Advisory(("CVE-2026-100302",), (3, 7, 0), ((3, 8, 8), (3, 9, 7))),
+    Advisory(("CVE-2026-100300", "CVE-2026-100235"), (0, 0, 0), ((3, 8, 8), (3, 9, 7))),
     Advisory(
         ("CVE-2026-79993", "CVE-2026-59739", "CVE-2026-59969", "CVE-2026-84439", "CVE-2026-84501"),
+        (3, 8, 0),
         ((3, 8, 7), (3, 9, 6)),
     ),
-    Advisory(("CVE-2026-24281", "CVE-2026-24308"), ((3, 8, 6), (3, 9, 5))),
-    Advisory(("CVE-2025-58457",), ((3, 9, 4),)),
-    Advisory(("CVE-2024-51504",), ((3, 9, 3),)),
-    Advisory(("CVE-2024-23944",), ((3, 8, 4), (3, 9, 2))),
-    Advisory(("CVE-2023-44981",), ((3, 7, 2), (3, 8, 3), (3, 9, 1))),
+    Advisory(("CVE-2026-24281", "CVE-2026-24308"), (3, 8, 0), ((3, 8, 6), (3, 9, 5))),
+    Advisory(("CVE-2025-58457",), (3, 9, 0), ((3, 9, 4),)),
+    Advisory(("CVE-2024-51504",), (3, 9, 0), ((3, 9, 3),)),
+    Advisory(("CVE-2024-23944",), (3, 6, 0), ((3, 8, 4), (3, 9, 2))),
+    Advisory(("CVE-2023-44981",), (0, 0, 0), ((3, 7, 2), (3, 8, 3), (3, 9, 1))),
+    Advisory(("CVE-2019-0201",), (0, 0, 0), ((3, 4, 14), (3, 5, 5))),
+    Advisory(("CVE-2018-8012",), (0, 0, 0), ((3, 4, 10), (3, 5, 4))),
+    Advisory(("CVE-2017-5637",), (3, 4, 0), ((3, 4, 10), (3, 5, 3))),
 )
 
 
@@ -67,9 +81,4 @@ def get_upgrade(version: Version) -> Version:
 
 
 def list_vulnerabilities(version: Version) -> list[str]:
-    return [
-        cve
-        for advisory in ADVISORIES
-        if any(version[:2] == fixed[:2] and version < fixed for fixed in advisory.fixed_in)
-        for cve in advisory.cves
-    ]
+    return [cve for advisory in ADVISORIES if advisory.affects(version) for cve in advisory.cves]

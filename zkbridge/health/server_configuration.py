@@ -19,7 +19,7 @@ from zkbridge.model.text import format_count, format_list, sanitize_name
 from zkbridge.protocol.base import Ms
 
 MAX_RELEASE_TABLE_AGE_MS = 365 * 24 * 3_600_000
-MAX_LISTED_CVES = 3
+MAX_LISTED_CVES = 5
 
 VERSION_MISMATCH = Check(
     "version-mismatch",
@@ -34,6 +34,13 @@ SETTINGS_MISMATCH = Check(
     "ensemble",
     impact="Timeouts and limits change when a client moves to another server, or when another server leads.",
     remedy="Use the same values in every zoo.cfg, and perform a rolling restart.",
+)
+KNOWN_DEFECTS = Check(
+    "known-defects",
+    "Known defects",
+    "ensemble",
+    impact="A follower that has caught up and then becomes the leader can make other servers miss transactions.",
+    remedy="Upgrade to the latest 3.9 release, then run the replica comparison.",
 )
 END_OF_LIFE = Check(
     "end-of-life",
@@ -78,6 +85,7 @@ class ServerConfigurationMonitor:
         yield self._check_settings_agree(now_ms)
 
         versions = sorted(set(filter(None, map(releases.parse_version, self._versions.values()))))
+        yield self._check_defects(versions, skip_reason)
         skip_reason = skip_reason or _explain_outdated_release_table(versions, now_ms)
         yield _check_end_of_life(versions, skip_reason)
         yield _check_vulnerabilities(versions, skip_reason)
@@ -104,6 +112,15 @@ class ServerConfigurationMonitor:
             message = f"The servers run different versions: {difference}."
             problems.append(VERSION_MISMATCH.build_problem("advice", ENSEMBLE, message))
         return CheckResult(VERSION_MISMATCH, problems, skip_reason)
+
+    def _check_defects(self, versions: list[Version], skip_reason: str) -> CheckResult:
+        problems = []
+        if releases.DATA_LOSS_RELEASE in versions and any(
+            probe.mode != "standalone" for probe in self._ensemble.probes
+        ):
+            message = f"ZooKeeper {format_version(releases.DATA_LOSS_RELEASE)} can lose data (ZOOKEEPER-4925)."
+            problems.append(KNOWN_DEFECTS.build_problem("advice", ENSEMBLE, message))
+        return CheckResult(KNOWN_DEFECTS, problems, skip_reason)
 
     def _check_settings_agree(self, now_ms: Ms) -> CheckResult:
         if [probe.mode for probe in self._ensemble.probes] == ["standalone"]:

@@ -1,4 +1,4 @@
-"""Health checks for zxid rollover, file descriptor usage, data directory growth and certificate expiry."""
+"""Health checks for zxid rollover, file descriptors, watches, data directory growth and certificate expiry."""
 
 from __future__ import annotations
 
@@ -31,6 +31,9 @@ FILES_WARNING_FRACTION = 0.8
 FILES_CRITICAL_FRACTION = 0.95
 MIN_SUGGESTED_FILES = 65_536
 
+# Servers have no limit and do not report their heap size, so this is only a rule of thumb.
+MANY_WATCHES = 1_000_000
+
 # Slightly more than a day, so that a server with a daily purge job is not reported as never purging.
 MAX_PURGE_INTERVAL_MS = 25 * HOUR_MS
 # The size of four transaction logs with the default preAllocSize.
@@ -57,6 +60,13 @@ FILE_DESCRIPTORS = Check(
     impact="At the limit, the server accepts no connections, and it fails when it needs a new log or snapshot file.",
     remedy="Look for a client that leaks connections. Otherwise raise the limit (`ulimit -n`, or this setting in the "
     "systemd unit) and restart the server.",
+)
+WATCH_COUNT = Check(
+    "watch-count",
+    "Watch count",
+    "server",
+    impact="Watches use heap, and clients set them all again when they reconnect, which slows down a failover.",
+    remedy="Look for a client that leaks watches, or that could use one recursive watch. Check the heap size.",
 )
 DATA_DIRECTORY_GROWTH = Check(
     "data-directory-growth",
@@ -171,6 +181,8 @@ class ServerResourcesMonitor:
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         problems = [server.files_problem for server in self._servers.values() if server.files_problem]
         yield self._reports.build_result(FILE_DESCRIPTORS, problems, _explain_missing_files, now_ms)
+        problems = [problem for report in self._reports.latest.values() for problem in _check_watches(report)]
+        yield self._reports.build_result(WATCH_COUNT, problems, _explain_missing_watches, now_ms)
         yield self._check_directories(now_ms)
         problems = [
             problem
@@ -210,6 +222,18 @@ def _check_files(
         limit_reached_at=rating.limit_reached_at,
     )
     return replace(problem, snippet=f"LimitNOFILE={max(MIN_SUGGESTED_FILES, 2 * max_files)}")
+
+
+def _check_watches(report: ServerMetricsReport) -> list[Problem]:
+    if report.watches is None or report.watches < MANY_WATCHES:
+        return []
+    message = f"Server {report.server} holds {report.watches / 1_000_000:.1f} million watches."
+    return [WATCH_COUNT.build_problem("advice", report.server, message, evidence="The server's `watch_count` metric.")]
+
+
+def _explain_missing_watches(report: ServerMetricsReport) -> str:
+    reason = "The count is not reported, or is withheld because it includes hidden znodes."
+    return explain_missing_mntr(report) or (reason if report.watches is None else "")
 
 
 def _explain_missing_files(report: ServerMetricsReport) -> str:
