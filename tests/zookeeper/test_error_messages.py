@@ -9,7 +9,7 @@ from zkbridge.protocol.calls import PROBLEM_STATUS
 from zkbridge.protocol.editing import AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper.command_client import UNKNOWN_OUTCOME_ERRORS
 from zkbridge.zookeeper.error_messages import Change, StateAfterError, describe_identities, explain_error, shorten_path
-from zkbridge.zookeeper.errors import BAD_VERSION, ERROR_NAMES, NO_AUTH, NOT_EMPTY, UNIMPLEMENTED
+from zkbridge.zookeeper.errors import BAD_VERSION, ERRORS, NO_AUTH, NOT_EMPTY, UNIMPLEMENTED
 
 CHANGES: list[Change] = [
     CreateZnode("/a/b"),
@@ -23,7 +23,7 @@ KNOWN_STATE = StateAfterError(
 )
 
 
-@pytest.mark.parametrize("error", [*(code for code in ERROR_NAMES if code not in UNKNOWN_OUTCOME_ERRORS), -999])
+@pytest.mark.parametrize("error", [*(code for code in ERRORS if code not in UNKNOWN_OUTCOME_ERRORS), -999])
 @pytest.mark.parametrize("change", CHANGES)
 @pytest.mark.parametrize("state", [StateAfterError(), KNOWN_STATE], ids=["unknown", "known"])
 def test_every_error_has_code_message_and_hint(error: int, change: Change, state: StateAfterError) -> None:

@@ -6,6 +6,7 @@ This uses the features of the bridge, but it neither reads nor writes the bridge
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
@@ -58,7 +59,9 @@ class Doctor:
         self._on_progress = on_progress
         self._features = Features(self.context, NotificationConfig(rules=cluster.alerts), is_one_shot=True)
         self._health = self._features.health
-        self._connection = Connection(self.context, config, read_system_clock)
+        self._connection = Connection(
+            self.context, dataclasses.replace(config, requires_watch=False), read_system_clock
+        )
         self._services = Services(self._connection, Dispatcher(allow_changes=False))
         self._features.applications.attach(self._services)
 

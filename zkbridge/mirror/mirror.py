@@ -50,7 +50,15 @@ from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
-from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, UNIMPLEMENTED
+from zkbridge.zookeeper.diagnosis import HINTS
+from zkbridge.zookeeper.errors import (
+    CONNECTION_LOSS,
+    MARSHALLING_ERROR,
+    NO_AUTH,
+    NO_NODE,
+    UNIMPLEMENTED,
+    format_error_code,
+)
 from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, build_session_status
 from zkbridge.zookeeper.timers import aligned_delay
@@ -73,6 +81,9 @@ RECHECK_CHUNK_SIZE = 1_000
 # Limits concurrent reads of complete values, so that watch events do not queue behind many large replies.
 MAX_CONCURRENT_FETCHES = 8
 
+# How long to stay on a server that has no persistent watches before trying the next one.
+NO_WATCHES_RETRY_SECONDS = 30.0
+
 
 class TreeState(Enum):
     EMPTY = auto()  # The first walk has not finished.
@@ -90,6 +101,7 @@ class Mirror:
         hidden_parents: The znodes that may have hidden children (`zkbridge.model.hidden`).
         stream: The transaction stream that feeds `on_transactions`, or None to use only watches.
         may_read: Returns whether an ACL definitely grants Zooscope read access.
+        requires_watch: If false, a server without persistent watches is read too, but its changes are missed.
         on_changes: Receives new changes. If changes were missed, it receives a change of kind 'gap', followed by the
             changes that were inferred by comparing the old and new trees.
         on_session: Receives the status whenever it changes.
@@ -107,6 +119,7 @@ class Mirror:
         hidden_parents: Container[str] = (),
         stream: TransactionStream | None = None,
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
+        requires_watch: bool = True,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionStatus], None] = lambda status: None,
         on_protected: Callable[[Revocation], None] = lambda revocation: None,
@@ -121,6 +134,8 @@ class Mirror:
         self._clock = clock
         self._preview_bytes = preview_bytes
         self._hidden_parents = hidden_parents
+        self._requires_watch = requires_watch
+        self._watched_epoch = 0  # The latest connection on which the tree may be read, because its watch is set.
         self._reader = PipelinedReader(session, self._check_reply, preview_bytes, tree.get)
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
         self._reconciler = Reconciler(hidden_parents)
@@ -297,20 +312,60 @@ class Mirror:
 
     def on_connected(self) -> None:
         session = self._session
-        root = session.hosts.to_absolute("/")
         self._stream.on_connected()
         if session.read_only:  # A read-only server is cut off from the leader, so the stream cannot be used.
             self._switch_to_watches()
         if not self._uses_stream:
             self._prepare_walk()
-        session.send(AddWatch(root), self._make_reply_checker(UNIMPLEMENTED))
-        if session.hosts.chroot:
-            session.send(AddWatch(CONFIG_PATH, recursive=False), self._make_reply_checker(NO_NODE, NO_AUTH))
+        self._report_status()
+        # Nothing else is sent until the reply, because a server can reject the watch, or close the connection.
+        if session.supports_multi_read:
+            session.send(AddWatch(session.hosts.to_absolute("/")), self._on_watch_reply)
+        else:
+            self._start_reading()
+
+    def _on_watch_reply(self, value: Any, error: int) -> None:
+        session = self._session
+        if error == UNIMPLEMENTED and self._requires_watch:
+            text = f"{session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
+            session.drop_connection("it is too old", ErrorInfo("too-old", text, HINTS["too-old"]), 5.0)
+        elif error == UNIMPLEMENTED:
+            session.supports_multi_read = False
+            session.drop_connection("it supports only plain reads")
+        elif error == MARSHALLING_ERROR and self._requires_watch:
+            self._wait_without_watch()
+        elif self._check_reply(error, MARSHALLING_ERROR):
+            if session.hosts.chroot and not error:
+                watch = AddWatch(CONFIG_PATH, recursive=False)
+                session.send(watch, self._on_config_watch_reply)
+            self._start_reading()
+
+    def _on_config_watch_reply(self, value: Any, error: int) -> None:
+        self._check_reply(error, NO_NODE, NO_AUTH)
+
+    def _start_reading(self) -> None:
+        session = self._session
+        self._watched_epoch = session.epoch
         self._read_config()
         if not session.read_only:  # A read-only server would reject the sync, and reply out of order.
-            session.send(Sync(root), self._on_sync_reply)
-        self._report_status()
-        self._continue_walk(self._reread_dirty_paths)
+            session.send(Sync(session.hosts.to_absolute("/")), self._on_sync_reply)
+        if not self._uses_stream:
+            self._start_walk()
+
+    def _wait_without_watch(self) -> None:
+        """Report the problem, but keep the session for a while, because it is needed to identify the servers."""
+        session = self._session
+        epoch = session.epoch
+        text = f"{session.server} rejected a persistent watch with {format_error_code(MARSHALLING_ERROR)}."
+        problem = ErrorInfo("no-persistent-watches", text, HINTS["no-persistent-watches"])
+
+        def try_next_server() -> None:
+            if session.connected and session.epoch == epoch:
+                session.drop_connection("it has no persistent watches", problem)
+
+        session.set_problem(problem)
+        self._read_config()
+        asyncio.get_running_loop().call_later(NO_WATCHES_RETRY_SECONDS, try_next_server)
 
     def event(self, event: WatchEvent) -> None:
         if event.path in ("", CONFIG_PATH):
@@ -483,8 +538,8 @@ class Mirror:
     # Walks
 
     def _start_walk(self) -> None:
-        """Start rereading the whole tree. If there is no connection, do nothing: `on_connected` will start the walk."""
-        if self._session.connected:
+        """Start rereading the whole tree. If there is no watch yet, do nothing: `_start_reading` will do it."""
+        if self._session.connected and self._watched_epoch == self._session.epoch:
             self._prepare_walk()
             self._report_status()
             self._continue_walk(self._reread_dirty_paths)
@@ -673,20 +728,8 @@ class Mirror:
         if error == 0 or error in harmless_errors:
             return True
         if error != CONNECTION_LOSS:
-            self._session.drop_connection(f"it returned ZooKeeper error {error}", retry_delay_seconds=1.0)
+            self._session.drop_connection(f"it returned {format_error_code(error)}", retry_delay_seconds=1.0)
         return False
-
-    def _make_reply_checker(self, *harmless_errors: int) -> Callable[[Any, int], None]:
-        def on_reply(value: Any, error: int) -> None:
-            if error == UNIMPLEMENTED and UNIMPLEMENTED in harmless_errors:
-                text = f"{self._session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
-                self._session.drop_connection(
-                    "it is too old", ErrorInfo("too-old", text, "Upgrade it to 3.6 or newer."), retry_delay_seconds=5.0
-                )
-            else:
-                self._check_reply(error, *harmless_errors)
-
-        return on_reply
 
     def _read_config(self) -> None:
         def on_reply(value: Any, error: int) -> None:

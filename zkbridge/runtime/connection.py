@@ -54,6 +54,7 @@ class ConnectionConfig:
         admin_port: The AdminServer port of every server, or 0.
         learner: How to connect to the leader's quorum port to stream transactions, or '' to use only watches.
         preview_bytes: How much of each znode's data the mirror holds.
+        requires_watch: Whether the tree must be kept up to date, rather than read once.
     """
 
     hosts: ConnectString
@@ -62,6 +63,7 @@ class ConnectionConfig:
     admin_port: int = 0
     learner: Literal["", "plain", "tls"] = ""
     preview_bytes: int = DEFAULT_PREVIEW_BYTES
+    requires_watch: bool = True
 
 
 class Connection:
@@ -109,6 +111,7 @@ class Connection:
             hidden_parents=context.hidden.parents,
             stream=self.learner,
             may_read=may_read,
+            requires_watch=config.requires_watch,
             on_changes=self._on_changes,
             on_session=self._on_session,
             on_protected=self._on_revocation,

@@ -18,6 +18,7 @@ from zkbridge.protocol.tracing import ClientStep
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import parser
 from zkbridge.tracing.parser import EncryptedConnectionError, Request, UntraceableError
+from zkbridge.zookeeper.errors import ERRORS
 
 # The maximum total length of the paths in one connection's pending requests.
 MAX_PENDING_PATH_CHARS = 1_000_000
@@ -37,16 +38,6 @@ _REQUEST_OVERHEAD_CHARS = 50
 
 NO_NODE = -101
 NO_NODE_NAME = "NoNode"
-_ERROR_NAMES = {
-    NO_NODE: NO_NODE_NAME,
-    -102: "NoAuth",
-    -103: "BadVersion",
-    -108: "NoChildrenForEphemerals",
-    -110: "NodeExists",
-    -111: "NotEmpty",
-    -112: "SessionExpired",
-    -115: "AuthFailed",
-}
 
 # The xid of a watch event. The other negative xids belong to pings, auth and setWatches, whose replies are ignored.
 _WATCH_EVENT_XID = -1
@@ -173,7 +164,7 @@ class SessionTracker:
             if request.opcode in parser.CREATE_OPCODES and not error:
                 # The reply has the actual path, which includes the sequence number.
                 [(_, path)] = parser.parse_affected_paths(request, body)
-            error_name = _ERROR_NAMES.get(error, f"error {error}") if error else ""
+            error_name = ERRORS.get(error, (f"unknown error {error}",))[0] if error else ""
             self._add_step(
                 ClientStep(now, _OPERATION_NAMES[request.opcode], path[:MAX_STEP_PATH_CHARS], request.watch, error_name)
             )

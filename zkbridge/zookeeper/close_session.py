@@ -165,7 +165,7 @@ async def _list_ephemerals(connection: WireConnection) -> list[str]:
             f"listing the session's ephemeral znodes timed out after {STEP_TIMEOUT_SECONDS:g} s"
         ) from None
     if error:
-        raise SessionNotClosedError(f"listing the session's ephemeral znodes failed ({format_error_code(error)})")
+        raise SessionNotClosedError(f"listing the session's ephemeral znodes failed with {format_error_code(error)}")
     return list(paths)
 
 
@@ -186,7 +186,7 @@ async def _close(connection: WireConnection) -> None:
     if error == CONNECTION_LOSS:
         raise CloseUnconfirmedError("the connection was lost before the server acknowledged closeSession")
     if error:
-        raise SessionNotClosedError(f"the server rejected closeSession ({format_error_code(error)})")
+        raise SessionNotClosedError(f"the server rejected closeSession with {format_error_code(error)}")
 
 
 def _ignore_event(event: WatchEvent) -> None:

@@ -24,6 +24,7 @@ DiagnosisCode = Literal[
     "auth-refused",
     "clickhouse-keeper",
     "too-old",
+    "no-persistent-watches",
     "separate-installations",
     "moved-backwards",
     "stalled",
@@ -53,7 +54,9 @@ HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     ),
     "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
     "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
-    "too-old": "Zooscope needs ZooKeeper 3.6 or newer. Older servers have neither persistent watches nor MultiRead.",
+    "too-old": "Upgrade to ZooKeeper 3.6 or newer. Until then, only `zooscope doctor` can read the tree.",
+    "no-persistent-watches": "Remove the setting zookeeper.watchManagerName from the servers: WatchManagerOptimized "
+    "has no persistent watches. Until then, Zooscope monitors only the servers, and `zooscope doctor` checks the tree.",
     "separate-installations": SEPARATE_INSTALLATIONS_HINT,
     "moved-backwards": (
         "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last "

@@ -180,7 +180,7 @@ def _generic_error(error: int, display_path: str) -> CommandError:
     if error in (SESSION_EXPIRED, SESSION_MOVED):
         return CommandError(
             "not-live",
-            f"Zooscope's session expired or moved to another server ({name}). Nothing was changed.",
+            f"Zooscope's session is no longer valid here: {name}. Nothing was changed.",
             "Try again when Zooscope has reconnected.",
         )
     if error == NOT_READ_ONLY:
@@ -192,23 +192,23 @@ def _generic_error(error: int, display_path: str) -> CommandError:
     if error == QUOTA_EXCEEDED:
         return CommandError(
             "invalid-state",
-            f"A quota on an ancestor of {display_path} is exceeded ({name}). Nothing was changed.",
+            f"A quota on an ancestor of {display_path} rejected the change: {name}. Nothing was changed.",
             "Delete znodes under the quota path, or raise the quota.",
         )
     if error == THROTTLED_OP:
         return CommandError(
-            "invalid-state", f"The server is overloaded ({name}). Nothing was changed.", "Try again later."
+            "invalid-state", f"The change was rejected: {name}. Nothing was changed.", "Try again later."
         )
     if error == EPHEMERAL_ON_LOCAL_SESSION:
         return CommandError(
             "unsupported",
-            f"Zooscope's session is a local session, and local sessions cannot own ephemeral znodes ({name}).",
+            f"Zooscope's session is a local session: {name}.",
             "Choose another type, or set localSessionsUpgradingEnabled=true on the servers.",
         )
     if error == BAD_ARGUMENTS:
         return CommandError(
             "bad-request",
-            f"The server rejected the arguments for {display_path} ({name}).",
+            f"The server rejected the arguments for {display_path}: {name}.",
             "Check the path, type and TTL.",
         )
     return CommandError(

@@ -11,6 +11,7 @@ from kazoo import exceptions
 ROLLED_BACK: int = exceptions.RolledBackError.code
 RUNTIME_INCONSISTENCY: int = exceptions.RuntimeInconsistency.code
 CONNECTION_LOSS: int = exceptions.ConnectionLoss.code
+MARSHALLING_ERROR: int = exceptions.MarshallingError.code
 UNIMPLEMENTED: int = exceptions.UnimplementedError.code
 OPERATION_TIMEOUT: int = exceptions.OperationTimeoutError.code
 BAD_ARGUMENTS: int = exceptions.BadArgumentsError.code
@@ -38,39 +39,42 @@ THROTTLED_OP: int = exceptions.ThrottledOpError.code
 HIDDEN_PATH = -10_000
 
 # Error messages use the names from ZooKeeper's ``KeeperException`` rather than kazoo's class names, because operators
-# search for ZooKeeper's names.
-ERROR_NAMES: dict[int, str] = {
-    exceptions.SystemZookeeperError.code: "SystemError",
-    RUNTIME_INCONSISTENCY: "RuntimeInconsistency",
-    exceptions.DataInconsistency.code: "DataInconsistency",
-    CONNECTION_LOSS: "ConnectionLoss",
-    exceptions.MarshallingError.code: "MarshallingError",
-    UNIMPLEMENTED: "Unimplemented",
-    OPERATION_TIMEOUT: "OperationTimeout",
-    BAD_ARGUMENTS: "BadArguments",
-    NEW_CONFIG_NO_QUORUM: "NewConfigNoQuorum",
-    RECONFIG_IN_PROGRESS: "ReconfigInProgress",
-    exceptions.APIError.code: "APIError",
-    NO_NODE: "NoNode",
-    NO_AUTH: "NoAuth",
-    BAD_VERSION: "BadVersion",
-    NO_CHILDREN_FOR_EPHEMERALS: "NoChildrenForEphemerals",
-    NODE_EXISTS: "NodeExists",
-    NOT_EMPTY: "NotEmpty",
-    SESSION_EXPIRED: "SessionExpired",
-    exceptions.InvalidCallbackError.code: "InvalidCallback",
-    INVALID_ACL: "InvalidACL",
-    AUTH_FAILED: "AuthFailed",
-    SESSION_MOVED: "SessionMoved",
-    NOT_READ_ONLY: "NotReadOnly",
-    EPHEMERAL_ON_LOCAL_SESSION: "EphemeralOnLocalSession",
-    REQUEST_TIMEOUT: "RequestTimeout",
-    RECONFIG_DISABLED: "ReconfigDisabled",
-    SASL_REQUIRED: "SessionClosedRequireSaslAuth",
-    QUOTA_EXCEEDED: "QuotaExceeded",
-    THROTTLED_OP: "ThrottledOp",
+# search for ZooKeeper's names. Each name is followed by its meaning.
+ERRORS: dict[int, tuple[str, str]] = {
+    exceptions.SystemZookeeperError.code: ("SystemError", "the server failed internally"),
+    RUNTIME_INCONSISTENCY: ("RuntimeInconsistency", "another operation in the transaction failed"),
+    exceptions.DataInconsistency.code: ("DataInconsistency", "the server's data is inconsistent"),
+    CONNECTION_LOSS: ("ConnectionLoss", "the connection was lost"),
+    MARSHALLING_ERROR: ("MarshallingError", "the server could not process the request"),
+    UNIMPLEMENTED: ("Unimplemented", "the server does not support the request"),
+    OPERATION_TIMEOUT: ("OperationTimeout", "the operation timed out"),
+    BAD_ARGUMENTS: ("BadArguments", "the arguments are invalid"),
+    -12: ("UnknownSession", "the server does not know the session"),
+    NEW_CONFIG_NO_QUORUM: ("NewConfigNoQuorum", "the new members have no quorum"),
+    RECONFIG_IN_PROGRESS: ("ReconfigInProgress", "another reconfiguration is running"),
+    exceptions.APIError.code: ("APIError", "the request is invalid"),
+    NO_NODE: ("NoNode", "the znode does not exist"),
+    NO_AUTH: ("NoAuth", "the ACL denies access"),
+    BAD_VERSION: ("BadVersion", "the version does not match"),
+    NO_CHILDREN_FOR_EPHEMERALS: ("NoChildrenForEphemerals", "the parent is ephemeral"),
+    NODE_EXISTS: ("NodeExists", "the znode already exists"),
+    NOT_EMPTY: ("NotEmpty", "the znode has children"),
+    SESSION_EXPIRED: ("SessionExpired", "the session has expired"),
+    exceptions.InvalidCallbackError.code: ("InvalidCallback", "the callback is invalid"),
+    INVALID_ACL: ("InvalidACL", "the ACL is invalid"),
+    AUTH_FAILED: ("AuthFailed", "authentication failed"),
+    SESSION_MOVED: ("SessionMoved", "the session moved to another server"),
+    NOT_READ_ONLY: ("NotReadOnly", "the server is read-only"),
+    EPHEMERAL_ON_LOCAL_SESSION: ("EphemeralOnLocalSession", "a local session cannot own ephemeral znodes"),
+    -121: ("NoWatcher", "the watch does not exist"),
+    REQUEST_TIMEOUT: ("RequestTimeout", "the request timed out"),
+    RECONFIG_DISABLED: ("ReconfigDisabled", "reconfiguration is disabled"),
+    SASL_REQUIRED: ("SessionClosedRequireSaslAuth", "the server requires authentication"),
+    QUOTA_EXCEEDED: ("QuotaExceeded", "a quota is exceeded"),
+    THROTTLED_OP: ("ThrottledOp", "the server is overloaded"),
 }
 
 
 def format_error_code(error: int) -> str:
-    return f"{ERROR_NAMES[error]} ({error})" if error in ERROR_NAMES else str(error)
+    name, meaning = ERRORS.get(error, ("an unknown error", "not defined by ZooKeeper 3.9"))
+    return f"{name} (error {error}: {meaning})"

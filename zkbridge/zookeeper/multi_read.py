@@ -2,7 +2,7 @@
 
 Since 3.8.8 and 3.9.7, a server rejects a MultiRead with BADARGUMENTS if it has more operations than
 ``zookeeper.multiRead.maxOps`` or a larger reply than ``zookeeper.multiRead.maxResponseBytes``. Clients cannot query
-either limit, so a rejected request is split and sent again.
+either limit, so a rejected request is split and sent again. Servers before 3.6 have no MultiRead at all.
 """
 
 from __future__ import annotations
@@ -13,7 +13,14 @@ from typing import Any
 
 from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.errors import BAD_ARGUMENTS, NO_AUTH, NO_NODE
-from zkbridge.zookeeper.requests import GetChildrenRequest, GetDataRequest, MultiRead, MultiReadResult, ZooKeeperRequest
+from zkbridge.zookeeper.requests import (
+    ExistsRequest,
+    GetChildrenRequest,
+    GetDataRequest,
+    MultiRead,
+    MultiReadResult,
+    ZooKeeperRequest,
+)
 
 # The default of zookeeper.multiRead.maxOps.
 MAX_OPERATIONS = 1_000
@@ -28,8 +35,9 @@ class MultiReadSplitter:
     retried, its callback can run after the callbacks of later requests. Watch events can arrive between the parts.
     """
 
-    def __init__(self, send_all: Callable[[Requests], None]) -> None:
+    def __init__(self, send_all: Callable[[Requests], None], *, is_supported: bool = True) -> None:
         self._send_all = send_all
+        self._is_supported = is_supported
         self._max_operations = MAX_OPERATIONS
         self._largest_accepted = 1
 
@@ -37,10 +45,12 @@ class MultiReadSplitter:
         """Send ``requests`` in order. Requests other than MultiRead are sent unchanged."""
         outgoing: list[tuple[ZooKeeperRequest, ReplyCallback]] = []
         for request, callback in requests:
-            if isinstance(request, MultiRead):
+            if not isinstance(request, MultiRead):
+                outgoing.append((request, callback))
+            elif self._is_supported:
                 outgoing += self._split(request, callback, self._max_operations)
             else:
-                outgoing.append((request, callback))
+                outgoing += _to_plain_reads(request, callback)
         self._send_all(outgoing)
 
     def _split(self, request: MultiRead, callback: ReplyCallback, part_size: int) -> Requests:
@@ -59,12 +69,7 @@ class MultiReadSplitter:
             callback(results, error)
         elif size == 1:
             # A single operation cannot be split. Send it as a plain read, which maxResponseBytes does not limit.
-            read = (
-                GetDataRequest(request.data[0], request.preview)
-                if request.data
-                else GetChildrenRequest(request.children[0])
-            )
-            self._send_all([(read, partial(_on_plain_reply, callback))])
+            self._send_all(_to_plain_reads(request, callback))
         else:
             half = (size + 1) // 2
             # Lower the limit for future requests. The exception is when the server has accepted this many operations
@@ -92,6 +97,15 @@ class _CombinedReply:
             self._callback(None, self._error)
         else:
             self._callback([result for part in range(self._part_count) for result in self._results[part]], 0)
+
+
+def _to_plain_reads(request: MultiRead, callback: ReplyCallback) -> Requests:
+    reads: list[ZooKeeperRequest] = [GetDataRequest(path, request.preview) for path in request.data]
+    reads += map(GetChildrenRequest, request.children)
+    if not reads:  # The callback must still run in order.
+        return [(ExistsRequest("/"), lambda stat, error: callback(None, error) if error else callback([], 0))]
+    reply = _CombinedReply(len(reads), callback)
+    return [(read, partial(_on_plain_reply, partial(reply.add, index))) for index, read in enumerate(reads)]
 
 
 def _on_plain_reply(callback: ReplyCallback, result: Any, error: int) -> None:

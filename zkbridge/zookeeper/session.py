@@ -30,7 +30,7 @@ from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
 from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, ReplyCallback, Traffic, WireConnection
 from zkbridge.zookeeper.diagnosis import Attempt, DataLossFilter, DiagnosisMemory, NoSessionGranted
-from zkbridge.zookeeper.errors import CONNECTION_LOSS
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.probe_session import close_session
@@ -69,7 +69,7 @@ class ZooKeeperError(Exception):
     """A request failed with the ZooKeeper error ``code``. With `CONNECTION_LOSS`, its outcome is unknown."""
 
     def __init__(self, code: int) -> None:
-        super().__init__(f"ZooKeeper error {code}")
+        super().__init__(format_error_code(code))
         self.code = code
 
 
@@ -101,6 +101,7 @@ class Session:
             tree never reverts to an older state.
         server: The host:port of the current or most recent server.
         timeout_ms: The negotiated session timeout.
+        supports_multi_read: If cleared, future connections replace each MultiRead with plain reads.
         round_trip_seconds: The time that it took to connect. This is an upper bound on the network round-trip time.
         pings_enabled: Clear this event to imitate a suspended client. The session then expires after its timeout.
         problem: The current connection problem, if any. The listener is responsible for clearing it with `set_problem`.
@@ -129,6 +130,7 @@ class Session:
         self.id = 0
         self.timeout_ms = int(timeout_seconds * 1000)
         self.read_only = False
+        self.supports_multi_read = True
         self.round_trip_seconds = 0.0
         self.traffic = Traffic()
         self.pings_enabled = asyncio.Event()
@@ -431,7 +433,7 @@ class Session:
         self._has_drop_problem = False
         self.failed_round_started_at = 0
         self._data_loss_filter.clear()
-        self._splitter = MultiReadSplitter(connection.send_all)
+        self._splitter = MultiReadSplitter(connection.send_all, is_supported=self.supports_multi_read)
         self.epoch += 1
         self.traffic.watches = 0
         log.info("Connected with session 0x%x to %s, epoch %d", granted.session, self.server, self.epoch)

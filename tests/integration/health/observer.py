@@ -9,6 +9,7 @@ import threading
 from tests.support.ensemble import ManagedService, wait_for
 from zkbridge.bridge import Features, read_system_clock
 from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.problems import Health, Problem, Severity
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
@@ -16,7 +17,8 @@ from zkbridge.zookeeper.tls import TlsContext
 
 
 class HealthObserver(ManagedService):
-    def __init__(self, hosts: str, tls: TlsContext | None = None) -> None:
+    def __init__(self, hosts: str, tls: TlsContext | None = None, *, waits_for_tree: bool = True) -> None:
+        self._waits_for_tree = waits_for_tree
         self._config = ConnectionConfig(parse_connect_string(hosts), tls)
         self._features = Features(Context("tested", read_system_clock()))
         self._stopping = threading.Event()
@@ -26,9 +28,14 @@ class HealthObserver(ManagedService):
     def health(self) -> Health:
         return self._features.health.report
 
+    @property
+    def session(self) -> SessionStatus:
+        return self._features.context.session
+
     def start(self) -> None:
         self._thread.start()
-        wait_for("the mirror is live", lambda: self._features.context.session.is_serving)
+        if self._waits_for_tree:
+            wait_for("the mirror is live", lambda: self.session.is_serving)
 
     def stop(self) -> None:
         self._stopping.set()

@@ -236,3 +236,11 @@ def test_ctrl_c_ends_the_run() -> None:
             process.send_signal(signal.SIGINT)
             assert process.communicate(timeout=30 * TIMEOUT_SCALE) == (b"", b"")
     assert process.returncode == 130
+
+
+def test_tree_is_checked_without_persistent_watches(tmp_path: Path) -> None:
+    manager = "org.apache.zookeeper.server.watch.WatchManagerOptimized"
+    with RunningEnsemble(tmp_path, 1, 256, watchManagerName=manager) as running:
+        with running.client() as client:
+            client.create("/app/large", bytes(1_040_000), makepath=True)
+        assert get_verdict(f"{running.hosts}/app") == (1, "critical", ["znode-data-size"])

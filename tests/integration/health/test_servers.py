@@ -285,3 +285,13 @@ def test_digest_mismatch_is_reported_until_the_server_is_resynced(make_ensemble:
         shutil.rmtree(ensemble.home(diverged) / "data/version-2")
         ensemble.launch(diverged)
         observer.wait_until_passed("digest-mismatches")
+
+
+def test_servers_are_monitored_without_persistent_watches(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(3, watchManagerName="org.apache.zookeeper.server.watch.WatchManagerOptimized")
+    with HealthObserver(ensemble.hosts, waits_for_tree=False) as observer:
+        observer.wait_until_passed("file-descriptors")
+        observer.wait_until_passed("fault-tolerance")
+        session = observer.session
+        assert session.problem is not None and "watchManagerName" in session.problem.hint
+        assert (session.state, session.problem.code, session.epoch) == ("connecting", "no-persistent-watches", 1)

@@ -123,3 +123,14 @@ async def test_retried_read_preserves_reply_order_and_omits_hidden_znodes(ensemb
     assert (unpack(public).data, unpack(public).data_length) == (b"0123", 10)
     assert (secret, names) == (NO_NODE, ["public"])
     assert unpack(stat.value).num_children == 1
+
+
+async def test_tree_is_read_with_plain_reads_if_multi_read_is_unsupported(ensemble: RunningEnsemble) -> None:
+    with ensemble.client() as client:
+        client.create("/plain/child", b"data", makepath=True)
+    proxy = LimitingProxy(ensemble, max_operations=0)
+    async with fake_server(proxy) as port, running_mirror(f"127.0.0.1:{port}") as harness:
+        harness.session.supports_multi_read = False
+        await harness.wait_until_live()
+        child = harness.mirror.get_complete("/plain/child")
+        assert child is not None and (child.data, proxy.rejections) == (b"data", 0)
