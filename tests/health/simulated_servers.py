@@ -18,7 +18,7 @@ from zkbridge.storage.database import Database
 from zkbridge.storage.records import RecordStore
 
 # The counters of a healthy server: fast fsyncs, short pauses and no errors.
-QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0)
+QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0, 0)
 
 
 @contextlib.asynccontextmanager

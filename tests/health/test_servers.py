@@ -31,6 +31,7 @@ METRIC_CHECKS = (
     "rejected-connections",
     "file-descriptors",
     "watch-count",
+    "throttled-requests",
 )
 
 
@@ -92,6 +93,7 @@ def test_checks_are_skipped_but_problems_remain_if_server_is_unreachable(servers
         ("jvm-pauses", {"pauses": MetricSummary(102, 3_040)}, "warning", "paused for 3.0 s"),
         ("unrecoverable-errors", {"unrecoverable_errors": 1}, "warning", "1 unrecoverable error"),
         ("rejected-connections", {"rejected_connections": 7}, "warning", "rejected 7 connections"),
+        ("throttled-requests", {"throttled_requests": 7}, "warning", "rejected 7 requests"),
     ],
 )
 def test_counter_increase_is_reported_for_15_minutes(

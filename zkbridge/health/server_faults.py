@@ -1,4 +1,4 @@
-"""Check the servers' counters: slow fsync, JVM pauses, digest mismatches, errors and rejected connections."""
+"""Check the servers' counters: slow fsync, JVM pauses, digest mismatches, errors, rejections and throttling."""
 
 from __future__ import annotations
 
@@ -73,8 +73,16 @@ REJECTED_CONNECTIONS = Check(
     "clients share its address, raise `maxClientCnxns` (60 by default).",
     recovery_ms=RECOVERY_MS,
 )
+THROTTLED_REQUESTS = Check(
+    "throttled-requests",
+    "Throttled requests",
+    "server",
+    impact="The server is overloaded, and clients' reads and writes fail with ThrottledOp.",
+    remedy="Reduce the load, or raise `zookeeper.request_throttle_max_requests` or `zookeeper.throttled_op_wait_time`.",
+    recovery_ms=RECOVERY_MS,
+)
 
-CHECKS = (SLOW_FSYNC, JVM_PAUSES, DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS, REJECTED_CONNECTIONS)
+CHECKS = (SLOW_FSYNC, JVM_PAUSES, DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS, REJECTED_CONNECTIONS, THROTTLED_REQUESTS)
 
 # The checks that measure the longest duration. The others count occurrences.
 _DURATION_CHECKS = (SLOW_FSYNC, JVM_PAUSES)
@@ -85,6 +93,7 @@ _METRICS = {
     DIGEST_MISMATCHES: "digest_mismatches_count",
     UNRECOVERABLE_ERRORS: "unrecoverable_error_count",
     REJECTED_CONNECTIONS: "connection_rejected",
+    THROTTLED_REQUESTS: "throttled_ops",
 }
 
 _NOT_REPORTED = "The metric is not reported."
@@ -121,6 +130,7 @@ class _ServerFaults:
             SLOW_FSYNC: _measure_slow_fsync(before, after),
             JVM_PAUSES: _measure_long_pause(before, after),
             UNRECOVERABLE_ERRORS: (after.unrecoverable_errors or 0) - (before.unrecoverable_errors or 0),
+            THROTTLED_REQUESTS: (after.throttled_requests or 0) - (before.throttled_requests or 0),
             REJECTED_CONNECTIONS: self._exclude_probes(
                 (after.rejected_connections or 0) - (before.rejected_connections or 0),
                 report.rejected_probes - self.last.rejected_probes,
@@ -220,6 +230,8 @@ def _describe(check: Check, server_id: str, amount: float) -> str:
         return f"Server {server_id} reported {format_count(int(amount), 'digest mismatch', 'digest mismatches')}"
     if check is UNRECOVERABLE_ERRORS:
         return f"Server {server_id} had {format_count(int(amount), 'unrecoverable error')}"
+    if check is THROTTLED_REQUESTS:
+        return f"Server {server_id} rejected {format_count(int(amount), 'request')} because of overload"
     return f"Server {server_id} rejected {format_count(int(amount), 'connection')}"
 
 
@@ -230,6 +242,8 @@ def _get_count(check: Check, faults: FaultCounters) -> int | None:
         return summary.count if summary is not None and summary.count else None
     if check is DIGEST_MISMATCHES:
         return faults.digest_mismatches
+    if check is THROTTLED_REQUESTS:
+        return faults.throttled_requests
     return faults.unrecoverable_errors if check is UNRECOVERABLE_ERRORS else faults.rejected_connections
 
 

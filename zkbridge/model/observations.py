@@ -225,6 +225,7 @@ class FaultCounters(msgspec.Struct, frozen=True):
     unrecoverable_errors: int | None = None
     rejected_connections: int | None = None
     expired_sessions: int | None = None  # Only the leader counts global sessions. Each server counts its local ones.
+    throttled_requests: int | None = None
 
 
 class ServerSettings(msgspec.Struct, frozen=True):

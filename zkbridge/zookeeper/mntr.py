@@ -38,6 +38,7 @@ _COUNTERS = (
     "digest_mismatches_count",
     "unrecoverable_error_count",
     "stale_sessions_expired",
+    "throttled_ops",
 )
 _SUMMARIES = (
     "election_time",
@@ -155,6 +156,7 @@ def build_report(server: str, at: Ms, source: Any, metrics: Mapping[str, Any]) -
             unrecoverable_errors=get_int("unrecoverable_error_count"),
             rejected_connections=get_int("connection_rejected"),
             expired_sessions=get_int("stale_sessions_expired"),
+            throttled_requests=get_int("throttled_ops"),
         ),
     )
 

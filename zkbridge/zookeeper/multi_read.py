@@ -1,8 +1,11 @@
-"""Keep MultiRead requests within the server's limits.
+"""Keep reads within the server's limits.
 
 Since 3.8.8 and 3.9.7, a server rejects a MultiRead with BADARGUMENTS if it has more operations than
 ``zookeeper.multiRead.maxOps`` or a larger reply than ``zookeeper.multiRead.maxResponseBytes``. Clients cannot query
 either limit, so a rejected request is split and sent again. Servers before 3.6 have no MultiRead at all.
+
+With ``zookeeper.throttled_op_wait_time``, an overloaded server rejects requests that have waited for that long. Such a
+read is sent again.
 """
 
 from __future__ import annotations
@@ -12,18 +15,40 @@ from functools import partial
 from typing import Any
 
 from zkbridge.zookeeper.connection import ReplyCallback
-from zkbridge.zookeeper.errors import BAD_ARGUMENTS, NO_AUTH, NO_NODE
+from zkbridge.zookeeper.errors import BAD_ARGUMENTS, NO_AUTH, NO_NODE, THROTTLED_OP
 from zkbridge.zookeeper.requests import (
+    AddWatch,
     ExistsRequest,
+    GetAclRequest,
     GetChildrenRequest,
+    GetConfigRequest,
     GetDataRequest,
+    GetEphemerals,
     MultiRead,
     MultiReadResult,
+    Sync,
+    WhoAmI,
     ZooKeeperRequest,
 )
 
 # The default of zookeeper.multiRead.maxOps.
 MAX_OPERATIONS = 1_000
+
+# Retries need no delay, because the server has already held each attempt for throttled_op_wait_time.
+MAX_THROTTLED_ATTEMPTS = 100
+
+_READS = (
+    AddWatch,
+    ExistsRequest,
+    GetAclRequest,
+    GetChildrenRequest,
+    GetConfigRequest,
+    GetDataRequest,
+    GetEphemerals,
+    MultiRead,
+    Sync,
+    WhoAmI,
+)
 
 Requests = Sequence[tuple[ZooKeeperRequest, ReplyCallback]]
 
@@ -77,6 +102,18 @@ class MultiReadSplitter:
             if size > self._largest_accepted:
                 self._max_operations = min(self._max_operations, max(half, self._largest_accepted))
             self._send_all(self._split(request, callback, min(half, self._max_operations)))
+
+
+def send_with_retries(send_all: Callable[[Requests], None], requests: Requests, attempt: int = 1) -> None:
+    """Send ``requests``, and repeat the reads that the server throttles. These can complete after later requests."""
+
+    def on_reply(request: ZooKeeperRequest, callback: ReplyCallback, value: Any, error: int) -> None:
+        if error == THROTTLED_OP and attempt < MAX_THROTTLED_ATTEMPTS and isinstance(request, _READS):
+            send_with_retries(send_all, [(request, callback)], attempt + 1)
+        else:
+            callback(value, error)
+
+    send_all([(request, partial(on_reply, request, callback)) for request, callback in requests])
 
 
 class _CombinedReply:

@@ -15,6 +15,7 @@ from zkbridge.model.observations import Member
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS
+from zkbridge.zookeeper.multi_read import send_with_retries
 from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -144,7 +145,10 @@ async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:
         if not reply.done():
             reply.set_result((value, error))
 
-    connection.send(message, on_reply)
+    if isinstance(message, Sync):  # A commit test must not time out merely because the server is busy.
+        connection.send(message, on_reply)
+    else:
+        send_with_retries(connection.send_all, [(message, on_reply)])
     value, error = await reply
     if error == CONNECTION_LOSS:
         raise ConnectionLostError("the connection was lost")

@@ -18,6 +18,7 @@ import random
 import socket
 import time
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any, Protocol
 
 from kazoo.protocol.serialization import Connect
@@ -32,7 +33,7 @@ from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, R
 from zkbridge.zookeeper.diagnosis import Attempt, DataLossFilter, DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.filter import SessionFilter
-from zkbridge.zookeeper.multi_read import MultiReadSplitter
+from zkbridge.zookeeper.multi_read import MultiReadSplitter, send_with_retries
 from zkbridge.zookeeper.probe_session import close_session
 from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, CloseSession, ExistsRequest, ZooKeeperRequest
 from zkbridge.zookeeper.srvr import any_server_accepts_writes
@@ -180,7 +181,7 @@ class Session:
 
         ``callback`` is called exactly once. If there is no connection, it receives `CONNECTION_LOSS`.
 
-        Callbacks run in the order of the requests. The exception is a MultiRead that has to be split and retried, which
+        Callbacks run in the order of the requests. The exception is a read that has to be split or retried, which
         can complete after requests that were sent later.
         """
         if self._connection is not None and isinstance(request, AddWatch):
@@ -433,7 +434,9 @@ class Session:
         self._has_drop_problem = False
         self.failed_round_started_at = 0
         self._data_loss_filter.clear()
-        self._splitter = MultiReadSplitter(connection.send_all, is_supported=self.supports_multi_read)
+        self._splitter = MultiReadSplitter(
+            partial(send_with_retries, connection.send_all), is_supported=self.supports_multi_read
+        )
         self.epoch += 1
         self.traffic.watches = 0
         log.info("Connected with session 0x%x to %s, epoch %d", granted.session, self.server, self.epoch)

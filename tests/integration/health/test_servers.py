@@ -12,13 +12,15 @@ import shutil
 import signal
 import socket
 import struct
+import threading
 import time
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
-from kazoo.exceptions import ConnectionLoss
+from kazoo.exceptions import ConnectionLoss, ThrottledOpError
 from msgspec.structs import replace
 
 from tests.integration.conftest import Factory
@@ -32,7 +34,7 @@ from zkbridge.health import server_faults
 from zkbridge.lab.servers import HOST
 from zkbridge.model.observations import ServerMetricsReport, format_hex
 from zkbridge.protocol.clusters import Tls
-from zkbridge.zookeeper import server_metrics, server_settings
+from zkbridge.zookeeper import multi_read, server_metrics, server_settings
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.server_metrics import MetricsReader
 from zkbridge.zookeeper.tls import TlsContext
@@ -295,3 +297,28 @@ def test_servers_are_monitored_without_persistent_watches(make_ensemble: Factory
         session = observer.session
         assert session.problem is not None and "watchManagerName" in session.problem.hint
         assert (session.state, session.problem.code, session.epoch) == ("connecting", "no-persistent-watches", 1)
+
+
+def test_throttled_reads_are_retried_and_reported(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+    ensemble = make_ensemble(1, forceSync="yes", request_throttle_max_requests="1", throttled_op_wait_time="5")
+    was_retried = threading.Event()
+    send = multi_read.send_with_retries
+
+    def record_retry(*arguments: Any) -> None:
+        was_retried.set()
+        send(*arguments)
+
+    monkeypatch.setattr(multi_read, "send_with_retries", record_retry)
+    with HealthObserver(ensemble.hosts) as observer, ensemble.client() as client:
+        observer.wait_until_passed("file-descriptors")  # The first metrics are the baseline.
+
+        def overload() -> bool:
+            for write in [client.create_async("/znode", sequence=True) for _ in range(500)]:
+                with contextlib.suppress(ThrottledOpError):
+                    write.get()
+            return was_retried.is_set()
+
+        wait_for("one of Zooscope's reads is throttled", overload)
+        observer.wait_for_problem("throttled-requests", "warning")
+        wait_for("the mirror is live", lambda: observer.session.state == "live")
+        assert observer.session.epoch == 1
