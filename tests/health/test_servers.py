@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from tests.health.simulated_servers import QUIET, SimulatedServers, persist_health
-from zkbridge.health.check import NEEDS_WHITELIST
+from zkbridge.health.check import NEEDS_BOTH_WORDS, NEEDS_CONF
 from zkbridge.health.releases import list_vulnerabilities
 from zkbridge.health.server_faults import RECOVERY_MS, WINDOW_MS
 from zkbridge.health.server_resources import DAY_MS, HOUR_MS
@@ -22,6 +22,8 @@ from zkbridge.model.observations import (
     SessionCounters,
 )
 from zkbridge.protocol.ensemble import MissingMetrics
+
+CONF_REJECTED = MissingMetrics("conf", "not allowed", "whitelist")
 
 METRIC_CHECKS = (
     "slow-fsync",
@@ -60,13 +62,28 @@ def test_healthy_ensemble_passes_and_its_report_does_not_change(servers: Simulat
 def test_checks_that_need_a_longer_whitelist_are_one_item_with_the_line_to_paste(servers: SimulatedServers) -> None:
     for server_id in servers.reports:
         missing = (MissingMetrics("mntr", "not allowed", "whitelist"),)
-        servers.set_report(server_id, source="", missing_metrics=missing)
+        servers.set_report(
+            server_id, source="", missing_metrics=missing, settings=ServerSettings(0, missing=(CONF_REJECTED,))
+        )
     servers.stop("3")
     servers.run()
     (item,) = [item for item in servers.health.skipped if item.snippet]
     others = {"settings-mismatch", "data-directory-growth", "session-churn", "session-expiries"}
-    assert {name.check for name in item.checks} == {*METRIC_CHECKS, *others} and item.reason == NEEDS_WHITELIST
+    assert {name.check for name in item.checks} == {*METRIC_CHECKS, *others} and item.reason == NEEDS_BOTH_WORDS
     assert item.snippet.startswith("4lw.commands.whitelist=srvr,mntr,conf")
+
+
+@pytest.mark.parametrize(
+    ("missing", "reasons"),
+    [((CONF_REJECTED,), [NEEDS_CONF]), ((MissingMetrics("conf", "conf: timed out"),), []), ((), [])],
+)
+def test_whitelist_is_blamed_only_for_a_word_that_was_rejected(
+    servers: SimulatedServers, missing: tuple[MissingMetrics, ...], reasons: list[str]
+) -> None:
+    servers.set_report("2", settings=ServerSettings(0, missing=missing))
+    servers.run()
+    assert servers.outcome("settings-mismatch") == servers.outcome("data-directory-growth") == "skipped"
+    assert [item.reason for item in servers.health.skipped if "whitelist" in item.reason + item.snippet] == reasons
 
 
 def test_skip_reason_names_the_missing_server_setting(servers: SimulatedServers) -> None:

@@ -74,7 +74,7 @@ async def test_rejected_cons_is_retried_only_after_a_minute() -> None:
     async with fake_server(reject) as port:
         cons = ConsCache(0.5, monotonic=lambda: now)
         for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the cache's clock reads `now`
-            assert await cons.get_connections(Member("1", "127.0.0.1", port)) is None
+            assert "whitelist" in await cons.get_connections(Member("1", "127.0.0.1", port))
     assert request_count == 2
 
 
@@ -88,9 +88,9 @@ async def test_cons_is_retried_soon_after_an_election() -> None:
     async with fake_server(respond) as port:
         cons = ConsCache(0.5, monotonic=lambda: now)
         member = Member("1", "127.0.0.1", port)
-        assert await cons.get_connections(member) is None
+        assert "no leader" in await cons.get_connections(member)
         now = 3.0
-        assert await cons.get_connections(member)
+        assert isinstance(listed := await cons.get_connections(member), list) and listed
 
 
 async def test_watches_are_not_listed_if_the_server_has_too_many() -> None:

@@ -23,12 +23,16 @@ ZOOSCOPE = "zooscope"
 
 MAX_PROBLEMS_PER_CHECK = 20
 
-# The skip reason of every check that needs more four-letter words than `srvr`. They are all listed as one item.
-NEEDS_WHITELIST = (
-    "The servers do not allow the four-letter words that these checks need. Put this line in each `zoo.cfg`, add any "
-    "other words that you allow today, and restart the servers one at a time. Alternatively, set `admin_port`."
+# The skip reasons of the checks whose four-letter word a server was seen to reject.
+_WHITELIST_STEPS = "and restart the servers one at a time. Alternatively, make AdminServer reachable at `admin_port`."
+NEEDS_MNTR = f"A server rejects `mntr`. Add it to `4lw.commands.whitelist` in `zoo.cfg`, {_WHITELIST_STEPS}"
+NEEDS_CONF = f"A server rejects `conf`. Add it to `4lw.commands.whitelist` in `zoo.cfg`, {_WHITELIST_STEPS}"
+NEEDS_BOTH_WORDS = (
+    "A server rejects `mntr` and `conf`. Put this line in `zoo.cfg`, add any other words that you allow today, "
+    + _WHITELIST_STEPS
 )
-WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp"
+# Zooscope does not use ``ruok``, but a line without it would break the liveness probes of many deployments.
+WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp,ruok"
 
 # In a problem, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
 # megabyte, but problems must stay small because they are rebuilt every second and copied into incidents and events.

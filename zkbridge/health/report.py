@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from msgspec.structs import replace
 
-from zkbridge.health.check import NEEDS_WHITELIST, WHITELIST_LINE, Check, CheckResult, Monitor
+from zkbridge.health.check import NEEDS_BOTH_WORDS, NEEDS_CONF, NEEDS_MNTR, WHITELIST_LINE, Check, CheckResult, Monitor
 from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.problems import (
@@ -185,7 +185,9 @@ def _group_skipped(results: Iterable[CheckResult]) -> list[SkippedChecks]:
         if result.skip_reason:
             name = CheckName(result.check.id, result.check.title)
             groups.setdefault((result.skip_reason, result.scan), []).append(name)
+    if (NEEDS_MNTR, None) in groups and (NEEDS_CONF, None) in groups:
+        groups[NEEDS_BOTH_WORDS, None] = groups.pop((NEEDS_MNTR, None)) + groups.pop((NEEDS_CONF, None))
     return [
-        SkippedChecks(reason, checks, WHITELIST_LINE if reason == NEEDS_WHITELIST else "", scan)
+        SkippedChecks(reason, checks, WHITELIST_LINE if reason == NEEDS_BOTH_WORDS else "", scan)
         for (reason, scan), checks in groups.items()
     ]

@@ -6,11 +6,12 @@ from collections.abc import Iterator, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health import releases
-from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, Check, CheckResult
+from zkbridge.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.health.releases import Version, format_version
 from zkbridge.health.server_reports import (
     ServerReports,
     describe_gaps,
+    explain_missing_conf,
     explain_unknown_members,
     format_servers,
 )
@@ -141,7 +142,7 @@ def _get_settings(report: ServerMetricsReport | None) -> Mapping[str, int]:
 
 
 def _explain_missing_settings(report: ServerMetricsReport) -> str:
-    return "" if _get_settings(report) else NEEDS_WHITELIST
+    return "" if _get_settings(report) else explain_missing_conf(report)
 
 
 def _describe_difference(values_by_server: Mapping[str, str]) -> str:

@@ -189,8 +189,10 @@ class ServerFaultsMonitor:
 
 
 def _explain_missing_counter(check: Check, report: ServerMetricsReport) -> str:
-    hint = _HINTS.get(check, _NOT_REPORTED) if _get_count(check, report.faults) is None else ""
-    return explain_missing_mntr(report) or hint
+    if _get_count(check, report.faults) is not None:
+        return explain_missing_mntr(report)
+    summary = {SLOW_FSYNC: report.faults.fsyncs, JVM_PAUSES: report.faults.pauses}.get(check)
+    return explain_missing_mntr(report) or (_NOT_REPORTED if summary is None else _HINTS[check])
 
 
 def _build_problem(check: Check, faults: _ServerFaults) -> Problem | None:

@@ -6,10 +6,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.health.check import NEEDS_WHITELIST, Check, CheckResult
+from zkbridge.health.check import NEEDS_CONF, NEEDS_MNTR, Check, CheckResult
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.text import format_list
 from zkbridge.protocol.base import Ms
+from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.protocol.problems import Problem
 
 # Servers are polled every 5 s, so this tolerates two failed polls.
@@ -32,8 +33,9 @@ def describe_gaps(gaps: Mapping[str, str]) -> str:
 
     ``gaps`` maps each server ID to the reason why that server's data is missing, or to '' if the data is available.
     """
-    if NEEDS_WHITELIST in gaps.values():
-        return NEEDS_WHITELIST
+    for reason in (NEEDS_MNTR, NEEDS_CONF):
+        if reason in gaps.values():
+            return reason
     servers_by_reason: dict[str, list[str]] = {}
     for server_id, reason in gaps.items():
         if reason:
@@ -53,8 +55,18 @@ def explain_missing_mntr(report: ServerMetricsReport) -> str:
     """Return why a report has no metrics, or '' if it has them."""
     if report.source:
         return ""
-    failures = [missing for missing in report.missing_metrics if missing.source == "mntr"]
-    return f"Cannot query {failures[0].reason}." if failures and not failures[0].setting else NEEDS_WHITELIST
+    return _explain_failure([missing for missing in report.missing_metrics if missing.source == "mntr"], NEEDS_MNTR)
+
+
+def explain_missing_conf(report: ServerMetricsReport) -> str:
+    """Return why a report lacks a value from ``conf``."""
+    return _explain_failure(report.settings.missing if report.settings is not None else (), NEEDS_CONF)
+
+
+def _explain_failure(failures: Sequence[MissingMetrics], reason_if_rejected: str) -> str:
+    if not failures:
+        return "The server does not report it."
+    return reason_if_rejected if failures[0].setting else f"Cannot query {failures[0].reason}."
 
 
 def skip_servers(result: CheckResult, server_ids: Collection[str], reason: str) -> CheckResult:

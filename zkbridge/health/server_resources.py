@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, ZOOSCOPE, Check, CheckResult
-from zkbridge.health.server_reports import ServerReports, explain_missing_mntr, skip_servers
+from zkbridge.health.check import ENSEMBLE, ZOOSCOPE, Check, CheckResult
+from zkbridge.health.server_reports import ServerReports, explain_missing_conf, explain_missing_mntr, skip_servers
 from zkbridge.health.thresholds import Thresholds
 from zkbridge.health.trend import Trend
 from zkbridge.model.observations import CertificateValidity, ServerMetricsReport
@@ -245,7 +245,7 @@ def _explain_missing_certificate(report: ServerMetricsReport) -> str:
 
 
 def _explain_missing_size(report: ServerMetricsReport) -> str:
-    return NEEDS_WHITELIST if report.settings is None or report.settings.directory_bytes is None else ""
+    return explain_missing_conf(report) if report.settings is None or report.settings.directory_bytes is None else ""
 
 
 def _update_directory(directory: _Directory | None, size_bytes: int, at_ms: Ms) -> _Directory:

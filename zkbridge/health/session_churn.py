@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 
-from zkbridge.health.check import ENSEMBLE, NEEDS_WHITELIST, Check, CheckResult
+from zkbridge.health.check import ENSEMBLE, NEEDS_MNTR, Check, CheckResult
 from zkbridge.health.server_reports import ServerReports, explain_missing_mntr
 from zkbridge.model.observations import CommitTest, ServerMetricsReport
 from zkbridge.model.text import sanitize_name
@@ -112,7 +112,7 @@ class SessionChurnMonitor:
         skip_reason = ""
         if churn is None:
             reasons = map(explain_missing_mntr, self._reports.latest.values())
-            skip_reason = NEEDS_WHITELIST if NEEDS_WHITELIST in reasons else "The leader has not reported its sessions."
+            skip_reason = NEEDS_MNTR if NEEDS_MNTR in reasons else "The leader has not reported its sessions."
         elif not churn.complete:
             skip_reason = "Needs a full minute of observation."
 

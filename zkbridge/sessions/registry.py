@@ -437,8 +437,8 @@ class SessionRegistry:
             if self.lists_connections or tracked.client:
                 return "", "Zooscope could not follow its connection until the end."
             return "", (
-                "Its last ephemeral znode was deleted, but the session may still exist. For its address, its last "
-                "contact and a probable cause, add `cons` to `4lw.commands.whitelist`."
+                "Its last ephemeral znode was deleted, but the session may still exist. Its address, its last "
+                "contact and a probable cause are unknown, because no server listed its connection (`cons`)."
             )
         silence_ms = ended_at - tracked.last_seen_at
         if silence_ms < tracked.timeout - CLOCK_JITTER_MS:

@@ -26,13 +26,13 @@ class ConsCache:
         self._timeout_seconds = timeout_seconds
         self._tls = tls
         self._monotonic = monotonic
-        # Maps (host, port) to (expiry time, connections). After a failed query, None is cached instead of a list.
-        self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | None]] = {}
+        # Maps (host, port) to (expiry time, connections). After a failed query, the reason is cached instead.
+        self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | str]] = {}
 
-    async def get_connections(self, member: Member) -> list[ConnectionInfo] | None:
-        """Return the client connections that have a session, or None if the server did not answer the query."""
+    async def get_connections(self, member: Member) -> list[ConnectionInfo] | str:
+        """Return the client connections that have a session, or the reason why the query failed."""
         server = (member.host, member.port)
-        expires_at, cached = self._cache.get(server, (0.0, None))
+        expires_at, cached = self._cache.get(server, (0.0, ""))
         if self._monotonic() < expires_at:
             return cached
         try:
@@ -40,7 +40,7 @@ class ConsCache:
             connections = client_lists.parse_cons(text)
         except ListingError as error:
             retry_seconds = CACHE_SECONDS if error.is_supported else UNSUPPORTED_RETRY_SECONDS
-            self._cache[server] = (self._monotonic() + retry_seconds, None)
-            return None
+            self._cache[server] = (self._monotonic() + retry_seconds, str(error))
+            return str(error)
         self._cache[server] = (self._monotonic() + CACHE_SECONDS, connections)
         return connections

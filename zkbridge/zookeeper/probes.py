@@ -39,9 +39,8 @@ PING_GRACE_MS = 1_500.0
 _SRVR_NOT_ALLOWED = "srvr is not allowed: add it to 4lw.commands.whitelist"
 _NO_ADMIN_PORT = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
 _NO_SESSION_LIST_HINT = (
-    "Sessions without ephemeral znodes are missing, and expiry times are unknown: {}. Set admin.enableServer=true "
-    "and make admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to "
-    "4lw.commands.whitelist."
+    "Sessions without ephemeral znodes are missing, and expiry times are unknown: {}, and {}. Either source lists the "
+    "sessions. Expiry times need AdminServer (admin.enableServer=true and a reachable admin.serverPort)."
 )
 _NO_EXPIRY_TIMES_HINT = (
     "Exact expiry times are unavailable: {}. Set admin.enableServer=true and make admin.serverPort reachable from "
@@ -303,9 +302,9 @@ class ServerProbes:
             except AdminServerError as error:
                 admin_problem = str(error)
         connections = await self._cons.get_connections(member)
-        if connections is not None:
+        if not isinstance(connections, str):
             return connections, _NO_EXPIRY_TIMES_HINT.format(admin_problem)
-        return None, _NO_SESSION_LIST_HINT.format(admin_problem)
+        return None, _NO_SESSION_LIST_HINT.format(admin_problem, connections)
 
     def _estimate_clock_offset(self, member: Member, connections: list[ConnectionInfo]) -> float:
         """Return the offset that converts a time on the server's clock to ours.

@@ -26,8 +26,7 @@ DEFAULT_MAX_AGE_MS = 3_000.0
 # Listing more watches than this would slow down the server's clients.
 MAX_LISTED_WATCHES = 100_000
 
-_ADMIN_SERVER_HINT = "Listing watches requires AdminServer (admin.enableServer=true and a reachable admin_port)"
-_WHITELIST_HINT = "wchs and wchp in 4lw.commands.whitelist"
+_SOURCES_HINT = "Watches are listed with wchs and wchp, or with AdminServer (admin.enableServer=true and admin_port)."
 
 
 class ServerWatches(msgspec.Struct, frozen=True):
@@ -120,7 +119,7 @@ class WatchReader:
             return ServerWatches(member, await self._query_wchp(member), "wchp")
         except ListingError as error:
             problems.append(str(error))
-        return ServerWatches(member, problem=f"{'; '.join(problems)}. {_ADMIN_SERVER_HINT}, or {_WHITELIST_HINT}.")
+        return ServerWatches(member, problem=f"{'; '.join(problems)}. {_SOURCES_HINT}")
 
     async def _query_admin_server(self, admin: AdminServerClient, host: str, port: int) -> dict[str, list[int]]:
         summary: WatchSummaryResponse = await admin.run_command(host, port, "watch_summary", WatchSummaryResponse)

@@ -103,7 +103,7 @@ function renderAccuracyNote(terms: readonly LeaderTerm[]): TemplateResult {
   const hasReportedTimes = terms.some((term) => term.election !== undefined || term.exact);
   const hint = hasReportedTimes
     ? "Times reported by the leader (mntr, AdminServer) are exact."
-    : "Enable mntr or AdminServer for exact times.";
+    : "Exact times come from the leader's mntr or AdminServer.";
   return html`<p class="status-note">
     Zooscope polls the servers once a second (twice during a failure), so observed election times are approximate.
     ${hint}

@@ -70,8 +70,8 @@ export function timeoutCell({ session }: CellContext): unknown {
   return html`${negotiated}<small>requested ${formatDuration(requested)}</small>`;
 }
 
-export function ephemeralCountCell({ session, ended }: CellContext): unknown {
-  if (ended) return NO_VALUE;
+export function ephemeralCountCell({ session, ended, view }: CellContext): unknown {
+  if (ended || view.status?.state === "connecting") return NO_VALUE;
   return session.ephemeral_count ? formatCount(session.ephemeral_count) : html`<span class="none">none</span>`;
 }
 

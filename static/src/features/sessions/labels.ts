@@ -50,7 +50,9 @@ export function formatSessionTotals(sessions: Sessions): string {
   if (total === 0) return "No sessions found.";
   // `connections` is false if some servers do not list their connections, so that sessions may be missing.
   const qualifier = sessions.connections === false ? "At least " : "";
-  const totals = `${qualifier}${pluralize(total, "session")} and ${pluralize(ephemerals, "ephemeral znode")}`;
+  // Zero is not stated, because the tree may be unread or partly hidden.
+  const owned = ephemerals ? ` and ${pluralize(ephemerals, "ephemeral znode")}` : "";
+  const totals = `${qualifier}${pluralize(total, "session")}${owned}`;
   if (unconnected === 0) return `${totals}.`;
   // Only the leader expires sessions, so no session expires while the ensemble has no leader.
   const outcome = sessions.has_leader === false ? "" : " and will expire";

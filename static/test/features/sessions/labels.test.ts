@@ -22,6 +22,10 @@ describe("formatSessionTotals", () => {
     expect(formatSessionTotals(sessionList([]))).not.toContain("0 sessions");
   });
 
+  it("does not say '0 ephemeral znodes', because the tree may not have been read", () => {
+    expect(formatSessionTotals({ ...sessionList([session(0)]), ephemerals: 0 })).toBe("1 session.");
+  });
+
   it("does not predict an expiry while there is no leader to expire sessions", () => {
     const disconnected = { ...session(0), connected: false };
     const sessions = { ...sessionList([disconnected]), has_leader: true };
