@@ -156,6 +156,16 @@ def test_effect_that_outlasts_its_cause_gets_its_own_incident(cluster: Cluster) 
     }
 
 
+def test_unconfirmed_cause_neither_hides_its_effect_nor_reads_as_current(cluster: Cluster) -> None:
+    effect = make_slow(caused_by=DOWN.id)
+    cluster.observe(9, effect, DOWN)
+    cluster.monitor.results = [CheckResult(SLOW, [effect]), CheckResult(OUTAGE, skip_reason="No data.")]
+    assert cluster.wait(4)[1].caused_by == DOWN.id
+    cause, problem = cluster.wait(1)
+    assert not problem.caused_by and problem.incident != cause.incident
+    assert cluster.features.health.report.summary == f"Last known: {DOWN.message}"
+
+
 def test_critical_problem_is_not_grouped_under_a_warning(cluster: Cluster) -> None:
     warning = make_problem(severity="warning")
     first, _ = cluster.observe(6, warning, make_slow("critical", caused_by=warning.id))

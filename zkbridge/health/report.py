@@ -146,7 +146,7 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
     status: HealthStatus
     if problems and problems[0].silence is None:
         status = "critical" if problems[0].severity == "critical" else "warning"
-        summary = problems[0].message
+        summary = f"{'Last known: ' if problems[0].unconfirmed_since else ''}{problems[0].message}"
     elif unknown_reason:
         status = "unknown"
         summary = unknown_reason

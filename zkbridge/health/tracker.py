@@ -179,7 +179,9 @@ class ProblemTracker:
             if is_cause_pending or not (entry.is_flapping or self._has_lasted(problem.since or now_ms, check, now_ms)):
                 return
             problem = replace(problem, state="active")
-        if cause is not None and cause.state == "active":
+        # An unconfirmed cause may have ended long ago, so it hides its effect only for one more pending period.
+        is_new = entry.problem.state == "pending"
+        if cause is not None and cause.state == "active" and (cause.unconfirmed_since is None or is_new):
             entry.explained_at_ms = now_ms
             problem = replace(problem, caused_by=cause.id)
         elif problem.caused_by:
