@@ -15,7 +15,7 @@ from tests.live.support import until
 from tests.notifications.fake_receiver import SECRET, Receiver
 from zkbridge.health.check import Check
 from zkbridge.model.hidden import NO_FILTER
-from zkbridge.notifications.notifier import NotificationConfig, Notifier
+from zkbridge.notifications.notifier import CONFIRMATION_PERIOD_MS, NotificationConfig, Notifier
 from zkbridge.notifications.outbox import MAX_QUEUED_NOTIFICATIONS, STANDBY_RETENTION_MS
 from zkbridge.notifications.receivers import Webhook
 from zkbridge.protocol.alert_rules import Rule
@@ -153,6 +153,19 @@ async def test_restart_repeats_active_problems_and_keeps_their_receivers(receive
         assert receiver.received[0]["id"] in ids
         resolutions = await run.evaluate(resolve(few), resolve(grouped))
         assert resolutions == [("chat", "few", "resolved"), ("pager", "disk", "resolved")]
+
+
+async def test_restored_problem_waits_for_its_check(receiver: Receiver) -> None:
+    ended, lasting, unknown = map(make_problem, ("ended", "lasting", "unknown"))
+    restored = [replace(problem, unconfirmed_since=5_000.0) for problem in (ended, lasting, unknown)]
+    recovering = replace(ended, resolved_at=9_000.0)
+    async with start(receiver) as run:
+        assert await run.evaluate(*restored) == []
+        assert await run.evaluate(recovering, lasting, restored[2]) == [("chat", "lasting", "firing")]
+        run.now += CONFIRMATION_PERIOD_MS
+        assert await run.evaluate(recovering, lasting, restored[2]) == [("chat", "unknown", "firing")]
+        assert receiver.received[0]["message"].startswith("Unconfirmed")
+        assert await run.evaluate(resolve(ended), lasting, restored[2]) == [("chat", "ended", "resolved")]
 
 
 @pytest.mark.usefixtures("slow_retries")

@@ -33,7 +33,7 @@ class IncidentLog:
 
     def __init__(self, context: Context) -> None:
         self.changed: Signal[[]] = Signal()
-        self._opened: Signal[[]] = Signal()
+        self._opened_or_ended: Signal[[]] = Signal()
         self._visibility = RecordVisibility(context)
         self._visibility.restricted.connect(self._retain)
         self._event_observed = context.event_observed
@@ -52,8 +52,8 @@ class IncidentLog:
                 self._store(replace(incident, until=observed_until_ms) if is_superseded else incident)
 
         records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count))
-        # A notification links to its incident, so a crash just after it must lose neither that nor the problem.
-        self._opened.connect(records.save_soon)
+        # A crash just after a notification must neither lose its incident nor revive a resolved problem.
+        self._opened_or_ended.connect(records.save_soon)
 
     def assign(self, problem: Problem) -> Problem:
         """Return an active problem with the ID of its incident. Open one, unless the problem joins its cause's."""
@@ -76,7 +76,7 @@ class IncidentLog:
             self._open[problem.id] = problem.incident
             self._store(Incident(problem.incident, since_ms, problem))
             self._report("problem-started", problem, since_ms)
-            self._opened.send()
+            self._opened_or_ended.send()
         return problem
 
     def resolve(self, problem: Problem) -> None:
@@ -85,6 +85,7 @@ class IncidentLog:
             incident = self._incidents[self._open.pop(problem.id)]
             self._store(replace(incident, until=problem.resolved_at))
             self._report("problem-resolved", problem, problem.resolved_at, problem.resolved_at - incident.since)
+            self._opened_or_ended.send()
 
     def prune(self, is_active: Callable[[str], object]) -> None:
         """Delete the oldest incidents, and those whose problem was forgotten because it may no longer be shown."""

@@ -66,6 +66,8 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
     message = problem.message
     if is_resolved:
         message = f"Resolved after {format_duration((problem.resolved_at or now_ms) - since_ms)}. Was: {message}"
+    elif problem.unconfirmed_since is not None:
+        message = f"Unconfirmed, because the check has no current data. Last observed: {message}"
     # The ID depends only on what the tracker stores, so that a repetition after a restart has the same one.
     identity = [cluster, problem.id, round(since_ms), problem.state, problem.severity]
     query = urlencode({"incident": problem.incident}) if problem.incident else ""

@@ -19,6 +19,9 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
 from zkbridge.storage.records import Collection, Record, RecordStore
 
+# How long after startup the checks have to confirm a restored problem. After that, it is sent as unconfirmed.
+CONFIRMATION_PERIOD_MS = 10_000
+
 
 class NotificationConfig(msgspec.Struct, frozen=True):
     """A cluster's rules, routes and receivers.
@@ -61,6 +64,7 @@ class Notifier:
         self.outboxes = {receiver.name: Outbox(receiver) for receiver in config.receivers}
         self._config = config
         self._is_standby = False
+        self._started_at_ms: Ms | None = None
         # By receiver and problem ID, the severity that the receiver knows of. None if it must be told again.
         self._told: dict[str, dict[str, Severity | None]] = {name: {} for name in self.outboxes}
 
@@ -78,6 +82,8 @@ class Notifier:
             # There is no telling what the previous sender has delivered.
             self._told = {name: dict.fromkeys(told) for name, told in self._told.items()}
         self._is_standby = is_standby
+        self._started_at_ms = self._started_at_ms or now_ms
+        is_starting = now_ms - self._started_at_ms < CONFIRMATION_PERIOD_MS
         kinds = {(problem.check, problem.severity) for problem in problems}
         routing = {kind: self._config.route(*kind, rules.get(kind[0])) for kind in kinds}
         active_ids = {problem.id for problem in problems if problem.state != "resolved"}
@@ -89,7 +95,7 @@ class Notifier:
                 if problem.state == "resolved":
                     is_due = problem.id in told or problem.id in outbox.announced
                 else:
-                    is_due = text is not None and _note_active(problem, told)
+                    is_due = text is not None and _note_active(problem, told, is_starting)
                 if is_due:
                     config = self._config
                     notifications.append(
@@ -99,13 +105,16 @@ class Notifier:
             outbox.update(notifications, active_ids, is_standby, now_ms)
 
 
-def _note_active(problem: Problem, told: dict[str, Severity | None]) -> bool:
+def _note_active(problem: Problem, told: dict[str, Severity | None], is_starting: bool) -> bool:
     """Update ``told`` for an active problem that is routed to the receiver. Return whether a notification is due."""
     if problem.silence is not None and problem.id in told:
         told[problem.id] = None  # Remind the receiver when the silence ends.
     if problem.silence is not None or problem.caused_by:
         return False
-    previous = told.get(problem.id)
+    # The receiver may know the problem from an earlier run, so it gets the resolution even if nothing is sent now.
+    previous = told.setdefault(problem.id, None)
+    if problem.resolved_at is not None or (is_starting and problem.unconfirmed_since is not None):
+        return False
     told[problem.id] = problem.severity
     return previous is None or SEVERITIES.index(problem.severity) > SEVERITIES.index(previous)
 
