@@ -180,3 +180,11 @@ def test_paused_lab_servers_count_as_certainly_down() -> None:
         (*timed_out, Probe(Member("3", "127.0.0.1", 2183), cluster.now, "follower")), cluster.now
     )
     assert cluster.ensemble.quorum.message == "needs 2 of 3, has 1" and not cluster.ensemble.quorum.uncertain
+
+
+def test_summary_states_a_failure_that_is_still_pending() -> None:
+    cluster = start_cluster()
+    cluster.poll_for(3, s1="follower", s2="leader")
+    pending = cluster.value("health")
+    cluster.poll_for(15, s1="follower", s2="leader")
+    assert not pending.problems and pending.summary.startswith(cluster.value("health").problems[0].message)

@@ -152,7 +152,7 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
         summary = unknown_reason
     else:
         status = "healthy"
-        summary = (
+        summary = _describe_pending(ranked, results) or (
             f"{format_count(len(problems), 'problem is', 'problems are')} silenced."
             if problems
             else "No problems found."
@@ -171,6 +171,19 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
         passed=passed,
         skipped=_group_skipped(results),
     )
+
+
+def _describe_pending(active: Sequence[Problem], results: Sequence[CheckResult]) -> str:
+    """Describe the most urgent condition that has not lasted for its pending period, or return '' if there is none."""
+    active_ids = {problem.id for problem in active if problem.severity != "advice"}
+    observed = (problem for result in results for problem in result.problems if problem.severity != "advice")
+    pending = rank_problems([problem for problem in observed if problem.id not in active_ids])
+    if not pending:
+        return ""
+    first = pending[0]
+    # Only the listed problems declare which znodes they reveal, so the summary must not name any others.
+    finding = first.message if first.sources == Sources() else f"The check `{first.check}` has found something."
+    return f"{finding} This becomes a problem if it lasts."
 
 
 def _count_problems(problems: Sequence[Problem]) -> list[ProblemCount]:

@@ -148,7 +148,7 @@ class Health(Message, frozen=True):
     Attributes:
         status: The highest severity among the problems that are not silenced. Without one, ``healthy`` if Zooscope can
             read the tree and confirm the quorum, and ``unknown`` otherwise.
-        summary: One sentence: the message of the first problem, why the status is unknown, or what was checked.
+        summary: The message of the first problem, why the status is unknown, or what is pending and what was checked.
         problems: The active warnings and critical problems, in the order in which they need attention. Each is followed
             by those that it causes. Silenced problems come last.
         advice: The active problems with the severity ``advice``.
