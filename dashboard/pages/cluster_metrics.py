@@ -119,9 +119,11 @@ def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[st
     role = server["role"]
     has_statistics = role not in ("down", "unknown", "looking")
     up = None if role == "unknown" else float(role != "down")
-    metrics.gauge("server_up", "Whether the server is running.", up, **labels)
+    metrics.gauge("server_up", "Whether Zooscope or the leader can reach the server.", up, **labels)
     in_quorum = None if role == "unknown" else float(role in SERVING_ROLES)
-    metrics.gauge("server_serving", "Whether the server is the leader or in sync with it.", in_quorum, **labels)
+    metrics.gauge(
+        "server_serving", "Whether the server is known to lead or to be in sync with the leader.", in_quorum, **labels
+    )
     if not has_statistics:
         return
     latency = server.get("latency")

@@ -6,6 +6,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { Ensemble, QuorumGroup } from "../../live/protocol";
 import { styles } from "../../ui/styles_directive";
+import { formatRole } from "../overview";
 import { formatShortServerId } from "./server_id";
 import { getServerState, type ServerState } from "./server_state";
 import "./quorum_meter.css";
@@ -47,7 +48,10 @@ export function renderQuorumMeter(
 ): TemplateResult {
   const voterLabels = groups
     .flatMap((group) => getSortedVotes(group, servers))
-    .map(({ serverId, state }) => `server ${escapeInvisible(serverId)} ${STATES[state].label}`);
+    .map(({ serverId, state }) => {
+      const label = state === "down" ? formatRole(servers[serverId]!) : STATES[state].label;
+      return `server ${escapeInvisible(serverId)} ${label}`;
+    });
   return html`<div class="meter" role="img" aria-label="Voters: ${voterLabels.join(", ")}">
     ${groups.map((group) => renderGroup(group, getSortedVotes(group, servers), showsThreshold))}
   </div>`;

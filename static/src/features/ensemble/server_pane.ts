@@ -85,7 +85,7 @@ function describeRole(server: Server, ensemble: Ensemble): string {
         server.reason || "It has no connection to the quorum. It rejects writes, and reads may be stale.",
       );
     case "down":
-      return withReason("It is down", server.reason);
+      return withReason(`It is ${formatRole(server)}`, server.reason);
     case "unknown":
       return withReason("Its state is unknown", server.reason);
   }

@@ -28,10 +28,14 @@ export function sortServers(servers: Readonly<Record<string, Server>>): Server[]
   });
 }
 
-/** Returns whether the server's state is unknown because Zooscope gets no response from it. */
+/**
+ * Returns whether Zooscope gets no response from the server, and cannot tell whether it is running. The role "down"
+ * does not settle that unless the process is known, as in the lab: a firewall or a tunnel can refuse connections too.
+ */
 export function isUnreachable(server: Server): boolean {
   const contact = server.contact ?? "responding";
-  return server.role === "unknown" && contact !== "responding";
+  const mayBeRunning = server.role === "unknown" || (server.role === "down" && !server.process);
+  return mayBeRunning && contact !== "responding";
 }
 
 export function formatRole(server: Server, labels = SHORT_ROLE_LABELS): string {

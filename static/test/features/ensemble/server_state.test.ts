@@ -15,7 +15,11 @@ const server = (fields: Partial<Server>): Server => ({
 it("labels a server that has never responded as unreachable, without a duration", () => {
   const unreachable = server({ role: "unknown", contact: "never" });
   expect([formatRole(unreachable), formatRoleDuration(unreachable, NOW)]).toEqual(["unreachable", ""]);
-  expect(formatRole(server({ role: "down", contact: "lost" }))).toBe("down");
+});
+
+it("calls a silent server down only if the state of its process is known", () => {
+  expect(formatRole(server({ role: "down", contact: "lost" }))).toBe("unreachable");
+  expect(formatRole(server({ role: "down", contact: "lost", process: "killed" }))).toBe("down");
 });
 
 it("does not present the first observation as the start of a role", () => {
