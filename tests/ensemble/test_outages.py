@@ -188,3 +188,20 @@ def test_summary_states_a_failure_that_is_still_pending() -> None:
     pending = cluster.value("health")
     cluster.poll_for(15, s1="follower", s2="leader")
     assert not pending.problems and pending.summary.startswith(cluster.value("health").problems[0].message)
+
+
+def test_servers_behind_silent_addresses_keep_their_problems_once_they_are_located() -> None:
+    cluster = ExternalCluster()
+    located = dict(cluster.members)
+    cluster.members |= {key: Member(key, "127.0.0.1", 0, address_certainty="nowhere") for key in "13"}
+    addresses = [(located[key].host, located[key].port) for key in "13"]
+    cluster.inputs.silent_addresses.send(addresses[:1])
+    cluster.poll_for(20, s2="leader")
+    assert cluster.notified == [], "the connect string omits one of the servers"
+    cluster.inputs.silent_addresses.send(addresses)
+    cluster.poll_for(20, s2="leader")
+    assert cluster.notified == ["server-unavailable:1", "server-unavailable:3"]
+    cluster.members = located
+    cluster.inputs.silent_addresses.send([])
+    cluster.poll_for(20, s1="follower", s2="leader")
+    assert (cluster.notified, len(cluster.list_events("problem-started"))) == (["server-unavailable:3"], 2)

@@ -129,6 +129,13 @@ async def test_servers_on_one_host_are_identified_only_once() -> None:
         assert await harness.step() == 0
 
 
+async def test_addresses_that_grant_no_session_are_silent() -> None:
+    async with connected(STATIC_CONFIG, Installation().server(2), respond_with(b""), respond_with(b"")) as harness:
+        assert not harness.discovery.silent_addresses
+        await harness.step()
+        assert [port for _, port in harness.discovery.silent_addresses] == harness.ports[1:]
+
+
 async def test_no_session_is_opened_if_the_connect_string_matches_the_configuration() -> None:
     async with connected("", *map(Installation().server, (1, 2))) as harness:
         harness.config = "\n".join(f"server.{number}={HOST}:1:2;{port}" for number, port in enumerate(harness.ports, 1))

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.health.server_reports import NO_SERVERS, format_servers
+from zkbridge.model.observations import format_address
 from zkbridge.model.text import capitalize_name, format_count, format_list
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES
@@ -88,6 +89,11 @@ class QuorumMonitor:
         self._context = context
         self._ensemble = ensemble
         self._state = ensemble.state
+        self._silent_addresses: list[str] = []
+        context.inputs.silent_addresses.connect(self._on_silent_addresses)
+
+    def _on_silent_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
+        self._silent_addresses = [format_address(*address) for address in addresses]
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         yield self._check_ensemble(now_ms)
@@ -144,13 +150,25 @@ class QuorumMonitor:
                 continue
             # Silence counts only at an address that is certain. A failed TLS handshake says nothing about the server.
             is_unreachable = not probe.mode and probe.member.address_certainty == "known" and probe.failure != "tls"
-            has_failed = is_unreachable or role in (*NOT_SERVING_ROLES, "down")
+            has_failed = is_unreachable or self._has_silent_address(server_id) or role in (*NOT_SERVING_ROLES, "down")
             if has_failed and server_id not in self._ensemble.restart_plan.restarting:
                 problems.append(self._build_server_problem(server_id, now_ms))
             else:
                 unchecked.append(server_id)
         reason = f"The state of {format_servers(unchecked)} is unknown." if unchecked else ""
         return CheckResult(SERVER_UNAVAILABLE, problems, reason, is_partial=True, unchecked_subjects=unchecked)
+
+    def _has_silent_address(self, server_id: str) -> bool:
+        """Return whether the server is presumably at one of the silent addresses, although it is unknown at which.
+
+        That needs an address for each server that has not been located. Otherwise, the connect string omits some.
+        """
+        unlocated = [
+            probe.member.id
+            for probe in self._state.probes
+            if not probe.mode and probe.member.address_certainty != "known"
+        ]
+        return server_id in unlocated and len(self._silent_addresses) >= len(unlocated)
 
     def _build_server_problem(self, server_id: str, now_ms: Ms) -> Problem:
         quorum = self._state.quorum()
@@ -177,7 +195,10 @@ class QuorumMonitor:
             return f"{name} responds, but a test write timed out." if evidence.cannot_commit(server_id) else ""
         is_missing = evidence.leader_counts(server_id, now_ms) is False
         missing = " The leader reports it missing." if is_missing else ""
-        return f"{name} is unreachable from Zooscope: {record.probe.reason.rstrip('.')}.{missing}"
+        reason = record.probe.reason.rstrip(".")
+        if self._has_silent_address(server_id):
+            reason = f"its address is unconfirmed, and connecting to {format_list(self._silent_addresses)} fails"
+        return f"{name} is unreachable from Zooscope: {reason}.{missing}"
 
     def _check_lag(self, now_ms: Ms) -> CheckResult:
         problems = []

@@ -295,6 +295,7 @@ class Connection:
         if usable_addresses != self.session.hosts.servers:
             self.set_hosts(ConnectString(usable_addresses))
         self._inputs.foreign_addresses.send_robust(self._discovery.foreign_addresses)
+        self._inputs.silent_addresses.send_robust(self._discovery.silent_addresses)
 
     def _log_session(self, status: SessionStatus) -> None:
         """Log each problem and each recovery once, regardless of the number of connection attempts."""

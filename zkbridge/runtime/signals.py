@@ -97,6 +97,8 @@ class Inputs:
         self.probe_session: Signal[[Ms]] = Signal()
         # The addresses in the connect string that belong to a different ZooKeeper ensemble.
         self.foreign_addresses: Signal[[Sequence[tuple[str, int]]]] = Signal()
+        # The addresses in the connect string whose servers are unknown because they have granted no session.
+        self.silent_addresses: Signal[[Sequence[tuple[str, int]]]] = Signal()
         # Transactions from the leader, and the chroot. The paths in the transactions still start with the chroot.
         self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
         # Why the transaction stream is unavailable, or None once it is available.

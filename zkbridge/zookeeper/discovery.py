@@ -144,6 +144,13 @@ class Discovery:
         return tuple(filter(self._reaches_foreign, dict.fromkeys(self._hosts().servers)))
 
     @property
+    def silent_addresses(self) -> tuple[Address, ...]:
+        """The addresses in the connect string whose servers are unknown because they have granted no session."""
+        known = {(member.host, member.port) for member in self.members if member.address_certainty == "known"}
+        states = {address: self._state(address) for address in self._hosts().servers if address not in known}
+        return tuple(address for address, state in states.items() if state.retry_delay_seconds and not state.samples)
+
+    @property
     def usable_addresses(self) -> tuple[Address, ...]:
         """The addresses in the connect string, except those that lead only to other installations."""
         return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN_SERVER)
