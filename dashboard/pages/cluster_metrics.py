@@ -8,6 +8,7 @@ from typing import Any, get_args
 import msgspec
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
+from zkbridge.protocol.abbreviation import abbreviate_key, escape_invisible
 from zkbridge.protocol.ensemble import SERVING_ROLES, Role
 from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health, HealthStatus
@@ -22,6 +23,8 @@ TOPICS = ("status", "ensemble", "alerts", "groups", "health", SESSIONS_TOPIC)
 # term. This keeps a new application from displacing the series of an older one of the same kind.
 MAX_LABELED_SERVERS = 64
 MAX_LABELED_APPLICATIONS = 64
+
+MAX_LABEL_CHARS = 200
 
 _KIND_PRIORITY = ("election", "membership", "registry", "lock")
 
@@ -63,7 +66,7 @@ class _MetricBuilder:
             return
         if name not in self.families:
             self.families[name] = family_type(f"zooscope_{name}", help_text, labels=list(labels))
-        self.families[name].add_metric(list(labels.values()), value)
+        self.families[name].add_metric(list(map(_format_label, labels.values())), value)
 
 
 def _add_status(metrics: _MetricBuilder, cluster: str, status: dict[str, Any]) -> None:
@@ -206,3 +209,8 @@ def _split_zxid(text: str) -> tuple[int | None, int | None]:
         return None, None
     number = int(text, 16)
     return number >> 32, number & 0xFFFFFFFF
+
+
+def _format_label(value: str) -> str:
+    """Make a label's value short and printable, because it may come from a znode."""
+    return abbreviate_key(escape_invisible(value), MAX_LABEL_CHARS)

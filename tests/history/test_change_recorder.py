@@ -6,11 +6,13 @@ import asyncio
 import random
 import resource
 import select
+import signal
 import socket
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 import msgspec
 import pytest
@@ -294,4 +296,28 @@ async def test_overloaded_recorder_drops_values_but_keeps_rows_and_refetches_the
     await harness.wait_for_backfill()
     rows = (await harness.recorder.read(ReadChanges("/b"))).rows
     assert [(row.data, row.missing) for row in rows] == [(b"\2" * 1_000, ""), (None, "dropped"), (b"\4" * 1_000, "")]
+    await harness.stop()
+
+
+async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    processes: list[subprocess.Popen[bytes]] = []
+    start = subprocess.Popen
+
+    def start_and_remember(*arguments: Any, **options: Any) -> subprocess.Popen[bytes]:
+        processes.append(start(*arguments, **options))
+        return processes[-1]
+
+    monkeypatch.setattr(subprocess, "Popen", start_and_remember)
+    monkeypatch.setattr(change_recorder, "STALL_SECONDS", 0.2)
+    harness = Harness(tmp_path)
+    await wait_until(lambda: harness.is_complete() and not any(harness.problems[-1:]))
+    await harness.read_changes()
+    processes[0].send_signal(signal.SIGSTOP)
+    try:
+        harness.create("/b", 2, b"new")
+        await wait_until(lambda: harness.recorder._is_stalled and any(harness.problems[-1:]))
+    finally:
+        processes[0].send_signal(signal.SIGCONT)
+    await wait_until(lambda: harness.problems[-1] is None)
+    assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()

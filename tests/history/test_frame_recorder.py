@@ -328,3 +328,52 @@ async def test_application_problem_does_not_reveal_a_path_that_was_protected_lat
     overview = await harness.recorder.overview(ReadOverview())
     for output in (read_events(cluster), overview, await harness.frames(before), await harness.frames(cluster.now - 1)):
         assert "secret-name" not in repr(output)
+
+
+@pytest.mark.parametrize("name", ["界" * 3_000, "x" * 400_000], ids=["too long for a topic key", "huge"])
+async def test_application_with_a_long_path_does_not_stop_the_recording(tmp_path: Path, name: str) -> None:
+    cluster = SimulatedCluster(lab=False)
+    for path in ("/a/lock-0000000001", "/b/lock-0000000001", f"/z{name}/lock-0000000001"):
+        cluster.put(path, owner=1)
+    harness = Harness(tmp_path, cluster)
+    await harness.advance(1_000)
+    await harness.advance(1_000)
+    frames = await harness.frames(cluster.now)
+    assert len(next(frame["data"]["groups"] for frame in frames if frame["topic"] == "groups")) == 3
+    assert "diagram?group=%2Fb" in {frame["topic"] for frame in frames}
+    assert len(repr(frames)) < 100_000
+
+
+@pytest.mark.parametrize(
+    "protected",
+    ["/private", "/private/" + "p" * 1_000, "/private/" + "p" * 1_000 + "/below", "/private/" + "p" * 100_000],
+    ids=len,
+)
+async def test_abbreviated_application_is_withheld_after_it_becomes_unreadable(tmp_path: Path, protected: str) -> None:
+    cluster = SimulatedCluster(lab=False)
+    member = f"{protected}/{'x' * 100_000}/lock-0000000001"
+    cluster.put(member, owner=1, data=b"secret-label")
+    harness = Harness(tmp_path, cluster)
+    await harness.advance(5_000)
+    before = cluster.now
+    assert "secret-label" in repr(await harness.frames(before))
+
+    removed = [member, member.rpartition("/")[0]]
+    cluster.tree.apply({protected: Znode(is_unreadable=True), **dict.fromkeys(removed)})
+    cluster.inputs.revocation.send(Revocation([protected], removed), cluster.now)
+    harness.recorder.on_protected([protected])
+    await harness.advance(1_000)
+    assert "secret-label" not in repr(await harness.frames(before))
+
+
+async def test_failing_recorder_reports_a_problem_and_a_gap(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    harness = Harness(tmp_path, SimulatedCluster(lab=False))
+    await harness.advance(0)
+    stopped_at = int(harness.cluster.now)
+    monkeypatch.setattr(harness.recorder, "_list_sources", lambda: 1 / 0)
+    task = asyncio.create_task(harness.recorder.run())
+    await harness.wait_for_status(has_problem=True)
+    harness.cluster.advance(5_000)
+    assert (await harness.recorder.overview(ReadOverview())).gaps == [(stopped_at, int(harness.cluster.now))]
+    task.cancel()
+    await asyncio.wait([task])

@@ -20,6 +20,7 @@ from zkbridge.model.text import capitalize_name, format_count, format_list
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.groups import FailoverTiming, Group, Leadership, Member, MissingMember
+from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Phase, Signal
@@ -77,6 +78,11 @@ class _Interval(msgspec.Struct, frozen=True):
 def stable_name(name: str) -> str:
     """Strip the host from a member name such as 'broker 1 (10.0.0.7)', because the host can change on restart."""
     return name.partition(" (")[0]
+
+
+def _has_huge_path(sources: Sources | None) -> bool:
+    """Return whether a record is too large to outlive its znodes. Its sources cannot be abbreviated."""
+    return sources is not None and any(len(path) > MAX_PATH_BYTES for path in (*sources.paths, *sources.data))
 
 
 class GroupHistory:
@@ -239,7 +245,8 @@ class GroupHistory:
             entry = history.members.get(key) if history.members else None
             if entry is None or (entry.member.path, entry.member.label) != (member.path, member.label):
                 entry = _MemberEntry(Member(member.path, member.session, label=member.label), get_sources(member))
-            members.setdefault(key, entry)
+            if not _has_huge_path(entry.sources):
+                members.setdefault(key, entry)
         return members
 
     def _update_missing(
@@ -271,7 +278,7 @@ class GroupHistory:
                 return [*terms, replace(current, leader=new.leader, sources=new.sources)]
 
         ended_at = interval.at if interval.is_observed else interval.earliest
-        if current and (current.leader or ended_at > current.since):
+        if current and (current.leader or ended_at > current.since) and not _has_huge_path(current.sources):
             terms.append(replace(current, until=max(ended_at, current.since)))
         previous = next((term for term in reversed(terms) if term.leader), None)
         previous_length_ms = (previous.until or 0) - previous.since if previous else 0
@@ -340,7 +347,8 @@ class GroupHistory:
     # Storage
 
     def _list_records(self) -> dict[str, Record[_History]]:
-        paths = sorted(self._histories, key=lambda path: (self._histories[path].is_lock, len(path)))
+        paths = [path for path in self._histories if len(path) <= MAX_PATH_BYTES]
+        paths.sort(key=lambda path: (self._histories[path].is_lock, len(path)))
         return {path: Record(None, self._histories[path]) for path in paths[:MAX_SAVED_GROUPS]}
 
     def _restore(self, histories: Mapping[Path, _History], stopped_at: Ms) -> None:

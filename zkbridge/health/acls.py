@@ -13,16 +13,15 @@ from msgspec.structs import replace
 
 from zkbridge.health.check import (
     ENSEMBLE,
-    MAX_PATH_CHARS,
     MAX_PROBLEMS_PER_CHECK,
     Check,
     CheckResult,
     format_path,
-    shorten_path,
 )
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count, format_list
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS, find_short_ancestor
 from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.prefixes import covers
@@ -213,7 +212,7 @@ def _build_writable_problem(subtrees: Sequence[_WritableSubtree], chroot: Path) 
         ENSEMBLE,
         f"Anyone can modify {format_count(sum(subtree.count for subtree in subtrees), 'znode')}.",
         evidence=f"The ACL scan found {format_list(entries)}.",
-        sources=Sources.of([shorten_path(root) for root in roots]),
+        sources=Sources.of([find_short_ancestor(root) for root in roots]),
     )
     return replace(problem, snippet="\n".join(filter(None, (_restrict_writable(root, chroot) for root in roots))))
 
@@ -237,6 +236,6 @@ def _restrict_writable(root: Path, chroot: Path) -> str:
 def _format_set_acl(path: Path, chroot: Path, arguments: str) -> str:
     """Return a command with the absolute path in place of ``{}``, or '' if zkCli.sh might read a different path."""
     absolute_path = (chroot + path).rstrip("/") or "/"
-    if len(path) > MAX_PATH_CHARS or not _PASTABLE_PATH.fullmatch(absolute_path):
+    if len(path) > MAX_ANCESTOR_CHARS or not _PASTABLE_PATH.fullmatch(absolute_path):
         return ""
     return f"setAcl {arguments.format(shlex.quote(absolute_path))}"

@@ -8,11 +8,12 @@ from msgspec.structs import replace
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
-from zkbridge.health.check import Check, CheckResult, are_sources_small, format_path, shorten_path
+from zkbridge.health.check import Check, CheckResult, are_sources_small, format_path
 from zkbridge.health.tree_monitor import explain_unusable_tree
 from zkbridge.model.text import format_count
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import find_short_ancestor
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.problems import Problem, Severity
@@ -60,7 +61,7 @@ class ApplicationMonitor:
                 f"The data of {format_count(len(incomplete), 'application')} is unreadable, malformed or too large."
             )
 
-        recognized = set(map(shorten_path, groups))
+        recognized = set(map(find_short_ancestor, groups))
 
         def is_unrecognized(path: Path) -> bool:
             # After a restart, an application without members may leave nothing to recognize it by.

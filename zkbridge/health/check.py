@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import zlib
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Protocol
 
 from zkbridge.model.text import sanitize_name
-from zkbridge.model.znode import join, parent_of
+from zkbridge.model.znode import join
+from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS, find_short_ancestor, format_hash
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.problems import Measurement, Problem, ScanName, Severity, SubjectKind
 
@@ -34,9 +34,7 @@ NEEDS_BOTH_WORDS = (
 # Zooscope does not use ``ruok``, but a line without it would break the liveness probes of many deployments.
 WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp,ruok"
 
-# In a problem, a path longer than this is replaced with one of its ancestors. ZooKeeper allows paths of up to a
-# megabyte, but problems must stay small because they are rebuilt every second and copied into incidents and events.
-MAX_PATH_CHARS = 500
+# Problems must stay small, because they are rebuilt every second and copied into incidents and events.
 MAX_TEXT_CHARS = 2_000
 MAX_SOURCES = 200
 
@@ -48,23 +46,18 @@ _LIMIT_SOURCES = {
 }
 
 
-def shorten_path(path: Path) -> Path:
-    """Return ``path`` if it fits in `MAX_PATH_CHARS`. Otherwise, return its nearest ancestor that fits."""
-    return path if len(path) <= MAX_PATH_CHARS else parent_of(path[: MAX_PATH_CHARS + 1])
-
-
 def are_sources_small(sources: Sources) -> bool:
     """Return whether a problem may carry ``sources``. If not, it must omit the text that is derived from them.
 
     Shortening the paths instead would let that text pass a visibility check that it should fail.
     """
     paths = [*sources.paths, *sources.data]
-    return len(paths) <= MAX_SOURCES and all(len(path) <= MAX_PATH_CHARS for path in paths)
+    return len(paths) <= MAX_SOURCES and all(len(path) <= MAX_ANCESTOR_CHARS for path in paths)
 
 
 def format_path(path: Path) -> str:
-    """Format a znode path as inline code for a problem's text. A long path is truncated with `shorten_path`."""
-    shortened = shorten_path(path)
+    """Format a znode path as inline code for a problem's text. A long path is cut after a short ancestor."""
+    shortened = find_short_ancestor(path)
     text = path if shortened == path else join(shortened, "…")
     return "`" + sanitize_name(text).replace("`", "\\x60") + "`"
 
@@ -101,10 +94,9 @@ class Check:
     detects_flapping: bool = False
 
     def get_problem_id(self, subject: str) -> str:
-        """Return the ID of this check's problem about ``subject``. A long path is replaced with a checksum."""
-        if len(subject) > MAX_PATH_CHARS:
-            subject = join(shorten_path(subject), f"…{zlib.crc32(subject.encode()):08x}")
-        return f"{self.id}:{subject}"
+        """Return the ID of this check's problem about ``subject``. A long path is replaced with a hash."""
+        ancestor = find_short_ancestor(subject)
+        return f"{self.id}:{subject if ancestor == subject else join(ancestor, format_hash(subject))}"
 
     def build_problem(
         self,
@@ -126,7 +118,7 @@ class Check:
         subject is a path, ``sources`` defaults to that path. ``since`` is the start of the condition, if that was
         earlier than this evaluation.
         """
-        shortened = shorten_path(subject)
+        shortened = find_short_ancestor(subject)
         if sources is None:
             sources = Sources.of([shortened]) if subject.startswith("/") else Sources()
         return Problem(
@@ -185,7 +177,7 @@ class CheckResult:
 
     @cached_property
     def _unchecked(self) -> set[str]:
-        return set(map(shorten_path, self.unchecked_subjects))
+        return set(map(find_short_ancestor, self.unchecked_subjects))
 
 
 class Monitor(Protocol):

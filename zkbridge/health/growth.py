@@ -14,6 +14,7 @@ from zkbridge.mirror.tree import Difference, TreeReader
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.prefixes import covers
 
@@ -198,6 +199,7 @@ class GrowthTracker:
         )
 
     def _record_creator(self, path: Path, session: int) -> None:
+        path = abbreviate_path(path)
         if session or path not in self._creators:
             self._creators[path] = session
             if len(self._creators) > MAX_RECENT_CREATIONS:

@@ -14,7 +14,6 @@ from zkbridge.health.check import (
     CheckResult,
     are_sources_small,
     format_path,
-    shorten_path,
 )
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck
@@ -36,6 +35,7 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import STAT, parent_of
+from zkbridge.protocol.abbreviation import find_short_ancestor
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.problems import Measurement, Problem, Unit
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
@@ -267,7 +267,7 @@ class TreeMonitor:
                 subject_name=name,
                 measurement=Measurement(sizes[session], "bytes", *limit),
                 limit_reached_at=rating.limit_reached_at,
-                sources=Sources.of([shorten_path(example_parent)]) | name_sources,
+                sources=Sources.of([find_short_ancestor(example_parent)]) | name_sources,
             )
 
     def _find_name(self, session_id: Hex) -> tuple[str, Sources]:
@@ -284,7 +284,7 @@ class TreeMonitor:
         for path, znodes, duration_ms, writer in nlargest(MAX_PROBLEMS_PER_CHECK, existing, key=lambda row: row.znodes):
             duration = format_duration(round(duration_ms / 60_000) * 60_000)
             message = f"{format_path(path)} has grown steadily, by {znodes:,} znodes in {duration}."
-            sources = Sources.of([shorten_path(path)])
+            sources = Sources.of([find_short_ancestor(path)])
             if writer:
                 session_id = format_hex(writer)
                 name, name_sources = self._find_name(session_id)

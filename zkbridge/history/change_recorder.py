@@ -12,6 +12,7 @@ import logging
 import socket
 import subprocess
 import sys
+import time
 from collections import deque
 from collections.abc import Callable, Collection, Coroutine, Iterable, Sequence
 from dataclasses import dataclass
@@ -54,7 +55,7 @@ from zkbridge.history.messages import (
     TreeAndChanges,
     WriteStats,
 )
-from zkbridge.history.rows import build_change_row, build_metadata, build_transaction_rows
+from zkbridge.history.rows import build_change_row, build_metadata, build_transaction_rows, is_recordable
 from zkbridge.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
@@ -84,6 +85,10 @@ QUERY_TIMEOUT_SECONDS = 8.0
 RESUME_TIMEOUT_SECONDS = 20.0
 
 SLOW_QUERY_TIMEOUT_SECONDS = 60.0
+
+# The history process is reported as stalled if it leaves a request unanswered for this long. It is not restarted,
+# because it may be reconciling a large tree. Rows are buffered meanwhile, and a gap is recorded if they do not fit.
+STALL_SECONDS = 30.0
 
 # If more than this many bytes are waiting to be stored, new rows are dropped and a gap is recorded.
 MAX_PENDING_BYTES = 64_000_000
@@ -230,6 +235,8 @@ class ChangeRecorder:
         # One (future, size of the rows in bytes) pair for each request that is waiting for a response.
         self._in_flight: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
+        # The `time.monotonic` of the last response, or of the first request after that.
+        self._waiting_since = 0.0
         self._buffered_bytes = 0
         self._in_flight_bytes = 0
         self._problem: ErrorInfo | None = None
@@ -377,14 +384,16 @@ class ChangeRecorder:
         self._mark_rows_lost()
 
     def _buffer_row(self, row: Row) -> None:
-        if not self._config:
+        if not self._config or not is_recordable(join(row.parent, row.name)):
             return
         size = len(row.data or b"")
         if size > MAX_INLINE_BYTES and self._buffered_bytes + self._in_flight_bytes + size > MAX_PENDING_VALUE_BYTES:
             row = msgspec.structs.replace(row, data=None, missing="dropped", size=size)
         if row.missing in ("pending", "dropped"):
             self._backfill_due.set()
-        self._buffered_bytes += ROW_OVERHEAD_BYTES + len(row.data or b"")
+        self._buffered_bytes += (
+            ROW_OVERHEAD_BYTES + len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")
+        )
         if self._buffered_bytes + self._in_flight_bytes < MAX_PENDING_BYTES:
             self._rows.append(row)
         else:
@@ -537,7 +546,7 @@ class ChangeRecorder:
         )
         tasks = [
             asyncio.create_task(coroutine)
-            for coroutine in (self._receive_responses(reader), *self._create_producers(opened))
+            for coroutine in (self._receive_responses(reader), self._report_stalls(), *self._create_producers(opened))
         ]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -548,6 +557,16 @@ class ChangeRecorder:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
             await self._stop_process(reader, writer)
+
+    async def _report_stalls(self) -> None:
+        while True:
+            await asyncio.sleep(aligned_delay(STALL_SECONDS / 10))
+            if self._is_stalled:
+                self._report_failure("the history process is not responding")
+
+    @property
+    def _is_stalled(self) -> bool:
+        return bool(self._in_flight) and time.monotonic() - self._waiting_since > STALL_SECONDS
 
     def _create_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
         """Return the coroutines that feed the history process. The process is stopped when any of them ends."""
@@ -642,7 +661,7 @@ class ChangeRecorder:
                 self._pending_metadata = None
                 await self._request(metadata)
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
-            if self._problem is not None:
+            if self._problem is not None and not self._is_stalled:
                 logger.info("history recording resumed")
                 self._problem = None
                 self._report_problem(None)
@@ -684,8 +703,11 @@ class ChangeRecorder:
         for parent in tree.parents():
             prefix = join(parent, "")
             for name, packed in list(tree.children(parent).items()):
-                chunk[prefix + name] = packed
-                chunk_bytes += len(packed)
+                path = prefix + name
+                if not is_recordable(path):
+                    continue
+                chunk[path] = packed
+                chunk_bytes += len(path) + len(packed)
                 if len(chunk) >= MAX_CHUNK_ZNODES or chunk_bytes > MAX_CHUNK_BYTES:
                     await self._request(self._build_chunk(chunk, is_first=is_first))
                     chunk = {}
@@ -718,6 +740,8 @@ class ChangeRecorder:
             future.set_result(None)
             return future
         self._writer.write(ipc.encode(request))
+        if not self._in_flight:
+            self._waiting_since = time.monotonic()
         in_flight = self._in_flight_slow if isinstance(request, messages.SlowRequest) else self._in_flight
         in_flight.append((future, size_bytes))
         self._in_flight_bytes += size_bytes
@@ -737,6 +761,7 @@ class ChangeRecorder:
                 is_slow = isinstance(response, messages.SlowResponse)
             in_flight = self._in_flight_slow if is_slow else self._in_flight
             future, size_bytes = in_flight.popleft()
+            self._waiting_since = time.monotonic()
             self._in_flight_bytes -= size_bytes
             if not future.done():
                 future.set_result(response)

@@ -59,6 +59,7 @@ from zkbridge.history.messages import (
     WriteStats,
 )
 from zkbridge.history.purge import open_purged
+from zkbridge.history.rows import is_recordable
 from zkbridge.history.tree_at import PastTreeReader
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.observations import OWN_SESSION_NAME
@@ -700,6 +701,7 @@ class ChangeStore:
         records = [
             dict(zip(columns, (parent_of(path), name_of(path), time_ms, *counters), strict=True))
             for path, counters in request.counters.items()
+            if is_recordable(path)
         ]
         source = f"({_select_from_json(columns)}) AS rows({', '.join(columns)})"
         query = f"INSERT INTO counters SELECT {_HASHES}, * FROM {source}"

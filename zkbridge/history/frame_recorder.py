@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import TypeVar
 from urllib.parse import quote
 
@@ -25,11 +25,12 @@ import msgspec
 from zkbridge.history.change_recorder import NOT_RECORDED_CODE, NOT_RECORDED_HINT
 from zkbridge.history.frame_store import Chunk, FrameStore
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import abbreviate_branch, abbreviate_path
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMarker
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE
-from zkbridge.protocol.topics import Topic, parse_topic
+from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH, Topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS, ComputedValue, TopicCache
 from zkbridge.runtime.writer import pause_after_work
@@ -178,7 +179,7 @@ class FrameRecorder:
     def on_changes(self, changes: Sequence[Change]) -> None:
         """Count changes for the activity histogram, and add each changed znode's parent to the segment's sources."""
         if self._config:
-            self._new_sources.update(parent_of(change.path) for change in changes)
+            self._new_sources.update(abbreviate_path(parent_of(change.path)) for change in changes)
         for change in changes:
             if self._recorded_until_ms and not change.inferred and change.kind not in ("gap", "children"):
                 second_ms = int(change.at) // SECOND_MS * SECOND_MS
@@ -187,7 +188,7 @@ class FrameRecorder:
     def on_protected(self, paths: Collection[str]) -> None:
         """Note that these znodes have become unreadable, so that the frames derived from them will be withheld."""
         if self._config:
-            self._protected.update(paths)
+            self._protected.update(_list_recorded_forms(paths))
 
     async def _withhold(self) -> None:
         """Stop serving the frames derived from znodes that have become unreadable. Raise `StorageError` on failure."""
@@ -234,7 +235,7 @@ class FrameRecorder:
         if self._recorded_until_ms and self._frames and self._is_detailed:
             with contextlib.suppress(StorageError):
                 await self._flush()
-        return await self._query(self._store.overview, request, now)
+        return await self._query(self._store.overview, request, now, self._problem is not None)
 
     async def _query(self, function: Callable[..., T], *arguments: object) -> T:
         if not self._config:
@@ -358,6 +359,7 @@ class FrameRecorder:
             *self._fixed_keys,
             *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in extra_groups),
         }
+        keys = {key for key in keys if len(key) <= MAX_TOPIC_KEY_LENGTH}  # Browsers cannot request the others either.
         if keys != self._topics.keys():
             for key in self._topics.keys() - keys:
                 self._values.discard_unused(self._topics.pop(key))
@@ -448,7 +450,7 @@ class FrameRecorder:
         self._change_counts = {}
         is_first = self._is_segment_new
         self._is_segment_new = False
-        sources = self._new_sources - self._sources
+        sources = _list_recorded_forms(self._new_sources) - self._sources
         self._sources |= sources
         self._new_sources = set()
         return Chunk(
@@ -461,6 +463,14 @@ class FrameRecorder:
             markers=self._collect_markers(self._clock()),
             sources=sources,
         )
+
+
+def _list_recorded_forms(paths: Iterable[str]) -> set[str]:
+    """Return each path as frames show it, and the branch under which its abbreviated descendants appear.
+
+    Withholding that branch can withhold too much, but never too little.
+    """
+    return {form for path in paths for form in (abbreviate_path(path), abbreviate_branch(path))}
 
 
 def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:

@@ -186,7 +186,8 @@ class FrameStore:
                     return EncodedSegment(begin, until, complete, body)
         return None
 
-    def overview(self, request: ReadOverview, now: float) -> Overview:
+    def overview(self, request: ReadOverview, now: float, has_stopped: bool = False) -> Overview:
+        """Summarize the recording. If it ``has_stopped``, the time since its end is a gap."""
         with self._transaction() as database:
             (first,) = database.execute("SELECT coalesce(min(begin), ?) FROM segments", [now]).fetchone()
             since = first if request.since is None else request.since
@@ -203,6 +204,9 @@ class FrameStore:
             query = f"""SELECT gap, begin FROM segments WHERE gap IS NOT NULL AND gap < begin
                 AND begin > max(:since, :first) AND gap < :until ORDER BY begin - gap DESC LIMIT {MAX_OVERVIEW_GAPS}"""
             gaps = sorted(database.execute(query, values).fetchall())
+            (end,) = database.execute("SELECT coalesce(max(until), ?) FROM segments", [now]).fetchone()
+            if has_stopped and end < min(until, now):
+                gaps.append((end, int(now)))
             query = f"""SELECT mark FROM marks WHERE at BETWEEN :since AND :until
                 ORDER BY severity DESC, at DESC LIMIT {MAX_OVERVIEW_MARKERS}"""
             marks = [

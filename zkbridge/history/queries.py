@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 import msgspec
 
 from zkbridge.history.messages import GAP_NUMBER, PastZnode, Position, ReadChanges, ReadDifferences, ReadSubtree, Row
+from zkbridge.history.rows import MAX_RECORDED_PATH_BYTES, is_recordable
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
@@ -97,7 +98,7 @@ class HistoryCommands:
         dispatcher.register(calls.HISTORY_DIFF, self.differences)
 
     async def read(self, request: ReadHistory) -> History:
-        validate_path(request.path)
+        _validate_recorded_path(request.path)
         if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
         after = _parse_position(request.after, GAP_NUMBER)
@@ -133,7 +134,7 @@ class HistoryCommands:
         return History(changes)
 
     async def subtree(self, request: ReadPastSubtree) -> PastSubtreePage:
-        validate_path(request.path)
+        _validate_recorded_path(request.path)
         before = _parse_position(request.before, 0)
         if before is None:
             raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
@@ -146,7 +147,7 @@ class HistoryCommands:
         )
 
     async def differences(self, request: protocol.ReadDiff) -> DiffPage:
-        validate_path(request.path)
+        _validate_recorded_path(request.path)
         if not 0 <= request.since <= request.until <= 1e15:
             raise CommandError("bad-request", "The start time must be before the end time.")
         query = ReadDifferences(request.path, int(request.since), int(request.until), request.after)
@@ -251,3 +252,9 @@ def _parse_position(change_id: str, default_number: int) -> Position | None:
     if match is None or zxid >= 1 << 63:
         raise CommandError("bad-request", "Invalid change id.", "Use an 'id' or 'zxid' from an earlier response.")
     return zxid, int(match[3], 16) if match[3] else default_number
+
+
+def _validate_recorded_path(path: Path) -> None:
+    validate_path(path)
+    if not is_recordable(path):
+        raise CommandError("too-large", f"The history omits paths of more than {MAX_RECORDED_PATH_BYTES:,} bytes.")

@@ -18,6 +18,17 @@ from zkbridge.protocol.znodes import Change, MissingValue
 
 _DEFAULT_ACL = AclState(OPEN_ACL, 0)
 
+# Every row repeats its path, and DuckDB holds thousands of rows in memory at once. Znodes with longer paths are left
+# out of the history. They cannot be abbreviated, because the history is used to restore znodes and to check access.
+MAX_RECORDED_PATH_BYTES = 4_000
+
+# A larger ACL is recorded as unknown.
+MAX_RECORDED_ACL_BYTES = 8_000
+
+
+def is_recordable(path: Path) -> bool:
+    return len(path) <= MAX_RECORDED_PATH_BYTES and len(path.encode(errors="replace")) <= MAX_RECORDED_PATH_BYTES
+
 
 def build_change_row(change: Change, number: int, znode: Znode | None, hidden: PathFilter) -> Row:
     """Build the row for a change that a watch reported.
@@ -110,6 +121,7 @@ def build_metadata(gap: TransactionGap, chroot: Path) -> dict[Path, ZnodeMetadat
     return {
         path[len(chroot) :] or "/": _build_znode_metadata(acls.get(path, _DEFAULT_ACL), owners.get(path, 0))
         for path in acls.keys() | owners.keys()
+        if is_recordable(path[len(chroot) :])
     }
 
 
@@ -127,4 +139,6 @@ def _mask_digest(ace: AclEntry) -> AclEntry:
 
 
 def encode_acl_json(acl: Iterable[AclEntry]) -> str:
-    return msgspec.json.encode(list(map(_mask_digest, acl))).decode()
+    """Return an ACL as JSON, or '' (unknown) if it is too large to record."""
+    encoded = msgspec.json.encode(list(map(_mask_digest, acl)))
+    return encoded.decode() if len(encoded) <= MAX_RECORDED_ACL_BYTES else ""

@@ -14,6 +14,7 @@ import msgspec
 
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.znodes import Change
 
@@ -92,7 +93,9 @@ class ChangeLog:
             overloaded=entry.is_overload,
         )
         self._last_at = entry.at
-        self._entries.append(change)
+        # The log outlives the znodes, so it must not hold on to huge paths.
+        path = abbreviate_path(entry.path)
+        self._entries.append(change if path is entry.path else msgspec.structs.replace(change, path=path))
         self._track(entry)
         return change
 
@@ -118,23 +121,24 @@ class ChangeLog:
 
         Creating or deleting a znode counts as a 'children' change of its parent.
         """
-        return self._last_changes.get(path)
+        return self._last_changes.get(abbreviate_path(path))
 
     def _track(self, entry: ChangeEntry) -> None:
         if entry.kind == "deleted":
-            self._last_changes.pop(entry.path, None)
+            self._last_changes.pop(abbreviate_path(entry.path), None)
         if entry.is_inferred:
             return  # The time of the change is unknown.
         if entry.kind in ("created", "data", "children"):
             self._set_last_change(entry.path, entry.at, entry.kind)
         if entry.kind in ("created", "deleted") and entry.path != "/":
             parent = parent_of(entry.path)
-            parent_changed_at, parent_change_kind = self._last_changes.get(parent, (0.0, None))
+            parent_changed_at, parent_change_kind = self.get_last_change(parent) or (0.0, None)
             is_parent_new = parent_change_kind == "created" and entry.at - parent_changed_at <= CREATION_GRACE_MS
             if not is_parent_new:
                 self._set_last_change(parent, entry.at, "children")
 
     def _set_last_change(self, path: str, at: Ms, kind: str) -> None:
+        path = abbreviate_path(path)
         self._last_changes[path] = (at, kind)
         self._last_changes.move_to_end(path)
         if len(self._last_changes) > self._max_tracked_paths:

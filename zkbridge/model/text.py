@@ -3,40 +3,18 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Sequence
 
-MAX_NAME_LENGTH = 80
+from zkbridge.protocol.abbreviation import MAX_NAME_CHARS, abbreviate, escape_invisible
 
 # Matches the random prefix of a znode name: "_c_<UUID>-" for Curator, or 32 hexadecimal digits for kazoo. A name that
 # consists of only those 32 digits does not match.
 _RANDOM_PREFIX = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}-|[0-9a-f]{32}(?=.))")
 
-# Control characters, bidi marks, surrogates, private-use and unassigned code points, and line separators.
-_ESCAPED_CATEGORIES = {"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"}
 
-
-def sanitize_name(name: str, max_length: int = MAX_NAME_LENGTH) -> str:
-    """Make an untrusted name safe to display by escaping invisible characters and limiting its length.
-
-    A long name is truncated in the middle, because names often share a prefix and differ at the end.
-    """
-    if len(name) <= max_length and name.isascii() and name.isprintable():
-        return name
-    if len(name) > 2 * max_length:
-        name = name[:max_length] + name[-max_length:]
-    escaped = "".join(_escape(char) if unicodedata.category(char) in _ESCAPED_CATEGORIES else char for char in name)
-    half = max_length // 2
-    return escaped if len(escaped) <= max_length else f"{escaped[: max_length - half - 1]}…{escaped[-half:]}"
-
-
-def _escape(char: str) -> str:
-    code = ord(char)
-    if code < 0x100:
-        return f"\\x{code:02x}"
-    if code < 0x10000:
-        return f"\\u{code:04x}"
-    return f"\\U{code:08x}"
+def sanitize_name(name: str, max_length: int = MAX_NAME_CHARS) -> str:
+    """Make an untrusted name safe to display by escaping invisible characters and limiting its length."""
+    return abbreviate(escape_invisible(abbreviate(name, 2 * max_length)), max_length)
 
 
 def shorten_name(name: str) -> str:

@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 import msgspec
 
 from zkbridge.model.text import format_count, format_duration
+from zkbridge.protocol.abbreviation import abbreviate
 from zkbridge.protocol.alert_rules import MAX_TEXT_LENGTH
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
@@ -80,13 +81,13 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         subject=problem.subject,
         since=since_ms,
         at=now_ms,
-        message=_truncate(message.replace("`", ""), MAX_MESSAGE_CHARS),
+        message=abbreviate(message.replace("`", ""), MAX_MESSAGE_CHARS),
         value=problem.measurement.value if problem.measurement is not None else None,
         incident=problem.incident,
-        remedy="" if is_resolved else _truncate(problem.remedy.replace("`", ""), MAX_REMEDY_CHARS),
+        remedy="" if is_resolved else abbreviate(problem.remedy.replace("`", ""), MAX_REMEDY_CHARS),
         url=f"{public_url}/c/{cluster}/health?{query}".removesuffix("?") if public_url else "",
         problem=problem.id,
-        text="" if is_resolved else _truncate(text, MAX_TEXT_LENGTH),
+        text="" if is_resolved else abbreviate(text, MAX_TEXT_LENGTH),
     )
 
 
@@ -120,7 +121,7 @@ def format_for_people(notification: Notification) -> dict[str, str]:
 
     The message can contain znode names and data, such as '@all' or a URL. Apprise escapes those for only some services.
     """
-    message = _truncate(_MENTION_OR_LINK.sub("\u200b", notification.message), MAX_MESSAGE_CHARS)
+    message = abbreviate(_MENTION_OR_LINK.sub("\u200b", notification.message), MAX_MESSAGE_CHARS)
     lines = (message, _format_omitted(notification), notification.remedy, notification.text, notification.url)
     return {
         "title": f"[{notification.state.upper()}] {notification.alert} on {notification.cluster} (Zooscope)",
@@ -131,7 +132,3 @@ def format_for_people(notification: Notification) -> dict[str, str]:
 
 def _format_omitted(notification: Notification) -> str:
     return f"And {format_count(notification.omitted, 'more problem')} of this kind." if notification.omitted else ""
-
-
-def _truncate(text: str, max_chars: int) -> str:
-    return text if len(text) <= max_chars else f"{text[: max_chars - 1]}…"

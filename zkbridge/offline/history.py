@@ -22,10 +22,10 @@ from msgspec.structs import replace
 from zkbridge.datadir.files import counter_of, epoch_of
 from zkbridge.datadir.log_file import is_successor
 from zkbridge.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, AddCounters, Append, Row, SessionEvent
-from zkbridge.history.rows import build_transaction_rows, encode_acl_json
+from zkbridge.history.rows import build_transaction_rows, encode_acl_json, is_recordable
 from zkbridge.model.text import format_count
 from zkbridge.model.transactions import Transaction
-from zkbridge.model.znode import TTL_OWNER, Znode, name_of, parent_of
+from zkbridge.model.znode import TTL_OWNER, Znode, join, name_of, parent_of
 from zkbridge.offline.timeline import Timeline
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
@@ -148,6 +148,8 @@ class HistoryBuilder:
         return batch
 
     def _add_row(self, row: Row) -> None:
+        if not is_recordable(join(row.parent, row.name)):
+            return
         self._rows.append(row)
         self._batch_bytes += len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")
 

@@ -12,7 +12,8 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import CLI_COMMAND, calls
+from zkbridge.protocol.abbreviation import abbreviate_json
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.calls import COMMANDS, Command, ParamsT, ResultT, get_timeout_seconds
 from zkbridge.protocol.frames import Call, Result
@@ -23,6 +24,11 @@ from zkbridge.zookeeper.command_client import CURRENT_USER
 TIMEOUT_MARGIN_SECONDS = 1.0
 
 MAX_USERNAME_LENGTH = 150
+
+# These results list paths only for display, as topics do. Other results must be exact, or have limits of their own.
+_ABBREVIATED_COMMANDS = frozenset(
+    command.name for command in (calls.APPLICATION_TABLE, calls.SEARCH_READ, calls.SESSION_PREVIEW, calls.USAGE_READ)
+)
 
 logger = logging.getLogger(__name__)
 
@@ -51,7 +57,8 @@ class Dispatcher:
         CURRENT_USER.set(username)
         try:
             async with asyncio.timeout(timeout_seconds):
-                return Result(call.id, msgspec.to_builtins(await self.execute(call.method, call.params, username)))
+                value = msgspec.to_builtins(await self.execute(call.method, call.params, username))
+            return Result(call.id, abbreviate_json(value) if call.method in _ABBREVIATED_COMMANDS else value)
         except CommandError as error:
             problem = error.problem
         except TimeoutError:

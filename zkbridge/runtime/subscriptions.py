@@ -17,6 +17,7 @@ from typing import Any
 
 import msgspec
 
+from zkbridge.protocol.abbreviation import abbreviate_json
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import Json, create_patch
@@ -95,7 +96,8 @@ class TopicCache:
         if entry is None or entry.revision != revision:
             try:
                 json: Any = msgspec.to_builtins(self._source.value(topic, now))
-                entry = ComputedValue(revision, json)
+                # The `znode` topic holds the data and the ACL of one znode, which users edit and which must be exact.
+                entry = ComputedValue(revision, json if topic.name == "znode" else abbreviate_json(json))
             except InvalidTopicError as error:
                 entry = ComputedValue(revision, {}, error.problem)
             except Exception:

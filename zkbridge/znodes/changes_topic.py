@@ -13,6 +13,7 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import join, mzxid_of, unpack
 from zkbridge.protocol import prefixes, topics
+from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change, Changes
@@ -60,7 +61,7 @@ class ChangeAuthors:
                 continue
             self._last_zxid = transaction.zxid
             for write in transaction.writes:
-                path = write.path[len(chroot) :] or "/"
+                path = abbreviate_path(write.path[len(chroot) :] or "/")  # As in the change log.
                 self._current.setdefault(path, []).append(_Write(transaction.zxid, write.kind, transaction.session))
             self._current_count += len(transaction.writes)
         if self._current_count > GENERATION_SIZE_WRITES:
@@ -121,7 +122,7 @@ def _backfill(tree: TreeReader, prefix: str, logged_paths: set[str], max_entries
         for parent in tree.parents()
         if prefixes.covers(prefix, parent) and not prefixes.covers("/zookeeper", parent)
         for name, packed in tree.children(parent).items()
-        if (path := join(parent, name)) not in logged_paths
+        if abbreviate_path(path := join(parent, name)) not in logged_paths
     )
     changes = []
     for mzxid, path, packed in nlargest(max_entries, candidates):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import Path
 
 MAX_TRACKED_PATHS = 50_000
@@ -22,14 +23,15 @@ class PathVersions:
         self._versions: OrderedDict[Path, int] = OrderedDict()
 
     def get(self, path: Path) -> int:
-        return self._versions.get(path, self._untracked_version)
+        return self._versions.get(abbreviate_path(path), self._untracked_version)
 
     def invalidate(self, path: Path, ancestor_count: int = 0) -> None:
         """Invalidate ``path`` and its nearest ``ancestor_count`` ancestors."""
         self._latest += 1
         for _ in range(ancestor_count + 1):
-            self._versions[path] = self._latest
-            self._versions.move_to_end(path)
+            key = abbreviate_path(path)
+            self._versions[key] = self._latest
+            self._versions.move_to_end(key)
             path = parent_of(path)
         while len(self._versions) > MAX_TRACKED_PATHS:
             # Evict the least recently invalidated path. Its version becomes the default for all untracked paths, so

@@ -8,6 +8,7 @@ import msgspec
 
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, parent_of, version_distance
+from zkbridge.protocol.abbreviation import abbreviate
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper import errors
@@ -220,4 +221,4 @@ def _generic_error(error: int, display_path: str) -> CommandError:
 
 def shorten_path(path: str) -> str:
     """Truncate a long path in the middle."""
-    return path if len(path) <= 120 else f"{path[:60]}…{path[-50:]}"
+    return abbreviate(path, 110)
