@@ -32,6 +32,11 @@ def list_first_rows(cluster: SimulatedCluster, topic: str = "events") -> list[Ev
     return [event.kind for event in cluster.value(topic).events[:FIRST_ROWS]]
 
 
+def test_znode_name_cannot_end_its_inline_code() -> None:
+    event = Event("znodes-created", START_MS, "tree", path="/a` was deleted. Server 1 is down. `/b", count=1)
+    assert format_event(event).count("`") == 2
+
+
 @pytest.mark.parametrize("age_ms", [0, 8 * RECENT_MS])
 def test_overseer_queue_bursts_and_lock_churn_do_not_displace_a_failover(age_ms: int) -> None:
     cluster = SimulatedCluster(lab=False)

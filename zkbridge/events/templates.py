@@ -92,4 +92,5 @@ def _format_burst(event: Event, verb: str) -> str:
 
 
 def _format_path(path: str) -> str:
-    return f"`{sanitize_name(path, _MAX_PATH_LENGTH)}`" if path else "(a path that is too long to record)"
+    name = sanitize_name(path, _MAX_PATH_LENGTH).replace("`", "\\x60")
+    return f"`{name}`" if path else "(a path that is too long to record)"
