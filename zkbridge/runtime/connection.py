@@ -153,6 +153,8 @@ class Connection:
 
     async def run(self) -> None:
         """Observe the cluster and send the input signals until canceled."""
+        # If the first health evaluation found no certificate, it would resolve a stored problem about it.
+        self._report_certificate()
         async with asyncio.TaskGroup() as group:
             group.create_task(self.session.run())
             group.create_task(self.mirror.run())
@@ -266,10 +268,13 @@ class Connection:
         self._inputs.session.send_robust(status, self.clock())
         self._log_session(status)
 
-    def _on_probes(self, probes: tuple[Probe, ...]) -> None:
+    def _report_certificate(self) -> None:
         tls = self.config.tls
         if tls is not None and tls.client_certificate is not None:
             self._inputs.client_certificate.send_robust(tls.client_certificate)
+
+    def _on_probes(self, probes: tuple[Probe, ...]) -> None:
+        self._report_certificate()
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
 

@@ -6,6 +6,7 @@ problem disappears.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import resource
 import shutil
@@ -30,10 +31,14 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wa
 from tests.support.mirror_harness import clock
 from tests.support.secured_server import secured_server
 from tests.zookeeper.certificates import CertificateAuthority
+from zkbridge.bridge import Features
 from zkbridge.health import server_faults
 from zkbridge.lab.servers import HOST
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import ServerMetricsReport, format_hex
 from zkbridge.protocol.clusters import Tls
+from zkbridge.runtime.connection import Connection, ConnectionConfig
+from zkbridge.runtime.context import Context
 from zkbridge.zookeeper import multi_read, server_metrics, server_settings
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.server_metrics import MetricsReader
@@ -261,6 +266,24 @@ def test_expiring_certificates_are_reported_until_they_are_renewed(tmp_path: Pat
         observer.wait_until_passed("certificate-expiry")
         authority.issue("zooscope", lifetime=timedelta(days=90), validity=timedelta(days=365))
         observer.wait_until_passed("client-certificate-expiry")
+
+
+async def test_first_evaluation_checks_the_client_certificate(tmp_path: Path) -> None:
+    """Otherwise, a restart would resolve the problem, because its check would seem to have been removed."""
+    authority = CertificateAuthority(tmp_path)
+    tls = TlsContext(Tls(str(authority.ca), *map(str, authority.issue("zooscope"))))
+    features = Features(Context("tested", clock()))
+    evaluations: asyncio.Queue[list[str]] = asyncio.Queue()
+    features.health.evaluated.connect(lambda problems, _: evaluations.put_nowait([item.check for item in problems]))
+    with socket.create_server((HOST, 0)) as silent:
+        config = ConnectionConfig(parse_connect_string(f"{HOST}:{silent.getsockname()[1]}"), tls)
+        connection = Connection(features.context, config, clock)
+        running = asyncio.create_task(connection.run())
+        first = await evaluations.get()
+        running.cancel()
+        await asyncio.wait([running])
+        await connection.close()
+    assert "client-certificate-expiry" in first
 
 
 def test_settings_mismatch_is_reported_until_the_settings_agree(make_ensemble: Factory) -> None:
