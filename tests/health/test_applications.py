@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from tests.applications.cases import A, B
 from tests.applications.test_solr import make_state
@@ -101,3 +102,17 @@ async def test_restart_does_not_resolve_an_application_that_can_no_longer_be_rec
         assert [(kept.id, bool(kept.unconfirmed_since)) for kept in wait(second, 20)] == [(problem.id, True)]
         second.delete("/services/api")
         assert not wait(second, 12)
+
+
+@pytest.mark.parametrize("collection_count", [50, 400])
+def test_event_of_a_large_application_keeps_the_text_of_its_problem(collection_count: int) -> None:
+    servers = SimulatedServers()
+    start_solr(servers)
+    for number in range(collection_count):
+        servers.put(
+            f"/solr/collections/{number:060}/state.json", make_state("").replace(b"products", b"%060d" % number)
+        )
+    servers.run(2, 16_000)
+    (problem,) = servers.health.problems
+    (event,) = (event for event in servers.value("events").events if event.kind == "problem-started")
+    assert event.problem == problem.id and event.detail[:100] == problem.message[:100]

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
-from zkbridge.health.check import Check, CheckResult, are_sources_small, format_path
+from zkbridge.health.check import Check, CheckResult, format_path
 from zkbridge.health.tree_monitor import explain_unusable_tree
 from zkbridge.model.text import format_count
 from zkbridge.model.visibility import Visibility
@@ -103,4 +103,4 @@ class ApplicationMonitor:
         data = self._applications.detector.get_data_sources(group.path)
         data = {path for path in data if self._visibility.access(path).shows_data}
         sources = Sources.of([group.path, *names.values()], data) | (group.sources or Sources())
-        return sources if are_sources_small(sources) else None
+        return sources if sources.is_small else None

@@ -9,7 +9,7 @@ from typing import Protocol
 
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import join
-from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS, find_short_ancestor, format_hash
+from zkbridge.protocol.abbreviation import find_short_ancestor, format_hash
 from zkbridge.protocol.base import Ms, Path, Sources
 from zkbridge.protocol.problems import Measurement, Problem, ScanName, Severity, SubjectKind
 
@@ -36,7 +36,6 @@ WHITELIST_LINE = "4lw.commands.whitelist=srvr,mntr,conf,cons,wchs,wchp,ruok"
 
 # Problems must stay small, because they are rebuilt every second and copied into incidents and events.
 MAX_TEXT_CHARS = 2_000
-MAX_SOURCES = 200
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
 _LIMIT_SOURCES = {
@@ -44,15 +43,6 @@ _LIMIT_SOURCES = {
     "configured": " (configured)",
     "assumed": " (assumed to be the default)",
 }
-
-
-def are_sources_small(sources: Sources) -> bool:
-    """Return whether a problem may carry ``sources``. If not, it must omit the text that is derived from them.
-
-    Shortening the paths instead would let that text pass a visibility check that it should fail.
-    """
-    paths = [*sources.paths, *sources.data]
-    return len(paths) <= MAX_SOURCES and all(len(path) <= MAX_ANCESTOR_CHARS for path in paths)
 
 
 def format_path(path: Path) -> str:

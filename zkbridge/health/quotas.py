@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from zkbridge.health.check import CheckResult, are_sources_small, format_path
+from zkbridge.health.check import CheckResult, format_path
 from zkbridge.health.thresholds import Thresholds
 from zkbridge.health.tree_checks import QUOTA
 from zkbridge.health.tree_index import QUOTA_LIMITS_NAME, QuotaUsage
@@ -61,7 +61,7 @@ class QuotaCheck:
                 value, limit, unit = usages[root]
                 amount = format_count(value, "znode") if unit == "count" else f"{format_count(value, 'byte')} of data"
                 sources = Sources.of([root], data=[_get_limits_path(root)])
-                if are_sources_small(sources):
+                if sources.is_small:
                     problem = QUOTA.build_problem(
                         rating.severity,
                         root,

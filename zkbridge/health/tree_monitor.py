@@ -12,7 +12,6 @@ from zkbridge.health.check import (
     MAX_PROBLEMS_PER_CHECK,
     Check,
     CheckResult,
-    are_sources_small,
     format_path,
 )
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
@@ -272,7 +271,7 @@ class TreeMonitor:
 
     def _find_name(self, session_id: Hex) -> tuple[str, Sources]:
         sources = self._get_name_sources(session_id)
-        return (self._get_session_name(session_id), sources) if are_sources_small(sources) else ("", Sources())
+        return (self._get_session_name(session_id), sources) if sources.is_small else ("", Sources())
 
     def _check_growth(self, now_ms: Ms) -> CheckResult:
         self._growth.sample(now_ms)

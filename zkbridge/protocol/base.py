@@ -48,8 +48,12 @@ class Sources(Message, frozen=True):
 
     @property
     def is_small(self) -> bool:
-        """Whether the paths are short enough to store with each of many records. One path can be a megabyte long."""
-        return sum(map(len, (*self.paths, *self.data))) <= 4_000
+        """Whether the paths are short enough to store with each of many records. One path can be a megabyte long.
+
+        If not, the record must omit the text that is derived from them. Shortening the paths instead would let that
+        text pass a visibility check that it should fail.
+        """
+        return sum(map(len, (*self.paths, *self.data))) <= 10_000
 
     def __or__(self, other: Sources) -> Sources:
         return Sources.of((*self.paths, *other.paths), (*self.data, *other.data), (*self.sessions, *other.sessions))
