@@ -10,6 +10,7 @@ import pytest
 from tests.applications.cases import A, B
 from tests.applications.test_solr import make_state
 from tests.health.simulated_servers import SimulatedServers, persist_health
+from zkbridge.health.applications import APPLICATION
 from zkbridge.health.report import MAX_LISTED_PROBLEMS
 from zkbridge.protocol.problems import Problem
 
@@ -116,3 +117,18 @@ def test_event_of_a_large_application_keeps_the_text_of_its_problem(collection_c
     (problem,) = servers.health.problems
     (event,) = (event for event in servers.value("events").events if event.kind == "problem-started")
     assert event.problem == problem.id and event.detail[:100] == problem.message[:100]
+
+
+def test_problem_is_rebuilt_only_if_its_application_changes() -> None:
+    servers = SimulatedServers()
+    start_solr(servers)
+    servers.delete("/solr/live_nodes/b:8983_solr")
+
+    def evaluate() -> Problem:
+        servers.run(2)
+        return next(result.problems[0] for result in servers.features.health.results if result.check is APPLICATION)
+
+    first = evaluate()
+    assert evaluate() is first
+    servers.put(f"/solr/{STATE}", make_state(""))
+    assert (first.severity, evaluate().severity) == ("warning", "critical")

@@ -43,10 +43,15 @@ class ApplicationMonitor:
         self._context = context
         self._applications = applications
         self._visibility = Visibility(context.hidden, context.tree)
+        # By path, the latest problem of each application, with the group and the data sources that it was built from.
+        self._built: dict[Path, tuple[Group, set[Path], Problem]] = {}
+        # A problem's sources depend on what is visible.
+        context.inputs.revocation.connect(lambda revocation, now_ms: self._built.clear())
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         tree = self._context.tree
         if reason := explain_unusable_tree(self._context):
+            self._built.clear()
             yield CheckResult(APPLICATION, skip_reason=reason)
             return
         groups = {
@@ -67,14 +72,22 @@ class ApplicationMonitor:
             # After a restart, an application without members may leave nothing to recognize it by.
             return path in tree and path not in recognized
 
+        self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
         yield CheckResult(
             APPLICATION,
-            [self._build_problem(group) for group in groups.values() if group.problems],
+            [problem for *_, problem in self._built.values()],
             reason,
             is_partial=True,
             unchecked_subjects=incomplete,
             is_unknown_subject=is_unrecognized,
         )
+
+    def _build_if_changed(self, group: Group) -> tuple[Group, set[Path], Problem]:
+        data_sources = self._applications.detector.get_data_sources(group.path)
+        built = self._built.get(group.path)
+        if built is not None and built[:2] == (group, data_sources):
+            return built
+        return group, set(data_sources), self._build_problem(group)
 
     def _build_problem(self, group: Group) -> Problem:
         severity: Severity = "critical" if group.state == "critical" else "warning"
