@@ -188,3 +188,11 @@ def test_acls_are_rechecked_for_routine_events_that_displace_old_ones() -> None:
     report(cluster, "member-left", sources=Sources(["/app/member"]))
     assert "member-left" in list_first_rows(cluster)
     assert "/app" in cluster.topics.get_revealed_paths(parse_topic("events"))
+
+
+def test_continuing_burst_stays_below_a_later_failover() -> None:
+    cluster = SimulatedCluster(lab=False)
+    started_at = cluster.now
+    report(cluster, "leader-elected", server="3")
+    report(cluster, "znodes-changed", path="/status", earliest=started_at, count=2)
+    assert list_first_rows(cluster)[:2] == ["leader-elected", "znodes-changed"]

@@ -138,7 +138,7 @@ class EventLog:
         displaceable_rows = min(MAX_DISPLACED_ROWS, FIRST_ROWS - sum(map(is_recent, notable)))
         routine_rows = max(0, displaceable_rows, FIRST_ROWS - len(notable))
         routine.sort(key=lambda event: (event.kind not in BURST_KINDS and is_recent(event), event.at), reverse=True)
-        feed = sorted((*notable, *routine[:routine_rows]), key=_get_order, reverse=True)[:FEED_ROWS]
+        feed = sorted((*notable, *routine[:routine_rows]), key=_get_feed_order, reverse=True)[:FEED_ROWS]
         return Events([_render(event) for event in feed], has_more=len(feed) < total)
 
     def _store(self, event: Event) -> None:
@@ -158,6 +158,11 @@ class EventLog:
 
 def _get_order(event: Event) -> tuple[Ms, str]:
     return event.at, event.id
+
+
+def _get_feed_order(event: Event) -> tuple[Ms, str]:
+    """Place a burst at its start. Otherwise, a steady writer would always have the first row."""
+    return (event.earliest or event.at) if event.kind in BURST_KINDS else event.at, event.id
 
 
 def _render(event: Event) -> Event:

@@ -23,6 +23,11 @@ export function isBurst({ kind }: Event): boolean {
   return ["znodes-created", "znodes-changed", "znodes-deleted", "acls-changed"].includes(kind);
 }
 
+/** Returns the time that an event is listed under. Like the bridge's feed, this places a burst at its start. */
+function getRowTime(event: Event): number {
+  return isBurst(event) ? (event.earliest ?? event.at) : event.at;
+}
+
 /** Returns "between 03:12:09 and 03:12:40" if only that much is known about the time of an event, and otherwise "". */
 export function formatInterval({ at, earliest = at }: Pick<Event, "at" | "earliest">, now: number): string {
   if (at - earliest < MIN_DISPLAYED_INTERVAL_MS) return "";
@@ -60,7 +65,7 @@ export class EventFeed extends AppComponent {
     }
     if (!this.feed.value) return html`<p class="events-note">${this.feed.problem?.message ?? "No data."}</p>`;
     const eventsById = new Map([...(this.log?.events ?? []), ...recent].map((event) => [event.id, event]));
-    const events = this.log ? [...eventsById.values()].sort((a, b) => b.at - a.at) : recent;
+    const events = this.log ? [...eventsById.values()].sort((a, b) => getRowTime(b) - getRowTime(a)) : recent;
     const hasMore = !this.view.playback && (this.log?.has_more ?? feedHasMore);
     const moreButton = html`<button class="text-link" @click=${this.loadMore}>Show more events</button>`;
     return html`<div class="event-feed">
@@ -94,7 +99,8 @@ export function renderEvents(host: AppComponent, events: readonly Event[]): Temp
 
 function renderRow(host: AppComponent, event: Event): TemplateResult {
   const { view } = host;
-  const { at, message = "" } = event;
+  const { message = "" } = event;
+  const at = getRowTime(event);
   const interval = formatInterval(event, view.now);
   return html`<li data-kind=${event.kind} data-burst=${isBurst(event)}>
     <time>${timeTravelLink(view, at, formatPointInTime(at, view.now))}</time>
