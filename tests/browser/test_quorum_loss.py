@@ -37,7 +37,7 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
         time.monotonic() - killed_at,
         BRIDGE_SESSION_TIMEOUT_SECONDS + 2,
     )
-    expect(operator.find(".slot-banner")).to_contain_text("No quorum")
+    expect(operator.find(".slot-banner")).to_contain_text("Outage since")
     initial_nodes = set(operator.nodes())
     operator.button("Add node").click()
     new_node = operator.wait_until("a node starts", lambda: set(operator.nodes()) - initial_nodes).pop()

@@ -18,7 +18,8 @@ const TITLES: Record<Exclude<ConnectionStatus["state"], "LIVE" | "DATA DIRECTORY
   // The bridge is the backend process that talks to ZooKeeper.
   "BRIDGE DOWN": "Bridge down",
   CONNECTING: "Connecting",
-  "NO QUORUM": "No quorum",
+  // The reason that follows says that there is no quorum.
+  "NO QUORUM": "Outage",
   STALE: "Stale data",
   "CATCHING UP": "Catching up",
   "READ-ONLY": "Read-only",

@@ -70,3 +70,9 @@ describe("after a loss of data", () => {
     expect((await mountBanner(health, view)).texts("button")).toEqual([]);
   });
 });
+
+it("says only once that there is no quorum", async () => {
+  const connection = { ...NO_QUORUM, reason: PROBLEMS.outage.message };
+  const page = await mountBanner(HEALTH_SAMPLES.unknown.health, { connection });
+  expect(page.text().match(/no quorum/gi)).toHaveLength(1);
+});
