@@ -37,7 +37,7 @@ class Commands:
             client,
             self._sessions,
             mirrored.tree,
-            lambda record: None,
+            lambda session, user, at_ms: None,
             mirrored.mirror.catch_up,
             lambda: ensemble.plan.members,
         )
