@@ -70,6 +70,7 @@ def requests_for(path: str) -> list[ApiRequest]:
                 "subtree/acls",
                 "export",
                 "download",
+                "events",
                 "history",
                 "history/sessions",
                 "history/stream",
