@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 
 from tests.support.ensemble import RunningEnsemble, wait_for
@@ -26,6 +27,7 @@ class LearnerHarness:
         ensemble: RunningEnsemble,
         *,
         max_replay_seconds: float = float("inf"),
+        max_snapshot_bytes: int = sys.maxsize,
         tls: TlsContext | None = None,
         on_items: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda items: None,
     ) -> None:
@@ -33,6 +35,7 @@ class LearnerHarness:
         self.problems: list[ErrorInfo | None] = []
         self._ensemble = ensemble
         self._leader = ""
+        self._max_snapshot_bytes = max_snapshot_bytes
         self.on_items = on_items
         self.learner = Learner(
             self._get_leader,
@@ -53,7 +56,10 @@ class LearnerHarness:
 
     @contextlib.asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        tasks = [asyncio.create_task(self.learner.run()), asyncio.create_task(self._poll_leader())]
+        tasks = [
+            asyncio.create_task(self.learner.run(self._max_snapshot_bytes)),
+            asyncio.create_task(self._poll_leader()),
+        ]
         try:
             yield
         finally:

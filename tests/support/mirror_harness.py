@@ -43,6 +43,7 @@ class MirrorHarness:
         preview_bytes: int,
         clock: Callable[[], float],
         learner_harness: LearnerHarness | None = None,
+        memory_limit_mb: int = 0,
         **session_options: Any,
     ) -> None:
         self.tree = Tree()
@@ -58,6 +59,7 @@ class MirrorHarness:
             self.log,
             clock,
             preview_bytes=preview_bytes,
+            memory_limit_mb=memory_limit_mb,
             hidden_parents=session_options.get("hidden", NO_FILTER).parents,
             stream=None if learner_harness is None else learner_harness.learner,
             may_read=LearnerHarness.may_read,

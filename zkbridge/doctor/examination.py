@@ -84,7 +84,7 @@ class Doctor:
     async def _examine(self, scans: Sequence[ScanName]) -> Health:
         connection_error = await self._wait_for_tree()
         await self._connection.poll_servers()
-        if connection_error is None:
+        if self.context.session.is_serving:
             for name in scans:
                 await self._scan(name)
             connection_error = await self._wait_for_tree()
@@ -107,6 +107,8 @@ class Doctor:
         znodes_read = 0
         advanced_at = read_system_clock()
         while not self.context.session.is_serving:
+            if self.context.session.state == "servers-only":  # A check reports the reason.
+                return None
             if self.context.session.znodes_read > znodes_read:
                 znodes_read = self.context.session.znodes_read
                 advanced_at = read_system_clock()

@@ -1,4 +1,4 @@
-"""Check Zooscope itself: whether it has a session, and whether it can store what it observes."""
+"""Check Zooscope itself: whether it has a session, whether the tree fits, and whether it can store what it observes."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from zkbridge.health.check import ENSEMBLE, ZOOSCOPE, Check, CheckResult
-from zkbridge.health.tree_monitor import LOADING_REASON
+from zkbridge.health.tree_monitor import LOADING_REASON, explain_unusable_tree
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.problems import Problem
-from zkbridge.protocol.status import DATA_LOSS_CODES
+from zkbridge.protocol.status import DATA_LOSS_CODES, TREE_TOO_LARGE
 from zkbridge.runtime.context import Context
 
 DISCONNECTED = Check(
@@ -22,6 +22,13 @@ DISCONNECTED = Check(
     # Long enough for an election, and for Zooscope to find out whether the whole ensemble is unavailable.
     pending_ms=30_000,
     recovery_ms=5_000,
+)
+TREE_SIZE = Check(
+    TREE_TOO_LARGE,
+    "Zooscope's memory",
+    "zooscope",
+    impact="Zooscope does not show, record or check znodes and applications.",
+    remedy="Raise `mirror_memory_mb`, or mirror a smaller part of the tree.",
 )
 STORAGE = Check(
     "storage",
@@ -42,16 +49,24 @@ class ZooscopeMonitor:
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         if not self._context.profile.is_data_directory:
             yield self._check_connection()
+            yield self._check_tree_size()
         # All stores share one directory, so a full disk is one problem.
         errors = [error for error in self._storage_errors.values() if error is not None]
         yield CheckResult(STORAGE, [_build_problem(STORAGE, error.message, error.hint) for error in errors[:1]])
+
+    def _check_tree_size(self) -> CheckResult:
+        error = self._context.session.problem
+        if error is not None and error.code == TREE_TOO_LARGE:
+            return CheckResult(TREE_SIZE, [_build_problem(TREE_SIZE, error.message, error.hint)])
+        is_loaded = self._context.session.is_serving
+        return CheckResult(TREE_SIZE, skip_reason="" if is_loaded else explain_unusable_tree(self._context))
 
     def _check_connection(self) -> CheckResult:
         session = self._context.session
         error = session.problem
         if session.state == "read-only":
             message = f"Zooscope is connected to {session.server}, which is read-only and may be out of date."
-        elif session.is_serving:
+        elif session.is_serving or (error is not None and error.code == TREE_TOO_LARGE):
             return CheckResult(DISCONNECTED)
         elif error is None and (session.state == "connecting" or session.znodes_read):
             return CheckResult(DISCONNECTED, skip_reason=LOADING_REASON)

@@ -15,6 +15,9 @@ the mirror starts a new walk.
 switch to the stream without missing or repeating a change, because a server sends events and replies in order. Events
 that arrive before a reply belong to transactions up to the reply's zxid, and events that arrive after it belong to
 later transactions. Switching back to watch mode always requires a walk.
+
+**Memory limit.** If the tree does not fit (see `zkbridge.mirror.memory`), the mirror stops reading and ignores changes.
+It keeps the session, and the last complete tree if there is one.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ from typing import Any
 from zkbridge.mirror.batch import Batch, affected_paths
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeEntry, ChangeLog
 from zkbridge.mirror.data_loss import detect_data_loss
+from zkbridge.mirror.memory import MemoryLimit
 from zkbridge.mirror.reader import PipelinedReader
 from zkbridge.mirror.reconcile import Reconciler, infer_gap_entries
 from zkbridge.mirror.self_check import SelfCheck
@@ -98,6 +102,7 @@ class Mirror:
 
     Args:
         preview_bytes: How much of each znode's data to keep.
+        memory_limit_mb: How much memory the tree may use, or 0 for a share of the available memory.
         hidden_parents: The znodes that may have hidden children (`zkbridge.model.hidden`).
         stream: The transaction stream that feeds `on_transactions`, or None to use only watches.
         may_read: Returns whether an ACL definitely grants Zooscope read access.
@@ -116,6 +121,7 @@ class Mirror:
         clock: Callable[[], Ms],
         *,
         preview_bytes: int = DEFAULT_PREVIEW_BYTES,
+        memory_limit_mb: int = 0,
         hidden_parents: Container[str] = (),
         stream: TransactionStream | None = None,
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
@@ -128,6 +134,7 @@ class Mirror:
         self.on_session = on_session
         self.config: str | None = None  # The text of /zookeeper/config, once it has been read.
         self.self_check = SelfCheck(tree)
+        self.memory = MemoryLimit(memory_limit_mb)
         self._session = session
         self._tree = tree
         self._log = changes
@@ -370,7 +377,7 @@ class Mirror:
     def event(self, event: WatchEvent) -> None:
         if event.path in ("", CONFIG_PATH):
             self._read_config()
-        if event.path and self._source is self._watches:
+        if event.path and self._source is self._watches and self.memory.problem is None:
             event = self._unlisted.mask(event)
             self._watches.add(event)
             if self._walk is not None:
@@ -382,6 +389,11 @@ class Mirror:
             self._state = TreeState.STALE
         if self._watches.gap_since is None and not self._uses_stream:
             self._watches.gap_since = self._session.last_received_at
+        self._cancel_work()
+        self._schedule_flush()  # Transactions from the stream can still be applied without a connection.
+        self._report_status()
+
+    def _cancel_work(self) -> None:
         if self._batch is not None:
             _call_all(self._batch.callbacks)
         self._walk = None
@@ -393,8 +405,6 @@ class Mirror:
         if self._flush_handle is not None:
             self._flush_handle.cancel()
             self._flush_handle = None
-        self._schedule_flush()  # Transactions from the stream can still be applied without a connection.
-        self._report_status()
 
     def on_problem_changed(self) -> None:
         self._report_status()
@@ -409,6 +419,34 @@ class Mirror:
         if self._check_reply(error):
             self._stream.on_synced()
             self._choose_source()
+
+    # The memory limit
+
+    def on_server_znode_count(self, count: int, *, is_all_mirrored: bool) -> None:
+        """Refuse a tree that cannot fit without reading it, and retry one that has shrunk.
+
+        Args:
+            is_all_mirrored: False if ``count`` includes znodes that are hidden or outside the chroot.
+        """
+        was_refused = self.memory.problem is not None
+        if was_refused and not self.memory.reconsider(count):
+            return
+        if is_all_mirrored and self._state is TreeState.EMPTY and not self.memory.admit_count(count):
+            self._stop_mirroring()
+        elif was_refused:
+            self._start_walk()
+
+    def _enforce_memory_limit(self) -> None:
+        if not self.memory.admit((self._walk or self._tree).estimated_bytes):
+            self._stop_mirroring()
+
+    def _stop_mirroring(self) -> None:
+        if self._state is TreeState.LIVE:
+            self._state = TreeState.STALE
+        self._watches.gap_since = self._watches.gap_since or self.current_as_of
+        self._switch_to_watches()
+        self._cancel_work()
+        self._report_status()
 
     # Switching between the sources
 
@@ -533,6 +571,7 @@ class Mirror:
         if update.paths_to_verify:
             self.self_check.request(update.paths_to_verify, lambda: None)
             self._start_self_check()
+        self._enforce_memory_limit()
         self._schedule_flush()
 
     # Walks
@@ -546,6 +585,8 @@ class Mirror:
 
     def _prepare_walk(self) -> None:
         """Cancel the reads in progress, discard the queued events, and set up a new walk without starting it."""
+        if self.memory.problem is not None:
+            return
         if self._batch is not None:
             for callback in self._batch.callbacks:
                 self.self_check.request(self._batch.paths, callback)
@@ -560,7 +601,7 @@ class Mirror:
 
     def _continue_walk(self, on_done: Callable[[], None]) -> None:
         if self._walk is not None:
-            self._reader.run_walk(self._walk, self._report_progress, on_done)
+            self._reader.run_walk(self._walk, self._on_walk_progress, on_done)
 
     def _reread_dirty_paths(self) -> None:
         """Reread the paths that changed after the walk had read them."""
@@ -671,8 +712,9 @@ class Mirror:
             return
         self._apply_batch(batch)
         _call_all(batch.callbacks)
+        self._enforce_memory_limit()
         has_just_received_reply = bool(batch.paths or batch.paths_to_list)
-        if not self._uses_stream and has_just_received_reply:
+        if self.is_live and not self._uses_stream and has_just_received_reply:
             self._try_switch_to_stream()
         # Give priority to queued events, because repeated self-check requests could otherwise starve them.
         if not (batch.is_self_check and self._watches.has_queued_changes):
@@ -765,7 +807,8 @@ class Mirror:
                 )
             )
 
-    def _report_progress(self) -> None:
+    def _on_walk_progress(self) -> None:
+        self._enforce_memory_limit()
         now = self._clock()
         if now - self._last_progress_at >= PROGRESS_INTERVAL_MS:
             self._last_progress_at = now
@@ -782,6 +825,7 @@ class Mirror:
             self._status,
             is_live=self.is_live,
             behind_since=current_as_of if is_behind else None,
+            tree_problem=self.memory.problem,
             has_published=self._state is not TreeState.EMPTY,
             zxid=self._tree.zxid,
             znodes_read=walk.read_count if walk is not None else 0,

@@ -120,7 +120,8 @@ class PipelinedReader:
                 self._session.send(ExistsRequest(self._to_absolute(path)), partial(on_stat, path))
             self._in_flight -= 1
             on_progress()
-            self.run_walk(walk, on_progress, on_done)
+            if walk is self._current:  # ``on_progress`` may have canceled it.
+                self.run_walk(walk, on_progress, on_done)
 
         def on_stat(path: str, packed: Any, error: int) -> None:
             if self._check_reply(error, NO_NODE, NO_AUTH) and walk is self._current:

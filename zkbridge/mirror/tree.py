@@ -12,6 +12,7 @@ from typing import Protocol
 
 import msgspec
 
+from zkbridge.mirror.memory import DIRECTORY_BYTES, estimate_name_bytes
 from zkbridge.model.znode import STAT, PackedZnode, Znode, join, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.znodes import Change
@@ -70,12 +71,17 @@ class Tree:
         self._owners: dict[int, set[str]] = {}
         self._services: set[str] = set()
         self._size = 0
+        self._znode_bytes = 0
 
     def __len__(self) -> int:
         return self._size
 
     def __contains__(self, path: str) -> bool:
         return self._find(path) is not None
+
+    @property
+    def estimated_bytes(self) -> int:
+        return self._znode_bytes + DIRECTORY_BYTES * len(self._directories)
 
     def get(self, path: str) -> Znode | None:
         packed = self._find(path)
@@ -212,7 +218,10 @@ class Tree:
         elif self._find(parent) is None:
             return
         else:
-            self._directories.setdefault(parent, {})[name_of(path)] = pack(znode)
+            name = name_of(path)
+            self._directories.setdefault(parent, {})[name] = pack(znode)
+            self._znode_bytes += len(znode.data)
+            self._znode_bytes += estimate_name_bytes(parent, (name,)) + STAT.size if old is None else -len(old.data)
         if znode.is_unreadable:
             self._unreadable.add(path)
         else:
@@ -234,7 +243,8 @@ class Tree:
             else:
                 parent = parent_of(descendant)
                 siblings = self._directories[parent]
-                del siblings[name_of(descendant)]
+                name = name_of(descendant)
+                self._znode_bytes -= estimate_name_bytes(parent, (name,)) + len(siblings.pop(name))
                 if not siblings:
                     del self._directories[parent]
             self._unreadable.discard(descendant)
@@ -252,11 +262,13 @@ class Tree:
 
     def _rebuild_indexes(self) -> None:
         self._size = (self._root is not None) + sum(map(len, self._directories.values()))
+        self._znode_bytes = 0
         self._owners = {}
         self._services = set()
         if self._root is not None:
             self._index_owner("/", self._root)
         for parent, children in self._directories.items():
+            self._znode_bytes += estimate_name_bytes(parent, children) + sum(map(len, children.values()))
             for name, packed in children.items():
                 if packed[_OWNER_START:_OWNER_END] != _NO_OWNER:
                     self._index_owner(join(parent, name), packed)

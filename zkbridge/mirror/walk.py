@@ -15,6 +15,7 @@ from itertools import accumulate
 
 import msgspec
 
+from zkbridge.mirror.memory import DIRECTORY_BYTES, ZNODE_BYTES, estimate_name_bytes
 from zkbridge.mirror.tree import FreshTree
 from zkbridge.model.znode import PackedZnode, join, name_of, parent_of
 from zkbridge.zookeeper.errors import NO_AUTH
@@ -145,6 +146,16 @@ class Walk:
         self._unfinished_directories: dict[str, _Directory] = {}
         self._stats_by_depth: dict[int, _DepthStats] = {}
         self._has_started = False
+        self._known_bytes = 0
+        self._unlisted_counts: dict[str, int] = {}
+        self._unlisted_total = 0
+
+    @property
+    def estimated_bytes(self) -> int:
+        """The memory that the new tree needs at least. Children count as soon as their parent's Stat has been read."""
+        return (
+            self._known_bytes + DIRECTORY_BYTES * len(self.fresh_tree.directories) + ZNODE_BYTES * self._unlisted_total
+        )
 
     def plan(self, chroot_length: int = 0) -> ReadPlan | None:
         """Return the next request, or None if nothing can be requested until more replies arrive."""
@@ -211,6 +222,7 @@ class Walk:
                 directory.is_queued = True
                 self._ready_directories.appendleft(directory)
         for path, listing in zip(plan.children, results[offset:], strict=True):
+            self._unlisted_total -= self._unlisted_counts.pop(path, 0)
             if isinstance(listing, list):
                 self.add_listing(path, listing)
         return denied
@@ -225,7 +237,12 @@ class Walk:
     def add_states(self, states: Mapping[str, PackedZnode | None]) -> None:
         """Store znodes that were read outside a plan. None means that the znode was deleted."""
         for path, packed in states.items():
-            self._store_children(parent_of(path), (name_of(path),), (packed,), [])
+            parent, name = parent_of(path), name_of(path)
+            if old := self.fresh_tree.directories.get(parent, {}).get(name):
+                self._known_bytes -= len(old)
+            elif packed is not None:
+                self._known_bytes += estimate_name_bytes(parent, (name,))
+            self._store_children(parent, (name,), (packed,), [])
 
     def _store_children(
         self, parent: str, names: Sequence[str], child_results: Sequence[object], denied: list[str]
@@ -246,6 +263,7 @@ class Walk:
             self.read_count += 1
             length, count = unpack_length_and_count(packed, len(packed) - _LENGTH_OFFSET_FROM_END)
             total_bytes += length
+            self._known_bytes += len(packed)
             if old_children and (old := old_children.get(name)) == packed:
                 packed = old
             if not name:
@@ -260,6 +278,8 @@ class Walk:
                 if path not in directories:
                     directories[path] = {}
                     self._pending_listings.append((path, count))
+                    self._unlisted_total += count - self._unlisted_counts.get(path, 0)
+                    self._unlisted_counts[path] = count
         return total_bytes
 
     def add_listing(self, path: str, names: Sequence[str]) -> None:
@@ -267,6 +287,7 @@ class Walk:
         known_children = self.fresh_tree.directories.setdefault(path, {})
         new_names = [name for name in names if name not in known_children]
         if new_names:
+            self._known_bytes += estimate_name_bytes(path, new_names)
             depth_stats = self._stats_by_depth.setdefault(path.rstrip("/").count("/"), _DepthStats())
             directory = _Directory(path, new_names, depth_stats)
             self._unfinished_directories[path] = directory

@@ -53,12 +53,13 @@ class SessionStatus(msgspec.Struct, frozen=True):
             - 'catching-up': The session is connected, but the mirrored tree is behind.
             - 'stale': The session is disconnected.
             - 'read-only': The session is connected to a server in read-only mode.
+            - 'servers-only': The session is connected, but the tree is not mirrored. ``problem`` says why.
             - 'data-directory': The tree was read from files rather than from a server.
         epoch: Increases with each connection.
         uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
     """
 
-    state: Literal["connecting", "live", "catching-up", "stale", "read-only", "data-directory"]
+    state: Literal["connecting", "live", "catching-up", "stale", "read-only", "servers-only", "data-directory"]
     since: Ms
     epoch: int = 0
     zxid: int = 0

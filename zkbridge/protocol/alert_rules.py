@@ -32,7 +32,7 @@ BUILT_IN_CHECKS = frozenset(
     replica-lag separate-installations sequence-counter server-unavailable session-churn session-close-size
     session-expiries settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors
     version-mismatch world-readable-credentials world-writable znode-data-size zxid-rollover
-    known-defects throttled-requests watch-count
+    known-defects throttled-requests tree-too-large watch-count
     """.split()  # noqa: SIM905 - One line per ID would be harder to read.
 )
 

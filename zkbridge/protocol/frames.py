@@ -36,7 +36,16 @@ USER_QUOTA: QuotaUsage = (100, 400, 16)
 NO_QUOTA_USAGE: QuotaUsage = (0, 0, 0)
 
 ClusterCondition = Literal[
-    "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory", "down", "critical"
+    "connecting",
+    "live",
+    "catching-up",
+    "stale",
+    "read-only",
+    "no-quorum",
+    "servers-only",
+    "data-directory",
+    "down",
+    "critical",
 ]
 """The overall state of a cluster.
 

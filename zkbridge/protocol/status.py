@@ -8,12 +8,15 @@ from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
 from zkbridge.protocol.problems import HealthStatus
 
-MirrorStatus = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory"]
+MirrorStatus = Literal[
+    "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "servers-only", "data-directory"
+]
 """The state of the bridge's copy of the tree.
 
 Values that need an explanation:
     live: The tree is at most one second old.
     catching-up: The session is connected, but the tree is more than one second old.
+    servers-only: The session is connected, but the tree is not mirrored, for example because it is too large.
     data-directory: The tree was read from files, and there is no server.
 """
 
@@ -26,6 +29,9 @@ SERVED_STATES = CURRENT_STATES | {"catching-up", "data-directory"}
 # These problem codes mean that the ensemble has lost changes that Zooscope had already seen. The ``ensemble.accept``
 # command clears these problems.
 DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
+
+# The problem code of a tree that exceeds ``mirror_memory_mb``, and the ID of the health check that reports it.
+TREE_TOO_LARGE = "tree-too-large"
 
 ACCEPT_HINT = f"If this was intended, accept the current state in the dashboard or with '{CLI_COMMAND} accept'."
 

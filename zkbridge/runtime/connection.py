@@ -22,7 +22,7 @@ from zkbridge.protocol.base import ErrorInfo, Ms, Sources
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
-from zkbridge.protocol.status import Status
+from zkbridge.protocol.status import TREE_TOO_LARGE, Status
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -55,6 +55,7 @@ class ConnectionConfig:
         learner: How to connect to the leader's quorum port to stream transactions, or '' to use only watches.
         preview_bytes: How much of each znode's data the mirror holds.
         requires_watch: Whether the tree must be kept up to date, rather than read once.
+        mirror_memory_mb: How much memory the tree may use, or 0 for a share of the available memory.
     """
 
     hosts: ConnectString
@@ -64,6 +65,7 @@ class ConnectionConfig:
     learner: Literal["", "plain", "tls"] = ""
     preview_bytes: int = DEFAULT_PREVIEW_BYTES
     requires_watch: bool = True
+    mirror_memory_mb: int = 0
 
 
 class Connection:
@@ -108,6 +110,7 @@ class Connection:
             context.change_log,
             clock,
             preview_bytes=config.preview_bytes,
+            memory_limit_mb=config.mirror_memory_mb,
             hidden_parents=context.hidden.parents,
             stream=self.learner,
             may_read=may_read,
@@ -133,7 +136,7 @@ class Connection:
         self._probes = ServerProbes(
             self.get_members,
             clock,
-            needs_fast_probes=lambda: not self.mirror.is_live,
+            needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "servers-only",
             tls=config.tls,
             session=self.session,
             confirm=self._discovery.confirm if self._verifies_servers else None,
@@ -219,6 +222,8 @@ class Connection:
 
     def _find_leader(self) -> LeaderAddress:
         """Return the address of the leader's quorum port. Raise `LearnerError` if it cannot be determined."""
+        if self.mirror.memory.problem is not None:
+            raise LearnerError(TREE_TOO_LARGE, "Transactions are not streamed while the tree is too large to mirror.")
         if "standalone" in self._probes.responding_modes.values():
             raise LearnerError(
                 "learner-refused",
@@ -252,7 +257,7 @@ class Connection:
     async def _stream_transactions(self, learner: Learner) -> None:
         for prepare in self.before_streaming:
             await prepare(learner)
-        await learner.run()
+        await learner.run(self.mirror.memory.limit_bytes)
 
     def _on_changes(self, changes: list[Change]) -> None:
         self._inputs.changes.send_robust(changes, self.clock())
@@ -277,6 +282,9 @@ class Connection:
         self._report_certificate()
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
+        if counts := [probe.znodes for probe in probes if probe.znodes]:
+            is_all_mirrored = not (self._context.chroot or self._context.hidden.hidden)
+            self.mirror.on_server_znode_count(max(counts), is_all_mirrored=is_all_mirrored)
 
     def _on_server_metrics(self, report: ServerMetricsReport) -> None:
         if report.observers and self.is_streaming():  # The leader counts the bridge's learner as an observer.

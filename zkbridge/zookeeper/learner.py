@@ -15,6 +15,7 @@ import contextlib
 import logging
 import ssl
 import struct
+import sys
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -27,6 +28,7 @@ from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
+from zkbridge.protocol.status import TREE_TOO_LARGE
 from zkbridge.zookeeper.requests import MalformedReplyError
 from zkbridge.zookeeper.sasl import DigestMd5Exchange, SaslError
 from zkbridge.zookeeper.snapshots import (
@@ -59,6 +61,9 @@ READ_TIMEOUT_SECONDS = 30.0
 
 # If more than this many znodes in a snapshot have a custom ACL, none of the snapshot's ACLs are reported.
 MAX_CUSTOM_ACLS = 200_000
+
+# The memory that it takes to remember a path or an ACL entry from a snapshot, apart from its text.
+SNAPSHOT_ENTRY_BYTES = 150
 
 LEADER_POLL_SECONDS = 0.2
 
@@ -121,6 +126,15 @@ class LearnerError(Exception):
     def __init__(self, code: str, text: str, hint: str = "") -> None:
         super().__init__(text)
         self.problem = ErrorInfo(code, text, hint)
+
+
+class _SnapshotTooLargeError(LearnerError):
+    def __init__(self) -> None:
+        super().__init__(
+            "learner-too-large",
+            "The ensemble has too many ephemeral or protected znodes to track, so Zooscope uses only watches.",
+            "Raise `mirror_memory_mb`, or remove the `learner` setting. Then restart Zooscope.",
+        )
 
 
 class Learner:
@@ -200,8 +214,8 @@ class Learner:
         self.complete_zxid = self.last_zxid
         self._resume_gap = TransactionGap(self.last_zxid, self.last_zxid, owners=owners)
 
-    async def run(self) -> None:
-        """Follow the current leader until canceled."""
+    async def run(self, max_snapshot_bytes: int = sys.maxsize) -> None:
+        """Follow the current leader until canceled, or until a snapshot needs more than ``max_snapshot_bytes``."""
         backoff_seconds = MIN_BACKOFF_SECONDS
         previous_leader = None
         while True:
@@ -216,7 +230,11 @@ class Learner:
                 backoff_seconds = MIN_BACKOFF_SECONDS
                 previous_leader = leader
             try:
-                await self._follow(leader)
+                await self._follow(leader, max_snapshot_bytes)
+            except _SnapshotTooLargeError as error:  # Each retry would make the leader send another snapshot.
+                logger.warning("%s %s", error.problem.message, error.problem.hint)
+                self._on_problem(error.problem)
+                return
             except LearnerError as error:
                 self._report_problem(error.problem)
             except Exception:
@@ -233,12 +251,12 @@ class Learner:
             await asyncio.sleep(backoff_seconds)
             backoff_seconds = min(MAX_BACKOFF_SECONDS, backoff_seconds * 2)
 
-    async def _follow(self, leader: LeaderAddress) -> None:
+    async def _follow(self, leader: LeaderAddress, max_snapshot_bytes: int) -> None:
         """Stream transactions until the leader changes or the connection breaks. Raise `LearnerError` on failure."""
         absent_seconds = time.monotonic() - self._last_received_at
         wants_snapshot = self._needs_snapshot or absent_seconds > self._max_replay_seconds
         after_zxid = 0 if wants_snapshot else self._previous_zxid
-        connection = _Connection(self, after_zxid, self._create_sasl_exchange())
+        connection = _Connection(self, after_zxid, self._create_sasl_exchange(), max_snapshot_bytes)
         tls_options: dict[str, Any] = (
             {} if self._tls is None else {"ssl": self._tls.context, "server_hostname": leader.host}
         )
@@ -250,7 +268,7 @@ class Learner:
             while not connection.closed.done():
                 await asyncio.wait([connection.closed], timeout=aligned_delay(LEADER_POLL_SECONDS))
                 silent_seconds = time.monotonic() - connection.last_received_at
-                if self._has_leader_changed(leader) or silent_seconds > READ_TIMEOUT_SECONDS:
+                if self._should_leave(leader) or silent_seconds > READ_TIMEOUT_SECONDS:
                     break
         except (OSError, UnicodeError, TimeoutError) as error:
             raise self._unreachable_error(leader, error) from None
@@ -266,11 +284,11 @@ class Learner:
         if connection.closed.done() and not connection.is_synced:
             raise self._rejected_error(leader, connection)
 
-    def _has_leader_changed(self, leader: LeaderAddress) -> bool:
+    def _should_leave(self, leader: LeaderAddress) -> bool:
         try:
             return self._get_leader() != leader
-        except LearnerError:
-            return False  # The leader is unknown, so it may still be the same.
+        except LearnerError as error:
+            return error.problem.code == TREE_TOO_LARGE  # Otherwise the leader is unknown, so it may still be the same.
 
     def _unreachable_error(self, leader: LeaderAddress, error: Exception) -> LearnerError:
         tls_error = self._tls.explain_error(error) if self._tls is not None else None
@@ -405,6 +423,7 @@ class _SnapshotParseState:
         self.parser = SnapshotParser(self._add_znode, MAX_RECORD_BYTES)
         self.custom_acls: dict[Path, AclState] = {}
         self.owners: dict[Path, int] = {}
+        self.estimated_bytes = 0  # The snapshot includes the znodes that are hidden or outside the chroot.
         self._is_readable_by_acl_id: dict[int, bool] = {}
 
     def add_concurrent_commit(self, record: bytes) -> None:
@@ -427,6 +446,7 @@ class _SnapshotParseState:
         acl = self.parser.acls.get(acl_id, UNKNOWN_ACL)
         if acl_id not in self._is_readable_by_acl_id:
             self._is_readable_by_acl_id[acl_id] = self.tracker.may_read(acl)
+            self.estimated_bytes += sum(SNAPSHOT_ENTRY_BYTES + len(entry.id) for entry in acl)
         if not self._is_readable_by_acl_id[acl_id]:
             self.tracker.unreadable.add(path)
         if owner == CONTAINER_OWNER or owner & TTL_MASK == TTL_MASK:
@@ -435,6 +455,8 @@ class _SnapshotParseState:
             self.tracker.add_ephemeral(path, owner)
         if (aversion or acl != OPEN_ACL) and len(self.custom_acls) <= MAX_CUSTOM_ACLS:
             self.custom_acls[path] = AclState(acl, aversion)
+        if owner or path in self.custom_acls or path in self.tracker.unreadable:
+            self.estimated_bytes += SNAPSHOT_ENTRY_BYTES + sys.getsizeof(path)
 
 
 class _Connection(asyncio.Protocol):
@@ -443,7 +465,9 @@ class _Connection(asyncio.Protocol):
     Each ``_read_*`` method parses one record and returns the offset after it, or raises `IncompleteData`.
     """
 
-    def __init__(self, learner: Learner, after_zxid: int, sasl_exchange: DigestMd5Exchange | None) -> None:
+    def __init__(
+        self, learner: Learner, after_zxid: int, sasl_exchange: DigestMd5Exchange | None, max_snapshot_bytes: int
+    ) -> None:
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.last_received_at = time.monotonic()
         self.has_leader_info = False
@@ -452,6 +476,7 @@ class _Connection(asyncio.Protocol):
         self._learner = learner
         self._after_zxid = after_zxid
         self._sasl_exchange = sasl_exchange
+        self._max_snapshot_bytes = max_snapshot_bytes
         self._transport: asyncio.Transport | None = None
         self._buffer = bytearray()
         self._read_next = self._read_packet if sasl_exchange is None else self._read_login
@@ -626,7 +651,9 @@ class _Connection(asyncio.Protocol):
     def _read_snapshot(self, buffer: bytearray, offset: int) -> int:
         assert self._snapshot is not None
         end = self._snapshot.parser.parse(buffer, offset)
-        if self._snapshot.parser.is_done:
+        if self._snapshot.estimated_bytes > self._max_snapshot_bytes:
+            self._abort(_SnapshotTooLargeError())
+        elif self._snapshot.parser.is_done:
             self._read_next = self._read_signature
         elif end == offset:
             raise IncompleteData

@@ -103,6 +103,7 @@ class Command(ZooscopeCommand):
                     admin_port=selected.admin_port,
                     learner=selected.learner,
                     preview_bytes=selected.preview_bytes,
+                    mirror_memory_mb=selected.mirror_memory_mb,
                 ),
                 hidden=PathFilter(selected.hidden, selected.redacted),
                 limits=ServerLimits.from_cluster(selected),

@@ -163,6 +163,7 @@ async def _run_checks(cluster: Cluster, scans: list[ScanName]) -> Health:
         credentials=ClusterCredentials(cluster),
         admin_port=cluster.admin_port,
         preview_bytes=cluster.preview_bytes,
+        mirror_memory_mb=cluster.mirror_memory_mb,
     )
     progress = Progress()
     try:

@@ -43,7 +43,7 @@ function describeLeader(
   const others = otherCount === 0 ? "no other node" : pluralize(otherCount, "other node");
   const leaderLink = nodeLink(leader);
   const successorLink = successor && nodeLink(successor);
-  const isOutdated = view.connection.state !== "LIVE" && view.connection.state !== "READ-ONLY";
+  const isOutdated = !["LIVE", "READ-ONLY", "SERVERS ONLY"].includes(view.connection.state);
   if (isOutdated) {
     const succession = successorLink ? html`, and ${successorLink} was next in line` : nothing;
     return html`At the last update, ${leaderLink} led ${others}${succession}.`;

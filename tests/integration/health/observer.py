@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import threading
+from typing import Any
 
 from tests.support.ensemble import ManagedService, wait_for
 from zkbridge.bridge import Features, read_system_clock
@@ -17,9 +18,11 @@ from zkbridge.zookeeper.tls import TlsContext
 
 
 class HealthObserver(ManagedService):
-    def __init__(self, hosts: str, tls: TlsContext | None = None, *, waits_for_tree: bool = True) -> None:
+    def __init__(
+        self, hosts: str, tls: TlsContext | None = None, *, waits_for_tree: bool = True, **settings: Any
+    ) -> None:
         self._waits_for_tree = waits_for_tree
-        self._config = ConnectionConfig(parse_connect_string(hosts), tls)
+        self._config = ConnectionConfig(parse_connect_string(hosts), tls, **settings)
         self._features = Features(Context("tested", read_system_clock()))
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=lambda: asyncio.run(self._run()))
@@ -31,6 +34,10 @@ class HealthObserver(ManagedService):
     @property
     def session(self) -> SessionStatus:
         return self._features.context.session
+
+    @property
+    def context(self) -> Context:
+        return self._features.context
 
     def start(self) -> None:
         self._thread.start()
