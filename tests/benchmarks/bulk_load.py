@@ -1,14 +1,12 @@
 """Measure how far the bridge lags behind a bulk load, and how far it lags while still reporting its status as live.
 
-This uses a real bridge process and three servers. The baseline is a bare MultiRead loop over the same tree. All
-timestamps come from the monotonic clock.
+This uses the demo, whose bridge has the transaction stream and the history. The baseline is a bare MultiRead loop over
+the same tree. All timestamps come from the monotonic clock.
 """
 
 from __future__ import annotations
 
 import asyncio
-import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import AsyncIterator
@@ -18,20 +16,23 @@ from pathlib import Path
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.ensemble import temporary_ensemble
-from tests.benchmarks.initial_load import ROOT, make_reader_command, run_reader
+from tests.benchmarks.idle import get_cpu_seconds
+from tests.benchmarks.initial_load import make_reader_command, run_reader
 from tests.benchmarks.metrics import Metric
 from tests.benchmarks.runner import Rounds
 from tests.benchmarks.trees import create_znodes, delete_subtree, generate_tree
+from tests.browser.demo import Demo
+from tests.support.ensemble import connected
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.protocol.status import Status
 
-INITIAL_ZNODE_COUNT = 80_000
-
-BULK_ZNODES = [(path.replace("/forest", "/load", 1), data) for path, data in generate_tree(170_000)]
+BULK_ZNODES = list(generate_tree(120_000))
+TRANSACTION_SIZE = 1_000
 
 # Progress is recorded once per batch.
 BATCH_SIZE = 2_000
+
+MAX_DEMO_ZNODES = 100
 
 TIMEOUT_SECONDS = 180.0
 
@@ -54,7 +55,7 @@ def create_bulk_znodes(client: KazooClient, initial_count: int) -> list[WritePro
     progress = [WriteProgress(time.monotonic(), initial_count)]
     remaining = iter(BULK_ZNODES)
     while batch := list(islice(remaining, BATCH_SIZE)):
-        total = progress[-1].znodes + create_znodes(client, batch)
+        total = progress[-1].znodes + create_znodes(client, batch, TRANSACTION_SIZE)
         progress.append(WriteProgress(time.monotonic(), total))
     return progress
 
@@ -70,9 +71,17 @@ async def collect_until_live(znodes: int, statuses: AsyncIterator[Status]) -> li
     return samples
 
 
+async def wait_until_reset(socket: Path) -> None:
+    """Wait until the bridge uses the transaction stream, and has seen the deletion of the previous round's znodes."""
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        async for status in follow_status(str(socket)):
+            if status.state == "live" and status.transactions and status.znodes < MAX_DEMO_ZNODES and not status.rate:
+                return
+
+
 async def observe_bulk_load(socket: Path, client: KazooClient) -> tuple[list[StatusSample], list[WriteProgress]]:
     statuses = follow_status(str(socket))
-    initial_count = (await collect_until_live(INITIAL_ZNODE_COUNT, statuses))[-1].status.znodes
+    initial_count = (await anext(statuses)).znodes
     load_task = asyncio.create_task(asyncio.to_thread(create_bulk_znodes, client, initial_count))
     return await collect_until_live(initial_count + len(BULK_ZNODES), statuses), await load_task
 
@@ -87,18 +96,14 @@ def compute_max_staleness(samples: list[StatusSample], progress: list[WriteProgr
     return worst
 
 
-def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
-    with tempfile.TemporaryDirectory(prefix="zs") as directory:
-        socket = Path(directory) / "socket"
-        command = [sys.executable, "manage.py", "bridge", "--zookeeper", hosts, "--socket", str(socket)]
-        bridge = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        try:
-            samples, progress = asyncio.run(observe_bulk_load(socket, client))
-        finally:
-            bridge.terminate()
-            bridge.wait()
-    baseline_seconds = run_reader(make_reader_command("bare", hosts)).seconds
-    delete_subtree(client, "/load")
+def measure_round(demo: Demo, client: KazooClient) -> list[Metric]:
+    asyncio.run(wait_until_reset(demo.run_dir / "bridge.sock"))
+    bridge = demo.process("bridge")
+    cpu_seconds_before = get_cpu_seconds(bridge)
+    samples, progress = asyncio.run(observe_bulk_load(demo.run_dir / "bridge.sock", client))
+    cpu_seconds = get_cpu_seconds(bridge) - cpu_seconds_before
+    baseline_seconds = run_reader(make_reader_command("bare", demo.lab.hosts)).seconds
+    delete_subtree(client, "/forest")
     last_write_time = progress[-1].timestamp
     lag_seconds = max(0.0, samples[-1].timestamp - last_write_time)
     return [
@@ -111,12 +116,23 @@ def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
             "bare MultiRead loop",
             max_ratio=3,
         ),
-        Metric("  longest lag while reported as live", compute_max_staleness(samples, progress), "s"),
+        Metric(
+            "  longest lag while reported as live",
+            compute_max_staleness(samples, progress),
+            "s",
+            1.0,
+            "documented lag",
+            max_ratio=1,
+        ),
+        Metric("  CPU time of the bridge", cpu_seconds, "s"),
     ]
 
 
 def run_rounds() -> Rounds:
-    with temporary_ensemble(3) as ensemble, ensemble.client(20.0) as client:
-        create_znodes(client, generate_tree(INITIAL_ZNODE_COUNT))
+    with (
+        tempfile.TemporaryDirectory(prefix="zs") as home,
+        Demo(Path(home), node_count=3) as demo,
+        connected(demo.lab.hosts, 20.0) as client,
+    ):
         while True:
-            yield measure_round(ensemble.hosts, client)
+            yield measure_round(demo, client)

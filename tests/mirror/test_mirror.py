@@ -130,11 +130,13 @@ async def test_read_is_not_applied_until_stream_has_caught_up() -> None:
     assert [(change.kind, change.zxid) for change in log.latest()] == [("data", "0x3")]
 
 
-async def start_streaming_mirror() -> tuple[FakeSession, FakeStream, Mirror, ChangeLog]:
+async def start_streaming_mirror(
+    clock: Callable[[], float] = lambda: 1_000.0,
+) -> tuple[FakeSession, FakeStream, Mirror, ChangeLog]:
     session = FakeSession()
     stream = FakeStream()
     log = ChangeLog()
-    mirror = Mirror(session, Tree(), log, lambda: 1_000.0, stream=stream)
+    mirror = Mirror(session, Tree(), log, clock, stream=stream)
     stream.deliver(mirror, TransactionGap(0, session.server_zxid))
     session.connect()
     session.reply()
@@ -143,6 +145,33 @@ async def start_streaming_mirror() -> tuple[FakeSession, FakeStream, Mirror, Cha
     mirror.on_problem_changed()
     assert mirror.status.uses_transaction_stream
     return session, stream, mirror, log
+
+
+async def test_change_that_stream_has_not_delivered_is_reported_as_catching_up() -> None:
+    now = 1_000.0
+    session, stream, mirror, _ = await start_streaming_mirror(lambda: now)
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
+    now += MAX_LIVE_LAG_MS + 1
+    mirror.on_problem_changed()
+    assert (mirror.status.state, mirror.status.since) == ("catching-up", 1_000.0)
+
+    stream.deliver(mirror, Transaction(2, 1_000.0, 7, (Write("created", "/a", 0),)))
+    run_task = asyncio.create_task(mirror.run())
+    await wait_for_requests(session)
+    session.reply()
+    await wait_until(lambda: mirror.status.state == "live")
+    run_task.cancel()
+    assert mirror.status.uses_transaction_stream
+
+
+@pytest.mark.parametrize(("transaction_count", "is_skipped"), [(1, False), (2, True)])
+async def test_stream_backlog_is_measured_in_writes(transaction_count: int, is_skipped: bool) -> None:
+    session, stream, mirror, log = await start_streaming_mirror()
+    for zxid in range(2, 2 + transaction_count):
+        writes = tuple(Write("created", f"/{zxid}-{index}", 0) for index in range(MAX_LOG_ENTRIES + 1))
+        stream.deliver(mirror, Transaction(zxid, 1_000.0, 7, writes))
+    await wait_until(lambda: log.last_id or session.sent)
+    assert (log.last_id == 0, mirror.status.state) == (is_skipped, "catching-up" if is_skipped else "live")
 
 
 async def test_reconnect_in_stream_mode_leaves_no_gap() -> None:

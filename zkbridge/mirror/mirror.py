@@ -11,10 +11,13 @@ After that, each event causes a reread of the affected znodes. The first read is
 are batched, with at most one batch per `MIN_BATCH_INTERVAL_SECONDS`. If the backlog is so long that a walk is faster,
 the mirror starts a new walk.
 
-**Stream mode.** The leader sends every transaction, so nothing is reread, and a reconnect needs no walk. The mirror can
-switch to the stream without missing or repeating a change, because a server sends events and replies in order. Events
-that arrive before a reply belong to transactions up to the reply's zxid, and events that arrive after it belong to
-later transactions. Switching back to watch mode always requires a walk.
+**Stream mode.** The leader sends every transaction, so nothing is reread, and a reconnect needs no walk. A long
+backlog is skipped as in watch mode, because the features take much longer to handle a change than a walk takes to read
+a znode.
+
+The mirror can switch to the stream without missing or repeating a change, because a server sends events and replies in
+order. Events that arrive before a reply belong to transactions up to the reply's zxid, and events that arrive after it
+belong to later transactions. Switching back to watch mode always requires a walk.
 
 **Memory limit.** If the tree does not fit (see `zkbridge.mirror.memory`), the mirror stops reading and ignores changes.
 It keeps the session, and the last complete tree if there is one.
@@ -151,7 +154,7 @@ class Mirror:
         self._stream = StreamSource(stream, session, tree, clock)
         self._source: ChangeSource = self._watches
         self._flush_handle: asyncio.Handle | None = None
-        self._last_flush_at = 0.0
+        self._next_flush_at = 0.0
 
         self._state = TreeState.EMPTY
         self._status = SessionStatus("connecting", clock())
@@ -377,7 +380,9 @@ class Mirror:
     def event(self, event: WatchEvent) -> None:
         if event.path in ("", CONFIG_PATH):
             self._read_config()
-        if event.path and self._source is self._watches and self.memory.problem is None:
+        if event.path and self._uses_stream:
+            self._stream.on_event(event)
+        elif event.path and self.memory.problem is None:
             event = self._unlisted.mask(event)
             self._watches.add(event)
             if self._walk is not None:
@@ -515,7 +520,7 @@ class Mirror:
         if self._flush_handle is not None or self._must_wait_for_read or not self._source.has_queued_changes:
             return
         loop = asyncio.get_running_loop()
-        due = self._last_flush_at + MIN_BATCH_INTERVAL_SECONDS
+        due = self._next_flush_at
         self._flush_handle = loop.call_soon(self._flush) if loop.time() >= due else loop.call_at(due, self._flush)
 
     @property
@@ -538,7 +543,7 @@ class Mirror:
 
     def _flush_events(self) -> None:
         """Start rereading the znodes affected by the oldest watch events."""
-        self._last_flush_at = asyncio.get_running_loop().time()
+        self._next_flush_at = asyncio.get_running_loop().time() + MIN_BATCH_INTERVAL_SECONDS
         watches = self._watches
         if self._is_walk_faster(watches.queue_length):
             watches.gap_since = watches.concurrent_events.events[0].at
@@ -550,15 +555,17 @@ class Mirror:
 
     def _flush_transactions(self) -> None:
         """Apply the oldest transactions to the tree and the log."""
-        self._last_flush_at = asyncio.get_running_loop().time()
+        loop = asyncio.get_running_loop()
+        started_at = loop.time()
         buffer = self._stream.buffer
         tree = self._tree
-        if self._is_walk_faster(len(buffer.transactions)):
+        # One large transaction, such as the end of a session with many znodes, is not a backlog.
+        if buffer.transactions and self._is_walk_faster(buffer.write_count - len(buffer.transactions[0].writes)):
             self._switch_to_watches()
             self._start_walk()
             return
         update = TreeUpdate(tree.get, self._session.hosts.chroot, self._preview_bytes, self.may_read, self._clock())
-        for _ in range(min(MAX_EVENTS_PER_BATCH, len(buffer.transactions))):
+        while buffer.transactions and len(update.entries) < MAX_EVENTS_PER_BATCH:
             update.add(buffer.pop())
         tree.apply(update.states, buffer.after_zxid if buffer.transactions else buffer.complete_zxid)
         tree.kinds_known_zxid = buffer.kinds_known_zxid
@@ -572,6 +579,9 @@ class Mirror:
             self.self_check.request(update.paths_to_verify, lambda: None)
             self._start_self_check()
         self._enforce_memory_limit()
+        # Leave at least half of the time to the learner. Otherwise a backlog stays in its socket, where it cannot be
+        # counted or skipped.
+        self._next_flush_at = started_at + max(MIN_BATCH_INTERVAL_SECONDS, 2 * (loop.time() - started_at))
         self._schedule_flush()
 
     # Walks

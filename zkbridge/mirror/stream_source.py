@@ -7,6 +7,7 @@ mirror compares zxids to apply transactions and replies in the right order.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum, auto
 
@@ -53,6 +54,10 @@ class StreamSource:
         self._target_zxid = UNREACHABLE_ZXID  # The server's zxid at the last successful lag check.
         self._caught_up_at = clock()
         self._failed_lag_checks = 0
+        # The times of changes that the server has announced with watch events, and that the tree may still lack: the
+        # first one since the last lag check, and one for each earlier check.
+        self._announced_at: Ms | None = None
+        self._unapplied_times: deque[Ms] = deque()
 
     # The ChangeSource interface
 
@@ -66,7 +71,12 @@ class StreamSource:
 
     @property
     def current_as_of(self) -> Ms:
-        return self._caught_up_at if self._failed_lag_checks else self._clock()
+        times = (
+            self._clock() - self._session.latency_seconds * 1000,
+            self._caught_up_at if self._failed_lag_checks else None,
+            self._unapplied_times[0] if self._unapplied_times else self._announced_at,
+        )
+        return min(time for time in times if time is not None)
 
     def call_when_applied(self, callback: Callable[[], None]) -> None:
         self._waiters.append((self._session.zxid, callback))
@@ -130,8 +140,17 @@ class StreamSource:
     def on_synced(self) -> None:
         self._target_zxid = self._session.zxid
 
+    def on_event(self, event: WatchEvent) -> None:
+        """Note that the server has a change. The stream cannot show how far behind it is, but watch events can."""
+        if self._announced_at is None:
+            self._announced_at = event.at - self._session.latency_seconds * 1000
+
     def check_lag(self) -> StreamLag:
         """Check whether the stream lags behind the server. Call this `LAG_CHECKS_PER_SECOND` times a second."""
+        if self._announced_at is not None:
+            self._unapplied_times.append(self._announced_at)
+            self._announced_at = None
+            self.after_read(self._forget_oldest_time)  # Before 3.9, only a reply tells the zxid of the change.
         if self._is_streaming and self.buffer.complete_zxid >= self._target_zxid:
             self._target_zxid = self._session.zxid
             self._caught_up_at = self._clock()
@@ -140,6 +159,9 @@ class StreamSource:
         self._failed_lag_checks += 1
         is_tolerable = self._failed_lag_checks <= STREAM_GRACE_SECONDS * LAG_CHECKS_PER_SECOND
         return StreamLag.TOLERABLE if is_tolerable else StreamLag.EXCESSIVE
+
+    def _forget_oldest_time(self) -> None:
+        self._unapplied_times.popleft()
 
     def can_continue_from(self, zxid: int) -> bool:
         """Return whether the stream is healthy and has every transaction after ``zxid``."""

@@ -26,6 +26,7 @@ UNREACHABLE_ZXID = 1 << 63
 # Limits on what is buffered while the tree is being read.
 MAX_BUFFERED_TRANSACTIONS = 100_000
 MAX_BUFFERED_BYTES = 64_000_000
+WRITE_OVERHEAD_BYTES = 200
 
 
 class TransactionBuffer:
@@ -37,6 +38,7 @@ class TransactionBuffer:
     Attributes:
         container_and_ttl_owners: Maps the absolute path of each container and TTL znode to a zxid at which the znode
             existed and to the znode's ephemeralOwner. This is needed because reads report such znodes as persistent.
+        write_count: The number of writes in ``transactions``. One transaction can have thousands.
         kinds_known_zxid: ``container_and_ttl_owners`` is complete for the znodes created up to this zxid.
     """
 
@@ -44,6 +46,7 @@ class TransactionBuffer:
         self.after_zxid = UNREACHABLE_ZXID
         self.complete_zxid = 0
         self.transactions: deque[Transaction] = deque()
+        self.write_count = 0
         self.container_and_ttl_owners: dict[Path, tuple[int, int]] = {}
         self.kinds_known_zxid = 0
         self._knows_all_kinds = False  # If true, kinds_known_zxid advances with each transaction.
@@ -66,7 +69,8 @@ class TransactionBuffer:
                     self._knows_all_kinds = False
             else:
                 self.transactions.append(item)
-                self._buffered_bytes += _data_bytes(item)
+                self.write_count += len(item.writes)
+                self._buffered_bytes += _estimate_bytes(item)
                 for write in item.writes:
                     if write.kind == "created" and write.znode_kind in ("container", "ttl"):
                         self.container_and_ttl_owners[write.path] = (
@@ -91,7 +95,8 @@ class TransactionBuffer:
     def pop(self) -> Transaction:
         transaction = self.transactions.popleft()
         self.after_zxid = transaction.zxid
-        self._buffered_bytes -= _data_bytes(transaction)
+        self.write_count -= len(transaction.writes)
+        self._buffered_bytes -= _estimate_bytes(transaction)
         return transaction
 
     def with_true_kind(self, path: Path, znode: Znode) -> Znode:
@@ -102,11 +107,12 @@ class TransactionBuffer:
     def _reset(self, complete_zxid: int) -> None:
         self.after_zxid = complete_zxid
         self._buffered_bytes = 0
+        self.write_count = 0
         self.transactions.clear()
 
 
-def _data_bytes(transaction: Transaction) -> int:
-    return sum(len(write.data or b"") for write in transaction.writes)
+def _estimate_bytes(transaction: Transaction) -> int:
+    return sum(WRITE_OVERHEAD_BYTES + len(write.path) + len(write.data or b"") for write in transaction.writes)
 
 
 class TreeUpdate:

@@ -389,8 +389,7 @@ class Learner:
         deadline = time.monotonic() + TIME_SLICE_SECONDS
         size = 0
         items: list[StreamItem] = []
-        # To save time, check the deadline only after every 16 transactions.
-        while records and (len(items) % 16 or time.monotonic() < deadline):
+        while records and (not size or time.monotonic() < deadline):
             record = records.popleft()
             size += len(record)
             zxid = zxid_of(record)
