@@ -1,7 +1,8 @@
-"""Test that huge names affect only their own znodes, with the learner."""
+"""Test that huge, deep and non-ASCII names and huge ACLs affect only their own znodes, with the learner."""
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import time
@@ -12,15 +13,37 @@ from typing import Any
 
 import pytest
 from kazoo.client import KazooClient
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
-from tests.applications.cases import A, B, C
+from tests.applications.cases import CASES, A, B, C, Layout
+from tests.integration.health.test_doctor import parse_report, run_doctor
+from tests.integration.znodes.test_canary import FAILING_ENDPOINTS
+from tests.support import canary
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
+from zkbridge.protocol.topics import MAX_PATH_BYTES
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(280 * TIMEOUT_SCALE)]
+
+HUGE_NAME = 'x"' * 20_000
+HUGE_ACL = [*OPEN_ACL_UNSAFE, *(make_acl("digest", f"{'u' * 500}{n}:hash", read=True) for n in range(100))]
+
+# Every layout is created under each of these.
+ROOTS = {
+    "huge": f"/huge/{HUGE_NAME}",
+    "wide": "/wide/" + "界\u202e`" * 900,  # Short as a path, but too long for a topic key once it is percent-encoded.
+    "deep": "/deep" + "/d" * 55,
+    "members": "/members",  # Some members have huge names, and every znode has a huge ACL.
+}
+
+# These return names exactly as they are.
+EXACT_ENDPOINTS = ("/api/export", "/api/download", "/api/children")
+MAX_RESPONSE_BYTES = 5_000_000
+
+_CONTROL_CHARACTER = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]")
 
 
 class Deployment:
@@ -47,6 +70,18 @@ class Deployment:
         at_ms = int(time.time() * 1000) + 1_500  # Topics are recorded once a second.
         wait_for("the present is recorded", lambda: self.get(f"/api/recording?at={at_ms}").get("end", 0) > at_ms)
         return at_ms
+
+    def plant(self, root: str, layout: Layout) -> None:
+        has_hostile_members = root == ROOTS["members"]
+        acl = HUGE_ACL if has_hostile_members else None
+        for path, (owner, data) in layout.items():
+            client = self.clients.get(owner, self.client)
+            if client.exists(root + path):
+                continue
+            client.create(root + path, data, acl=acl, ephemeral=bool(owner), makepath=True)
+            parent, _, name = (root + path).rpartition("/")
+            if has_hostile_members and owner == B:
+                client.create(f"{parent}/{HUGE_NAME}{name}", data, ephemeral=True)
 
 
 @pytest.fixture
@@ -87,3 +122,52 @@ def test_changes_of_huge_paths_are_not_retained(deployment: Deployment) -> None:
     assert read_peak_memory_bytes(pid) - before_bytes < 100_000_000
     for url in ("/api/history?path=/&recursive=true&limit=1000", "/api/recording", "/api/events"):
         assert len(json.dumps(deployment.get(url))) < 200_000, url
+
+
+async def test_every_feature_works_with_hostile_names(deployment: Deployment, receiver: Receiver) -> None:
+    first_ms = int(time.time() * 1000)
+    for root in ROOTS.values():
+        for case in CASES:
+            deployment.plant(root, case.before)
+    deployment.client.create("/chain" + "/c" * 150, makepath=True)
+    deployment.client.create("/labels/lock-", b"\x1b[2J\x07\x00name", ephemeral=True, sequence=True, makepath=True)
+    deployment.client.get(ROOTS["huge"], watch=lambda event: None)
+    planted_ms = deployment.wait_until_recorded("/planted")
+    deployment.clients[A].stop()
+    wait_for("a problem is sent", lambda: receiver.find("application", "firing"), 90)
+    last_ms = deployment.wait_until_recorded("/last-change")
+
+    paths = ["/", "/huge", "/wide", ROOTS["deep"], "/members", *(f"/members{case.path}" for case in CASES[:1])]
+    sessions = [hex(deployment.client.client_id[0])]
+    groups = [None, *(f"/members{case.path}" for case in CASES[:8])]
+    topics = canary.list_topics({"path": paths, "group": groups, "id": sessions, "q": ["x"], "in": ["path"]})
+    incidents = [incident["id"] for incident in deployment.get("/api/incidents")["incidents"]]
+    arguments: canary.Arguments = {
+        "path": paths,
+        "id": [*sessions, *incidents[:2]],
+        "audit_id": [1],
+        "q": ["x"],
+        "from": [first_ms],
+        "to": [last_ms],
+        "at": [planted_ms],
+        "topic": ["children?path=%2Fhuge", "changes"],
+        "recursive": ["true"],
+    }
+    urls = canary.list_urls(arguments)
+    urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
+    outputs, failed = await asyncio.to_thread(canary.read_endpoints, deployment.stack.origin, deployment.token, urls)
+    outputs |= await canary.read_topics(deployment.user, topics)
+    doctor = await asyncio.to_thread(run_doctor, "--zookeeper", deployment.stack.hosts, "--format", "json")
+    outputs["doctor"] = doctor.stdout.encode()
+
+    assert failed <= {*FAILING_ENDPOINTS, "/api/jobs/{id}", "/api/actions/{audit_id}"}
+    bounded = {source: body for source, body in outputs.items() if not source.startswith(EXACT_ENDPOINTS)}
+    assert {source: len(body) for source, body in bounded.items() if len(body) > MAX_RESPONSE_BYTES} == {}
+    huge_text = json.dumps(HUGE_NAME[:MAX_PATH_BYTES]).strip('"').encode()
+    assert [source for source, body in bounded.items() if huge_text in body] == []
+    assert "application" in {problem.check for problem in parse_report(doctor).problems}
+    assert all(len(json.dumps(body)) < 10_000 for _, body in receiver.received)
+    metrics = outputs["/metrics"].decode()
+    assert "zooscope_application_leader{" in metrics and not _CONTROL_CHARACTER.search(metrics)
+    assert max(map(len, metrics.splitlines())) < 1_000
+    assert "storage" not in {problem["check"] for problem in deployment.get("/api/health")["problems"]}
