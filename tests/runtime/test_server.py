@@ -247,13 +247,14 @@ async def test_slow_hub_gets_fewer_frames_and_does_not_delay_other_hubs(harness:
     max_latency_seconds = 0.0
     for n in range(60):
         started_at = time.monotonic()
-        harness.put(note=f"{n:03}" * 20_000)
-        assert (await receive(fast))["patch"]["note"].startswith(f"{n:03}")
+        # Each patch has about 60 kB, so that the socket's buffer fills.
+        harness.put(note=str(n), **{f"key-{index:050}": n for index in range(1000)})
+        assert (await receive(fast))["patch"]["note"] == str(n)
         max_latency_seconds = max(max_latency_seconds, time.monotonic() - started_at)
     assert max_latency_seconds < 1
     slow.transport.resume_reading()
-    notes = []
-    while not notes or not notes[-1].startswith("059"):
+    notes: list[str] = []
+    while notes[-1:] != ["59"]:
         notes.append((await receive(slow))["patch"]["note"])
     assert len(notes) < 30
     for hub in (slow, fast):
