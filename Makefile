@@ -56,7 +56,7 @@ help:
 	@echo "  make dev                Like make demo, but restart processes and reload open pages when the source changes"
 	@echo "  make docs               Build the documentation site in build/docs/"
 	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"
-	@echo "  make screenshots        Capture every UI state in tests/browser/shots/"
+	@echo "  make screenshots        Capture every UI state in build/screenshots/"
 	@echo "  make schemas            Regenerate the schemas from which the front end gets its types"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
 	@echo
@@ -168,11 +168,11 @@ check: .venv/.zooscope-test $(NODE) schemas
 
 bench: NEEDS += chromium redis
 bench: .venv/.zooscope-test .venv/.java .venv/.chromium .venv/.redis $(DIST)
-	.venv/bin/python -m tests.benchmarks $(ONLY)
+	.venv/bin/python -m tests.tools.benchmarks $(ONLY)
 
 screenshots: NEEDS += chromium
 screenshots: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
-	.venv/bin/python -m tests.browser.screenshots
+	.venv/bin/python -m tests.tools.screenshots.ui_states
 
 # --strict fails on broken links and anchors. --clean makes it check unchanged pages too.
 docs: NEEDS = venv
@@ -181,7 +181,7 @@ docs: .venv/.zooscope-docs
 
 docs-images: NEEDS += chromium
 docs-images: .venv/.zooscope-test .venv/.zooscope-docs .venv/.java .venv/.chromium $(DIST)
-	.venv/bin/python -m tests.browser.docs_images $(ONLY)
+	.venv/bin/python -m tests.tools.screenshots.docs_images $(ONLY)
 
 # Run this after upgrading packages with .venv/bin/python -m pip.
 pin: .venv/.zooscope-test .venv/.zooscope-docs

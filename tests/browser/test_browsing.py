@@ -7,9 +7,9 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
+from tests.support.trees import create_znodes, delete_subtree
 
 HOSTILE_NAMES = [
     "<img src=x onerror=alert(1)>",

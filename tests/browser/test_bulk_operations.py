@@ -10,11 +10,11 @@ import pytest
 from kazoo.client import KazooClient
 from playwright.sync_api import Locator, expect
 
-from tests.benchmarks.trees import delete_subtree
 from tests.browser.accessibility import find_accessibility_violations
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.jobs.support import make_zip, read_zip
+from tests.support.trees import delete_subtree
 
 pytestmark = pytest.mark.thorough
 

@@ -10,11 +10,11 @@ import pytest
 from kazoo.security import Permissions
 from playwright.sync_api import FilePayload, Locator, StorageState, expect
 
-from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.trees import create_znodes, delete_subtree
 
 HOSTILE_NAME = "<img src=x onerror=alert(1)>'\"{{7*7}}<script>alert(1)<\u2215script>a\u202egpj.exe" + "x" * 150
 ROOT_PATH = "/changes"

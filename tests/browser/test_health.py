@@ -7,12 +7,12 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.trees import create_znodes
 from tests.browser.accessibility import PHONE_VIEWPORT, find_accessibility_violations
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.servers import servers_in_role, start_server
 from tests.support.ensemble import TIMEOUT_SCALE, delete_recursively
+from tests.support.trees import create_znodes
 
 PARENT = "/providers"
 SLOW_TIMEOUT_MS = 60_000 * TIMEOUT_SCALE

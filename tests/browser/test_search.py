@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Locator, expect
 
-from tests.benchmarks.trees import delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page
+from tests.support.trees import delete_subtree
 
 
 @pytest.fixture(autouse=True)

@@ -14,13 +14,13 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 from playwright.sync_api import Browser, Locator, expect
 
-from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.accessibility import PHONE_VIEWPORT, find_accessibility_violations
 from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.trees import create_znodes, delete_subtree
 from zkbridge.launcher.readiness import free_ports
 
 PASSWORD = "correct horse battery"  # noqa: S105

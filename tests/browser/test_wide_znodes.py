@@ -10,11 +10,11 @@ from itertools import pairwise
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.trees import create_znodes, delete_subtree, generate_wide_parent
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.scrolling import measure_expand, scroll, toggle_row
 from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.trees import create_znodes, delete_subtree, generate_wide_parent
 
 CHILD_COUNT = 3_000
 ROW_HEIGHT_PX = 28

@@ -7,11 +7,11 @@ behalf. A "snapshot" is a frame with the complete value of a topic, and a "delta
 from __future__ import annotations
 
 import itertools
+from statistics import median
 
 import msgspec
 import pytest
 
-from tests.benchmarks.metrics import percentile
 from tests.runtime.support import FakeTopicSource
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import apply_patch
@@ -230,7 +230,7 @@ def test_expensive_topics_do_not_delay_cheap_ones(source: FakeTopicSource) -> No
     intervals_ms = [
         after - before for before, after in itertools.pairwise(arrival_times[cheap_key]) if before >= warmed_up_at
     ]
-    assert len(intervals_ms) > 100 and max(intervals_ms) <= 400 and percentile(intervals_ms, 0.5) <= 120
+    assert len(intervals_ms) > 100 and max(intervals_ms) <= 400 and median(intervals_ms) <= 120
 
 
 def test_busy_shared_topics_do_not_starve_a_users_topic(source: FakeTopicSource) -> None:

@@ -12,9 +12,9 @@ import msgspec
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
-from tests.benchmarks.trees import create_znodes
 from tests.support.ensemble import TIMEOUT_SCALE, connected
 from tests.support.mirror_harness import read_all_znodes
+from tests.support.trees import create_znodes
 from zkbridge.model.znode import Znode
 
 CONFIG = "/zookeeper/config"

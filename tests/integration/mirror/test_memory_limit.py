@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.benchmarks.trees import create_znodes, delete_subtree, generate_large_znodes, generate_wide_parent
 from tests.integration.health.observer import HealthObserver
 from tests.integration.health.test_doctor import get_verdict
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.learner_harness import LearnerHarness, wait_until
 from tests.support.mirror_harness import running_mirror
+from tests.support.trees import create_znodes, delete_subtree, generate_large_znodes, generate_wide_parent
 from zkbridge.model.hidden import PathFilter
 
 pytestmark = pytest.mark.ensemble

@@ -9,9 +9,9 @@ import time
 import pytest
 from kazoo.client import KazooClient
 
-from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, running_mirror
+from tests.support.trees import create_znodes, generate_tree
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 pytestmark = pytest.mark.ensemble

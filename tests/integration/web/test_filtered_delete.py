@@ -7,10 +7,10 @@ import asyncio
 import pytest
 from kazoo.security import make_acl
 
-from tests.benchmarks.trees import create_znodes
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import LiveClient, Stack
+from tests.support.trees import create_znodes
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 

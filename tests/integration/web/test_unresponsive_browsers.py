@@ -18,12 +18,12 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES
-from tests.benchmarks.websocket_clients import RawClient
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS
+from tests.support.websocket_clients import RawClient
 from zkbridge.protocol.frames import Delta, Snapshot
 
 STALLED_BROWSERS = 20

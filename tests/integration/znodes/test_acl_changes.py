@@ -12,9 +12,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.stack import LiveClient, Stack
+from tests.support.trees import create_znodes, generate_tree
 from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]

@@ -1,0 +1,206 @@
+"""Measure how many clients this machine can serve at 20 frames per second with 1, 2 and 3 web processes.
+
+The number of clients increases in steps until the frame latency is too high. The baseline is a plain asyncio server
+that sends the same frames but has no users, permissions or topics.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import struct
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import ClassVar
+
+import msgspec
+import psutil
+
+from dashboard.live.hub import MAX_USER_CONNECTIONS
+from tests.live.support import FakeBridge
+from tests.support.ensemble import wait_for
+from tests.support.stack import ROOT, Stack
+from tests.support.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_send_latency
+from tests.tools.benchmarks.metrics import Metric, percentile
+from tests.tools.benchmarks.runner import Part, Rounds
+from tests.tools.benchmarks.viewers import create_user_cookies, make_timestamped_delta, send_frames
+from zkbridge.launcher.readiness import free_ports
+
+CLIENT_COUNTS = (200, 400, 600, 800, 1_000, 1_250, 1_500)
+# The machine is considered overloaded when the p99 frame latency reaches this value.
+MAX_P99_MS = 250.0
+
+WARMUP_SECONDS = 0.5
+DURATION_SECONDS = 1.5
+
+
+class Step(msgspec.Struct):
+    """The measurements at one load level: frame latency in milliseconds, total CPU usage, and memory per client."""
+
+    client_count: int
+    p50: float
+    p99: float
+    cores: float
+    memory_bytes: float
+
+
+def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> list[Step]:
+    """Add clients in steps until the latency is too high or no clients remain. Return each step's results."""
+    pool = ClientPool(get_send_latency, [])
+    steps: list[Step] = []
+    processes = [psutil.Process(pid) for pid in server_pids]
+
+    def get_cpu_seconds() -> float:
+        return sum(times.user + times.system for times in (process.cpu_times() for process in processes))
+
+    def get_memory_bytes() -> int:
+        return sum(int(process.memory_info().rss) for process in processes)
+
+    initial_memory = get_memory_bytes()
+    for client_count in CLIENT_COUNTS:
+        # Clients connect only when they are needed, because idle ones also receive heartbeats and add to the load.
+        pool.open(origins, cookies, client_count)
+        pool.subscribe("status", client_count)
+        pool.read(WARMUP_SECONDS)
+        pool.latencies_ms.clear()
+        start = time.monotonic()
+        initial_cpu_seconds = get_cpu_seconds()
+        pool.read(DURATION_SECONDS)
+        cores = (get_cpu_seconds() - initial_cpu_seconds) / (time.monotonic() - start)
+        latencies = pool.latencies_ms["sent"]
+        bytes_per_client = (get_memory_bytes() - initial_memory) / client_count
+        steps.append(
+            Step(client_count, percentile(latencies, 0.5), percentile(latencies, 0.99), cores, bytes_per_client)
+        )
+        if steps[-1].p99 >= MAX_P99_MS:
+            break
+    assert not pool.count_closed(), f"{pool.count_closed()} clients were disconnected"
+    return steps
+
+
+def ramp_up_in_subprocess(origins: list[str], server_pids: list[int], cookies: list[str]) -> list[Step]:
+    arguments = json.dumps([origins, server_pids, cookies])
+    command = [sys.executable, "-m", "tests.tools.benchmarks.capacity", "ramp-up"]
+    output = subprocess.run(command, cwd=ROOT, input=arguments.encode(), stdout=subprocess.PIPE, check=True).stdout
+    return msgspec.json.decode(output, type=list[Step])
+
+
+def measure_web_processes(web_processes: int) -> list[Step]:
+    stack = Stack("")
+    ports = [stack.port, *free_ports(web_processes - 1)]
+    origins = [f"http://127.0.0.1:{port}" for port in ports]
+    stack.environment["ZOOSCOPE_ORIGINS"] = ",".join(origins)
+    try:
+        stack.start(bridge=False)
+        server_pids = [stack.process("web").pid]
+        for port in ports[1:]:
+            server_pids.append(stack.launch_web(port).pid)
+            wait_until_listening(server_pids[-1])
+        cookies = create_user_cookies(stack, CLIENT_COUNTS[-1] // MAX_USER_CONNECTIONS)
+
+        async def run_with_bridge() -> list[Step]:
+            bridge = FakeBridge(stack.directory / "bridge.sock")
+            await bridge.start()
+            feed_task = asyncio.create_task(send_frames(bridge, web_processes))
+            try:
+                return await asyncio.to_thread(ramp_up_in_subprocess, origins, server_pids, cookies)
+            finally:
+                feed_task.cancel()
+                await bridge.stop()
+
+        return asyncio.run(run_with_bridge())
+    finally:
+        stack.stop()
+
+
+def wait_until_listening(pid: int) -> None:
+    wait_for("the server listens", lambda: psutil.Process(pid).net_connections("tcp"))
+
+
+class BaselineProtocol(asyncio.Protocol):
+    """The server side of a minimal WebSocket connection. A client receives every frame once it has subscribed."""
+
+    subscribers: ClassVar[set[asyncio.Transport]] = set()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        assert isinstance(transport, asyncio.Transport)
+        self.transport = transport
+
+    def data_received(self, data: bytes) -> None:
+        if data.startswith(b"GET"):
+            self.transport.write(b"HTTP/1.1 101 Switching Protocols\r\n\r\n\x81\x02{}")
+        elif b'"subscribe"' in data:  # All other messages are acknowledgments.
+            self.subscribers.add(self.transport)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.subscribers.discard(self.transport)
+
+
+async def serve_baseline(port: int) -> None:
+    await asyncio.get_running_loop().create_server(BaselineProtocol, "127.0.0.1", port)
+    seq = 0
+    due = time.monotonic()
+    while True:
+        seq += 1
+        due += 1 / FRAMES_PER_SECOND
+        text = msgspec.json.encode(make_timestamped_delta(seq))
+        frame = struct.pack("!BBH", 0x81, 126, len(text)) + text  # A text frame with a 16-bit length.
+        for subscriber in BaselineProtocol.subscribers:
+            subscriber.write(frame)
+        await asyncio.sleep(max(0.0, due - time.monotonic()))
+
+
+@contextlib.contextmanager
+def baseline_server() -> Iterator[tuple[str, int]]:
+    (port,) = free_ports(1)
+    with subprocess.Popen(
+        [sys.executable, "-m", "tests.tools.benchmarks.capacity", "baseline", str(port)], cwd=ROOT
+    ) as process:
+        try:
+            wait_until_listening(process.pid)
+            yield f"http://127.0.0.1:{port}", process.pid
+        finally:
+            process.kill()
+
+
+def find_last_passing_step(steps: list[Step]) -> Step:
+    passing = [step for step in steps if step.p99 < MAX_P99_MS]
+    assert passing, f"overloaded with only {steps[0].client_count} clients: p99 is {steps[0].p99:.0f} ms"
+    return passing[-1]
+
+
+def run_rounds(web_processes: int) -> Rounds:
+    name = f"{web_processes} web process{'es' * (web_processes > 1)}"
+    while True:
+        with baseline_server() as (origin, pid):
+            baseline = find_last_passing_step(ramp_up_in_subprocess([origin], [pid], [""]))
+        result = find_last_passing_step(measure_web_processes(web_processes))
+
+        def make_metric(label: str, unit: str, get_value: Callable[[Step], float]) -> Metric:
+            return Metric(f"{name}, {label}", get_value(result), unit, get_value(baseline), "plain asyncio")  # noqa: B023
+
+        yield [
+            make_metric(f"clients with p99 below {MAX_P99_MS:g} ms", "", lambda step: step.client_count),
+            make_metric("frame latency at capacity, p50", "ms", lambda step: step.p50),
+            make_metric("frame latency at capacity, p99", "ms", lambda step: step.p99),
+            make_metric(
+                "CPU time per frame and client",
+                "µs",
+                lambda step: step.cores / step.client_count / FRAMES_PER_SECOND * 1e6,
+            ),
+            make_metric("memory per client", "kB", lambda step: step.memory_bytes / 1000),
+        ]
+
+
+PARTS: dict[str, Part] = {f"capacity, web processes: {count}": partial(run_rounds, count) for count in (1, 2, 3)}
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["ramp-up"]:
+        print(msgspec.json.encode(ramp_up(*json.load(sys.stdin))).decode())
+    elif sys.argv[1:2] == ["baseline"]:
+        asyncio.run(serve_baseline(int(sys.argv[2])))

@@ -1,0 +1,87 @@
+"""Measure the CPU usage of an idle demo with three connected clients."""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from http.cookiejar import CookieJar
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+from urllib.request import HTTPCookieProcessor, build_opener
+
+import psutil
+
+from tests.support.cli import Command
+from tests.support.stack import LiveClient
+from tests.tools.benchmarks.metrics import Metric
+from tests.tools.benchmarks.runner import Rounds
+
+DURATION_SECONDS = 12.0
+CLIENT_COUNT = 3
+TOPICS = ("status", "ensemble", "diagram", "groups", "summary", "timeline", "changes", "children?path=%2F")
+
+
+def run_rounds() -> Rounds:
+    for bridge, web, _ in sample_idle_demo():
+        yield [
+            Metric("idle bridge", bridge, "% of a core"),
+            Metric("idle web process, 3 clients", web, "% of a core"),
+        ]
+
+
+def run_largest_lab_rounds() -> Rounds:
+    """Measure a demo lab of the maximum size (7 servers and 40 nodes) while clients subscribe to the ``lab`` topic."""
+    for bridge, web, relay in sample_idle_demo("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
+        yield [
+            Metric("idle bridge, 7 servers and 40 nodes", bridge, "% of a core"),
+            Metric("idle web process, 7 servers and 40 nodes", web, "% of a core"),
+            Metric("idle relay, 7 servers and 40 nodes", relay, "% of a core"),
+        ]
+
+
+def sample_idle_demo(*topics: str, **environment: str) -> Iterator[list[float]]:
+    """Start a demo, and repeatedly yield the CPU percentages of its bridge, web process and relay."""
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        demo = Command(Path(directory), "demo", **environment)
+        try:
+            demo.wait_until_ready()
+            link = demo.link("Viewers")
+            jar = CookieJar()
+            build_opener(HTTPCookieProcessor(jar)).open(link).close()
+            cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
+            stack = SimpleNamespace(origin=link.partition("/invite/")[0], cookie=cookie)
+            while True:
+                pids = demo.running()
+                yield asyncio.run(
+                    measure_cpu_percent(stack, [pids[name] for name in ("bridge", "web", "relay")], topics)
+                )
+        finally:
+            demo.destroy()
+
+
+async def measure_cpu_percent(stack: Any, pids: list[int], topics: Sequence[str]) -> list[float]:
+    """Return the percentage of a core that each process uses while the clients are connected."""
+    clients = [LiveClient(stack, *TOPICS, *topics) for _ in range(CLIENT_COUNT)]
+    for client in clients:
+        await client.__aenter__()
+        await client.until("live", lambda client=client: client.values.get("status", {}).get("state") == "live")
+    await asyncio.sleep(3)
+    processes = [psutil.Process(pid) for pid in pids]
+    before = [get_cpu_seconds(process) for process in processes]
+    start = time.monotonic()
+    await asyncio.sleep(DURATION_SECONDS)
+    elapsed = time.monotonic() - start
+    percentages = [
+        (get_cpu_seconds(process) - initial) / elapsed * 100 for process, initial in zip(processes, before, strict=True)
+    ]
+    for client in clients:
+        await client.__aexit__()
+    return percentages
+
+
+def get_cpu_seconds(process: psutil.Process) -> float:
+    times = process.cpu_times()
+    return float(times.user + times.system)

@@ -1,0 +1,83 @@
+"""Measure the time from a write until the browser has painted the znode's new version number in the tree view.
+
+The clock starts before the request is sent, so the latency includes the commit. The browser runs on the same machine,
+and both sides use the system clock.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+
+from kazoo.client import KazooClient
+from playwright.sync_api import Page, sync_playwright
+
+from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
+from tests.support.stack import Stack
+from tests.tools.benchmarks.ensemble import temporary_ensemble
+from tests.tools.benchmarks.metrics import Metric, percentile
+from tests.tools.benchmarks.runner import Rounds
+
+PATH = "/latency"
+CHANGE_COUNT = 120
+WARMUP_CHANGES = 20
+# This is not a multiple of the browser's frame interval, so the writes arrive at all points of a frame.
+PAUSE_SECONDS = 0.157
+
+# This script records when each version number is first painted. The row shows the version in text such as "1 B, v12".
+RECORD_PAINTS_SCRIPT = """(row) => {
+  const paintTimes = (window.paintTimes = {});
+  new MutationObserver(() => {
+    // In `textContent`, the number of a summary step would directly follow the version.
+    const version = /, v([0-9]+)/.exec(row.innerHTML)?.[1];
+    if (!version) return;
+    // A task that is queued during a frame runs after that frame is painted. A resize observer reports its element
+    // in the current frame if there is one, whereas `requestAnimationFrame` would wait for the next.
+    const observer = new ResizeObserver(() => {
+      observer.disconnect();
+      setTimeout(() => (paintTimes[version] ??= Date.now()));
+    });
+    observer.observe(row);
+  }).observe(row, { subtree: true, childList: true, characterData: true });
+}"""
+
+
+def run_rounds() -> Rounds:
+    with contextlib.ExitStack() as cleanup:
+        ensemble = cleanup.enter_context(temporary_ensemble(1))
+        client = cleanup.enter_context(ensemble.client())
+        client.create(PATH, b"x")
+        stack = Stack(ensemble.hosts)
+        cleanup.callback(stack.stop)
+        stack.start()
+        playwright = cleanup.enter_context(sync_playwright())
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+        cleanup.callback(browser.close)
+        page = browser.new_page(viewport=DESKTOP_VIEWPORT)
+        page.goto(stack.links["viewer"])
+        while True:
+            page.goto(f"{stack.origin}/znodes")
+            latencies = measure_latencies_ms(page, client)
+            yield [
+                Metric(f"write to screen, znodes page, p{fraction * 100:.0f}", percentile(latencies, fraction), "ms")
+                for fraction in (0.5, 0.95)
+            ]
+
+
+def measure_latencies_ms(page: Page, client: KazooClient) -> list[float]:
+    """Return the time from each write until the browser painted that version of the znode or a later one."""
+    page.wait_for_selector("#app[data-connection-state='LIVE']")
+    page.locator(".tree-rows .row", has_text=PATH).evaluate(RECORD_PAINTS_SCRIPT)
+    write_times_ms = {}
+    for _ in range(CHANGE_COUNT):
+        started_at_ms = time.time() * 1000
+        version = client.set(PATH, b"x").version
+        write_times_ms[version] = started_at_ms
+        time.sleep(PAUSE_SECONDS)
+    while str(version) not in (paint_times_ms := page.evaluate("window.paintTimes")):
+        assert time.time() * 1000 - started_at_ms < 30_000, "the last version was not painted"
+        time.sleep(PAUSE_SECONDS)
+    return [
+        min(at for painted, at in paint_times_ms.items() if int(painted) >= written) - written_at
+        for written, written_at in list(write_times_ms.items())[WARMUP_CHANGES:]
+    ]

@@ -1,0 +1,1 @@
+"""Generators of screenshots: `ui_states` for visual review, and `docs_images` for the documentation."""
