@@ -84,6 +84,7 @@ nav:
       - reference/compatibility.md
   - Development:
       - development/architecture.md
+      - development/glossary.md
       - development/testing.md
       - development/soak-test.md
       - development/fault-test.md
