@@ -50,7 +50,7 @@ help:
 	@echo "                            FAULTS=18 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
 	@echo "  make fuzz               Fuzz the REST API: SECONDS=600 SEED=7"
 	@echo "  make soak               Inject faults under write load: SECONDS=600 SEED=7 FOLLOW=1 (use the learner)"
-	@echo "  make bench              Run the benchmarks (about an hour): RUNS=3 ONLY=viewers"
+	@echo "  make bench              Run the benchmarks (about 20 minutes): RUNS=3 ONLY=viewers"
 	@echo
 	@echo "Develop"
 	@echo "  make dev                Like make demo, but restart processes and reload open pages when the source changes"

@@ -148,7 +148,7 @@ class Learner:
         max_replay_seconds: If the learner was disconnected for longer than this, it requests a snapshot instead of a
             replay of the missed transactions. A snapshot does not delay other clients, but a replay can. To replay more
             than 500 transactions, the leader must read its log files, and it blocks all commits while doing so. In
-            ``make bench``, replaying 60,000 transactions delayed clients by up to 1.2 s.
+            one measurement, replaying 60,000 transactions delayed clients by up to 1.2 s.
 
     Attributes:
         last_zxid: The zxid of the last transaction that was delivered, or 0.

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement
+from tests.integration.real.curator import make_curator_command
 from tests.integration.real.programs import Programs
-from tests.support.curator import make_curator_command
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.problems import assert_no_critical_problems
 from tests.support.stack import LiveClient, Stack

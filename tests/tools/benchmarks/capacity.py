@@ -1,4 +1,4 @@
-"""Measure how many clients this machine can serve at 20 frames per second with 1, 2 and 3 web processes.
+"""Measure how many clients one web process can serve at 20 frames per second.
 
 The number of clients increases in steps until the frame latency is too high. The baseline is a plain asyncio server
 that sends the same frames but has no users, permissions or topics.
@@ -14,7 +14,6 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from functools import partial
 from typing import ClassVar
 
 import msgspec
@@ -26,7 +25,7 @@ from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
 from tests.support.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_send_latency
 from tests.tools.benchmarks.metrics import Metric, percentile
-from tests.tools.benchmarks.runner import Part, Rounds
+from tests.tools.benchmarks.runner import Rounds
 from tests.tools.benchmarks.viewers import create_user_cookies, make_timestamped_delta, send_frames
 from zkbridge.launcher.readiness import free_ports
 
@@ -89,25 +88,20 @@ def ramp_up_in_subprocess(origins: list[str], server_pids: list[int], cookies: l
     return msgspec.json.decode(output, type=list[Step])
 
 
-def measure_web_processes(web_processes: int) -> list[Step]:
+def measure_web_process() -> list[Step]:
     stack = Stack("")
-    ports = [stack.port, *free_ports(web_processes - 1)]
-    origins = [f"http://127.0.0.1:{port}" for port in ports]
-    stack.environment["ZOOSCOPE_ORIGINS"] = ",".join(origins)
     try:
         stack.start(bridge=False)
-        server_pids = [stack.process("web").pid]
-        for port in ports[1:]:
-            server_pids.append(stack.launch_web(port).pid)
-            wait_until_listening(server_pids[-1])
         cookies = create_user_cookies(stack, CLIENT_COUNTS[-1] // MAX_USER_CONNECTIONS)
 
         async def run_with_bridge() -> list[Step]:
             bridge = FakeBridge(stack.directory / "bridge.sock")
             await bridge.start()
-            feed_task = asyncio.create_task(send_frames(bridge, web_processes))
+            feed_task = asyncio.create_task(send_frames(bridge))
             try:
-                return await asyncio.to_thread(ramp_up_in_subprocess, origins, server_pids, cookies)
+                return await asyncio.to_thread(
+                    ramp_up_in_subprocess, [stack.origin], [stack.process("web").pid], cookies
+                )
             finally:
                 feed_task.cancel()
                 await bridge.stop()
@@ -173,15 +167,14 @@ def find_last_passing_step(steps: list[Step]) -> Step:
     return passing[-1]
 
 
-def run_rounds(web_processes: int) -> Rounds:
-    name = f"{web_processes} web process{'es' * (web_processes > 1)}"
+def run_rounds() -> Rounds:
     while True:
         with baseline_server() as (origin, pid):
             baseline = find_last_passing_step(ramp_up_in_subprocess([origin], [pid], [""]))
-        result = find_last_passing_step(measure_web_processes(web_processes))
+        result = find_last_passing_step(measure_web_process())
 
         def make_metric(label: str, unit: str, get_value: Callable[[Step], float]) -> Metric:
-            return Metric(f"{name}, {label}", get_value(result), unit, get_value(baseline), "plain asyncio")  # noqa: B023
+            return Metric(f"capacity, {label}", get_value(result), unit, get_value(baseline), "plain asyncio")  # noqa: B023
 
         yield [
             make_metric(f"clients with p99 below {MAX_P99_MS:g} ms", "", lambda step: step.client_count),
@@ -194,9 +187,6 @@ def run_rounds(web_processes: int) -> Rounds:
             ),
             make_metric("memory per client", "kB", lambda step: step.memory_bytes / 1000),
         ]
-
-
-PARTS: dict[str, Part] = {f"capacity, web processes: {count}": partial(run_rounds, count) for count in (1, 2, 3)}
 
 
 if __name__ == "__main__":

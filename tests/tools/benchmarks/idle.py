@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
 from http.cookiejar import CookieJar
 from pathlib import Path
 from types import SimpleNamespace
@@ -25,27 +24,8 @@ TOPICS = ("status", "ensemble", "diagram", "groups", "summary", "timeline", "cha
 
 
 def run_rounds() -> Rounds:
-    for bridge, web, _ in sample_idle_demo():
-        yield [
-            Metric("idle bridge", bridge, "% of a core"),
-            Metric("idle web process, 3 clients", web, "% of a core"),
-        ]
-
-
-def run_largest_lab_rounds() -> Rounds:
-    """Measure a demo lab of the maximum size (7 servers and 40 nodes) while clients subscribe to the ``lab`` topic."""
-    for bridge, web, relay in sample_idle_demo("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
-        yield [
-            Metric("idle bridge, 7 servers and 40 nodes", bridge, "% of a core"),
-            Metric("idle web process, 7 servers and 40 nodes", web, "% of a core"),
-            Metric("idle relay, 7 servers and 40 nodes", relay, "% of a core"),
-        ]
-
-
-def sample_idle_demo(*topics: str, **environment: str) -> Iterator[list[float]]:
-    """Start a demo, and repeatedly yield the CPU percentages of its bridge, web process and relay."""
     with tempfile.TemporaryDirectory(prefix="zs") as directory:
-        demo = Command(Path(directory), "demo", **environment)
+        demo = Command(Path(directory), "demo")
         try:
             demo.wait_until_ready()
             link = demo.link("Viewers")
@@ -55,16 +35,18 @@ def sample_idle_demo(*topics: str, **environment: str) -> Iterator[list[float]]:
             stack = SimpleNamespace(origin=link.partition("/invite/")[0], cookie=cookie)
             while True:
                 pids = demo.running()
-                yield asyncio.run(
-                    measure_cpu_percent(stack, [pids[name] for name in ("bridge", "web", "relay")], topics)
-                )
+                bridge, web = asyncio.run(measure_cpu_percent(stack, [pids["bridge"], pids["web"]]))
+                yield [
+                    Metric("idle bridge", bridge, "% of a core"),
+                    Metric("idle web process, 3 clients", web, "% of a core"),
+                ]
         finally:
             demo.destroy()
 
 
-async def measure_cpu_percent(stack: Any, pids: list[int], topics: Sequence[str]) -> list[float]:
+async def measure_cpu_percent(stack: Any, pids: list[int]) -> list[float]:
     """Return the percentage of a core that each process uses while the clients are connected."""
-    clients = [LiveClient(stack, *TOPICS, *topics) for _ in range(CLIENT_COUNT)]
+    clients = [LiveClient(stack, *TOPICS) for _ in range(CLIENT_COUNT)]
     for client in clients:
         await client.__aenter__()
         await client.until("live", lambda client=client: client.values.get("status", {}).get("state") == "live")

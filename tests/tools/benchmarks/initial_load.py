@@ -1,8 +1,7 @@
 """Measure how fast the bridge's mirror loads a tree, and how much the load slows another client of the same server.
 
-The baselines are a bare MultiRead loop and the caches of kazoo and Curator. The ensemble has three servers. The mirror
-and each baseline run in separate processes. They take turns, so that other activity on the machine affects them
-equally.
+The baselines are a bare MultiRead loop and kazoo's TreeCache. The ensemble has three servers. The mirror and each
+baseline run in separate processes. They take turns, so that other activity on the machine affects them equally.
 """
 
 from __future__ import annotations
@@ -15,11 +14,10 @@ from pathlib import Path
 import msgspec
 
 from tests.support.trees import create_znodes, generate_large_znodes, generate_tree
-from tests.tools.benchmarks import curator
-from tests.tools.benchmarks.concurrent_reader import ConcurrentReader, ReadLatency
+from tests.tools.benchmarks.concurrent_reader import ConcurrentReader
 from tests.tools.benchmarks.ensemble import temporary_ensemble
 from tests.tools.benchmarks.metrics import Metric
-from tests.tools.benchmarks.runner import Rounds, report_progress
+from tests.tools.benchmarks.runner import Rounds
 
 ROOT = Path(__file__).parents[3]
 ZNODE_COUNT = 100_000
@@ -88,59 +86,36 @@ def measure_initial_load(hosts: str, label: str, repetitions: int = REPETITIONS)
     ], mirror.seconds
 
 
-def compare_caches(hosts: str, znode_count: int) -> list[Metric]:
-    """Run the mirror and each cache while another client reads from the same server."""
+def compare_tree_cache(hosts: str) -> list[Metric]:
+    """Run the mirror and kazoo's TreeCache while another client reads from the same server."""
     host = hosts.split(",")[0]
-    commands = {"kazoo's TreeCache": make_reader_command("cache", host), **curator.make_cache_commands(host)}
     with ConcurrentReader(host) as concurrent_reader:
         idle_span = (time.monotonic(), time.monotonic() + IDLE_SECONDS)
         time.sleep(IDLE_SECONDS)
         mirror_results = [run_reader(make_reader_command("mirror", host)) for _ in range(REPETITIONS)]
-        cache_results = {name: run_reader(command) for name, command in commands.items()}
+        cache = run_reader(make_reader_command("cache", host))
     median_seconds = sorted(result.seconds for result in mirror_results)[REPETITIONS // 2]
-    metrics = []
-    for name, result in cache_results.items():
-        label = f"  {name}" + ("" if result.is_complete else " (timed out)")
-        if 0 < result.znodes < znode_count:
-            label += f" (loaded only {result.znodes:,} of {znode_count:,} znodes)"
-        min_ratio = 60 if name.startswith("kazoo") else None
-        metrics.append(Metric(label, result.seconds, "s", median_seconds, "the mirror", min_ratio=min_ratio))
-    return metrics + make_interference_metrics(
-        concurrent_reader.get_latency(idle_span),
-        concurrent_reader.get_latency(*(result.span for result in mirror_results)),
-        {name: concurrent_reader.get_latency(result.span) for name, result in cache_results.items()},
-    )
-
-
-def make_interference_metrics(
-    idle: ReadLatency, busy: ReadLatency, cache_results: dict[str, ReadLatency]
-) -> list[Metric]:
-    """Return the other client's latency metrics.
-
-    The mirror loads the tree `REPETITIONS` times, so the time spent in slow reads is divided by that number.
-    """
-    metrics = [
+    idle = concurrent_reader.get_latency(idle_span)
+    during_mirror = concurrent_reader.get_latency(*(result.span for result in mirror_results))
+    during_cache = concurrent_reader.get_latency(cache.span)
+    label = "  kazoo's TreeCache" + ("" if cache.is_complete else " (timed out)")
+    return [
+        Metric(label, cache.seconds, "s", median_seconds, "the mirror", min_ratio=60),
         Metric("another client's read, p99, idle", idle.p99, "ms"),
-        Metric("  while the mirror reads, p50", busy.p50, "ms", idle.p50, "idle"),
-        Metric("  while the mirror reads, p99", busy.p99, "ms", idle.p99, "idle"),
-        Metric("  total time in reads over 5 ms", busy.slow_total_ms / REPETITIONS, "ms"),
+        Metric("  while the mirror reads, p50", during_mirror.p50, "ms", idle.p50, "idle"),
+        Metric("  while the mirror reads, p99", during_mirror.p99, "ms", idle.p99, "idle"),
+        Metric("  total time in reads over 5 ms, per load", during_mirror.slow_total_ms / REPETITIONS, "ms"),
+        Metric("  while TreeCache reads, p99", during_cache.p99, "ms", idle.p99, "idle"),
+        Metric("  total time in reads over 5 ms while TreeCache reads", during_cache.slow_total_ms, "ms"),
     ]
-    for name, latency in cache_results.items():
-        metrics += [
-            Metric(f"  while {name} reads, p99", latency.p99, "ms", idle.p99, "idle"),
-            Metric(f"  total time in reads over 5 ms while {name} reads", latency.slow_total_ms, "ms"),
-        ]
-    return metrics
 
 
 def run_rounds() -> Rounds:
-    if not curator.make_cache_commands(""):
-        report_progress("  Curator's caches are skipped: libcurator-recipes-java or a JDK is not installed.")
     with temporary_ensemble(3) as ensemble, ensemble.client(20.0) as client:
         znode_count = create_znodes(client, generate_tree(ZNODE_COUNT))
         while True:
             metrics, _ = measure_initial_load(ensemble.hosts, f"{znode_count:,} znodes")
-            yield metrics + compare_caches(ensemble.hosts, znode_count)
+            yield metrics + compare_tree_cache(ensemble.hosts)
 
 
 def run_large_znode_rounds() -> Rounds:

@@ -308,10 +308,5 @@ def run_rounds() -> Rounds:
         yield collect_fan_out_metrics(CLIENT_COUNT) + collect_write_load_metrics(CLIENT_COUNT)
 
 
-def run_thousand_client_rounds() -> Rounds:
-    while True:
-        yield collect_fan_out_metrics(1_000)
-
-
 if __name__ == "__main__":
     write_changes(sys.argv[1])
