@@ -58,7 +58,7 @@ def _list_details(problem: Problem, now_ms: Ms) -> Iterator[str]:
     if problem.limit_reached_at is not None and problem.limit_reached_at > now_ms:
         yield f"Estimated time left: {format_duration(problem.limit_reached_at - now_ms)}."
     if problem.caused_by:
-        yield f"Caused by [{problem.caused_by.partition(':')[0]}]."
+        yield f"Part of [{problem.caused_by.partition(':')[0]}]."
     if problem.unconfirmed_since is not None:
         yield f"Not confirmed for {format_duration(now_ms - problem.unconfirmed_since)}."
     if problem.silence is not None:

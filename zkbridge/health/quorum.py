@@ -22,7 +22,7 @@ ENSEMBLE_UNAVAILABLE = Check(
     "Ensemble availability",
     "ensemble",
     impact="Without a quorum, the ensemble accepts neither writes nor new sessions.",
-    remedy="Check the servers, starting with the last leader, and the network between them and to Zooscope. If a "
+    remedy="Check the servers that are unreachable or not serving, and the network between them and to Zooscope. If a "
     "server does not start, read its log before you change its data directory.",
     # An election takes a second or two. A leader that hangs is replaced after syncLimit, which is usually 10 s.
     pending_ms=6_000,

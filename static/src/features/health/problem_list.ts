@@ -31,7 +31,7 @@ export function renderProblemItems(view: ViewState, problems: readonly Problem[]
       >
         ${icon("i-right")} ${renderStatusLabel(severity)}
         <span class="problem-title">
-          ${isCaused ? html`<span class="visually-hidden">Caused by the problem above:</span>` : nothing}
+          ${isCaused ? html`<span class="visually-hidden">Part of the problem above:</span>` : nothing}
           <b>${escapeInvisible(title)}</b>${renderStateTags(problem)}
         </span>
         <span class="problem-age">${renderShare(problem)} ${age}</span>
