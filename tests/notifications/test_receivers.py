@@ -28,7 +28,7 @@ LINK = "https://zoo.example/c/prod/health?incident=7"
 
 def make_notification(message: str = "It is broken.", text: str = "") -> Notification:
     problem = Check("quota", "Quota", "znode", "", "Raise the `quota`.").build_problem("critical", "/a", message)
-    problem = replace(problem, state="active", since=1.0, incident="7")
+    problem = replace(problem, state="active", since=1.0, incident="7", evidence=message)
     return build_notification(problem, text, "prod", "https://zoo.example", 2.0)
 
 
@@ -48,6 +48,7 @@ async def test_webhook_receives_the_documented_fields(receiver: Receiver) -> Non
             "message": "/a is full. Ask Ann.",
             "value": None,
             "incident": "7",
+            "evidence": "/a is full.",
             "remedy": "Raise the quota.",
             "url": LINK,
             "omitted": 0,
@@ -108,7 +109,8 @@ async def test_chat_message_has_the_remedy_the_text_and_the_link(receiver: Recei
     mattermost = AppriseReceiver(f"mmost://127.0.0.1:{receiver.port}/{'a' * 32}", "chat")
     assert await mattermost.send(make_notification("/@channel is full.", "@ann: https://wiki.example")) is None
     assert receiver.received[0]["text"].splitlines() == [
-        "[FIRING] quota on prod (Zooscope)",
+        "[CRITICAL] quota on prod (Zooscope)",
+        "/@\u200bchannel is full.",
         "/@\u200bchannel is full.",
         "Raise the quota.",
         "@ann: https://wiki.example",

@@ -16,9 +16,10 @@ from zkbridge.protocol.alert_rules import MAX_TEXT_LENGTH
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
 
-# With the remedy, the user's text and the link, a message stays within Discord's limit of 2,000 characters.
-MAX_MESSAGE_CHARS = 700
-MAX_REMEDY_CHARS = 400
+# With the evidence, the remedy, the user's text and the link, a message stays within Discord's limit of 2,000 characters.
+MAX_MESSAGE_CHARS = 500
+MAX_EVIDENCE_CHARS = 300
+MAX_REMEDY_CHARS = 300
 
 # Matches the positions at which a zero-width space breaks the syntax of a mention or a link.
 _MENTION_OR_LINK = re.compile(
@@ -53,6 +54,7 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     message: str
     value: float | None = None
     incident: str = ""
+    evidence: str = ""
     remedy: str = ""
     url: str = ""
     omitted: int = 0
@@ -84,6 +86,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         message=abbreviate(message.replace("`", ""), MAX_MESSAGE_CHARS),
         value=problem.measurement.value if problem.measurement is not None else None,
         incident=problem.incident,
+        evidence="" if is_resolved else abbreviate(problem.evidence.replace("`", ""), MAX_EVIDENCE_CHARS),
         remedy="" if is_resolved else abbreviate(problem.remedy.replace("`", ""), MAX_REMEDY_CHARS),
         url=f"{public_url}/c/{cluster}/health?{query}".removesuffix("?") if public_url else "",
         problem=problem.id,
@@ -119,12 +122,15 @@ def format_for_webhook(notification: Notification) -> dict[str, Any]:
 def format_for_people(notification: Notification) -> dict[str, str]:
     """Return the title, body and type of an Apprise notification.
 
-    The message can contain znode names and data, such as '@all' or a URL. Apprise escapes those for only some services.
+    The message and the evidence can contain znode names and data, such as '@all' or a URL. Apprise escapes those for
+    only some services.
     """
     message = abbreviate(_MENTION_OR_LINK.sub("\u200b", notification.message), MAX_MESSAGE_CHARS)
-    lines = (message, _format_omitted(notification), notification.remedy, notification.text, notification.url)
+    evidence = abbreviate(_MENTION_OR_LINK.sub("\u200b", notification.evidence), MAX_EVIDENCE_CHARS)
+    label = notification.severity if notification.state == "firing" else notification.state
+    lines = (message, evidence, _format_omitted(notification), notification.remedy, notification.text, notification.url)
     return {
-        "title": f"[{notification.state.upper()}] {notification.alert} on {notification.cluster} (Zooscope)",
+        "title": f"[{label.upper()}] {notification.alert} on {notification.cluster} (Zooscope)",
         "body": "\n".join(filter(None, lines)),
         "type": "success" if notification.state == "resolved" else _APPRISE_TYPES[notification.severity],
     }
