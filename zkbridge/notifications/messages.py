@@ -16,7 +16,7 @@ from zkbridge.protocol.alert_rules import MAX_TEXT_LENGTH
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
 
-# With the evidence, the remedy, the user's text and the link, a message stays within Discord's limit of 2,000 characters.
+# With the user's text and the link, a message stays within Discord's limit of 2,000 characters.
 MAX_MESSAGE_CHARS = 500
 MAX_EVIDENCE_CHARS = 300
 MAX_REMEDY_CHARS = 300
