@@ -67,8 +67,8 @@ def _describe_incident(incident: Incident, now_ms: Ms) -> Iterator[str]:
         duration = f"about {_format_duration(incident.until - incident.since)}, as observed by Zooscope"
     fields = {
         "Problem": problem.message,
-        "Severity": problem.severity,
-        "First observed": f"{_format_time(incident.since)} UTC",
+        "Highest severity": problem.severity,
+        "Incident began": f"{_format_time(incident.since)} UTC",
         "Resolved": end,
         "Duration": duration,
         "Evidence": problem.evidence,

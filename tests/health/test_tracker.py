@@ -102,6 +102,8 @@ def test_brief_rise_in_severity_is_ignored_and_the_incident_keeps_a_lasting_one(
     severities = [cluster.observe(seconds, make_slow(severity))[0].severity for seconds, severity in steps]
     assert severities == ["warning", "warning", "warning", "critical", "warning"]
     assert [incident.problem.severity for incident in cluster.incidents] == ["critical"]
+    began, worsened = cluster.events
+    assert (worsened.kind, worsened.incident, worsened.at - began.at) == ("problem-started", began.incident, 16_000)
 
 
 def test_advice_has_no_incident_and_ends_that_of_a_warning(cluster: Cluster) -> None:

@@ -55,7 +55,7 @@ class IncidentLog:
         # A crash just after a notification must neither lose its incident nor revive a resolved problem.
         self._opened_or_ended.connect(records.save_soon)
 
-    def assign(self, problem: Problem) -> Problem:
+    def assign(self, problem: Problem, now_ms: Ms) -> Problem:
         """Return an active problem with the ID of its incident. Open one, unless the problem joins its cause's."""
         if problem.caused_by in self._open:
             cause = self._incidents[self._open[problem.caused_by]]
@@ -67,6 +67,7 @@ class IncidentLog:
             problem = replace(problem, incident=incident.id)
             if SEVERITIES.index(problem.severity) > SEVERITIES.index(incident.problem.severity):
                 self._store(replace(incident, problem=problem))
+                self._report("problem-started", problem, now_ms)
         elif problem.caused_by:
             problem = replace(problem, incident=self._open.get(problem.caused_by, problem.incident))
         else:

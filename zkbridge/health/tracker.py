@@ -188,7 +188,7 @@ class ProblemTracker:
             entry.explained_at_ms = entry.explained_at_ms or now_ms  # After a restart, the period begins again.
             if self._has_lasted(entry.explained_at_ms, check, now_ms):
                 problem = replace(problem, caused_by="")
-        entry.problem = self._incidents.assign(problem)
+        entry.problem = self._incidents.assign(problem, now_ms)
 
     def _find_cause(self, problem: Problem, caused_by: str) -> Problem | None:
         """Return the root cause of ``problem``. A problem is never hidden behind a less severe one."""
