@@ -121,7 +121,7 @@ export function buildHealth(...problems: Problem[]): Health {
   const first = problems.find(({ silence }) => !silence);
   return {
     status: (first?.severity as Health["status"] | undefined) ?? "healthy",
-    summary: first?.message ?? "No problems found. 3 checks passed.",
+    summary: first?.message ?? "No problems found.",
     problems,
     counts: problems.map(({ check, severity, silence }) => ({ check, severity, count: silence ? 0 : 1 })),
     passed: [

@@ -158,8 +158,7 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
             else "No problems found."
         )
         skipped_count = sum(bool(result.skip_reason) for result in results)
-        summary += f" {format_count(len(passed), 'check')} passed"
-        summary += f", and {skipped_count} could not run in full." if skipped_count else "."
+        summary += f" {format_count(skipped_count, 'check')} could not run in full." if skipped_count else ""
 
     return Health(
         status,
