@@ -4,6 +4,7 @@ import { customElement } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { EndedSession } from "../../api/endpoints";
 import { escapeInvisible, renderMessage } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { timeTravelLink } from "../../playback/point_in_time";
@@ -121,7 +122,7 @@ function renderServer({ server, server_role: role }: EndedSession): unknown {
 function renderEnsembleState({ has_quorum: hasQuorum, leader, events = [] }: EndedSession): unknown {
   const state = hasQuorum === undefined ? UNKNOWN : hasQuorum ? "Had a quorum" : html`<b>Had no quorum</b>`;
   // The ensemble may have recovered before the session ended, so the events matter more than its state at the end.
-  return withNote(state, events.length ? "changed shortly before" : leader && `led by ${formatServer(leader)}`);
+  return withNote(state, events.length ? `after ${pluralize(events.length, "ensemble event")}` : leader && `led by ${formatServer(leader)}`);
 }
 
 function withNote(value: unknown, note: string | 0 | undefined): TemplateResult {
