@@ -1,6 +1,6 @@
 """Test the bridge's features together: when topics are invalidated, and what ``status`` and ``changes`` report.
 
-A "topic" is a value that browsers subscribe to. Its "revision" increases when the topic is invalidated.
+Its "revision" increases when the topic is invalidated.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Assemble and run the bridge, which is the process that talks to one ZooKeeper cluster.
-
-The bridge mirrors the cluster's tree and publishes topics, which are the values that browsers subscribe to.
-"""
+"""Assemble and run the bridge."""
 
 from __future__ import annotations
 

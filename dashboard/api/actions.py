@@ -2,8 +2,6 @@
 
 A bridge call is never retried, and it runs to completion even if the HTTP client disconnects. The client can look up
 the outcome later at /api/actions.
-
-Calls go through the cluster's hub, which is the object that connects this web process to the cluster's bridge.
 """
 
 from __future__ import annotations

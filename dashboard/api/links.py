@@ -27,7 +27,7 @@ Endpoint = Annotated[str, Field(pattern=r"^(ensemble|(server|node)-[0-9]{1,6})$"
 class LinkActionRequest(Schema):
     """The network link to act on, and the parameters of the fault.
 
-    Each end of the link is a client process such as 'node-3', a server such as 'server-1', or 'ensemble' (all servers).
+    Each end of the link is a node such as 'node-3', a server such as 'server-1', or 'ensemble' (all servers).
     """
 
     model_config = ConfigDict(extra="forbid", populate_by_name=True)

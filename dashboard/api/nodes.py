@@ -1,4 +1,4 @@
-"""/api/nodes: start and control nodes, which are the client processes of the demo lab."""
+"""/api/nodes: start and control the lab's nodes."""
 
 import re
 from typing import Annotated, Literal

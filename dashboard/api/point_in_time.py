@@ -1,7 +1,4 @@
-"""/api/recording/topic: reconstruct the value that a znode topic had at a point in the past.
-
-A topic is a value that browsers subscribe to, such as the children of a znode.
-"""
+"""/api/recording/topic: reconstruct the value that a znode topic had at a point in the past."""
 
 import asyncio
 import json

@@ -1,8 +1,4 @@
-"""/api/recording: serve the recording for playback, and export it as a standalone HTML file.
-
-A *topic* is a value that browsers subscribe to, and a *frame* is one update of a topic. The recording is divided into
-*segments*, each of which holds the frames of one time range.
-"""
+"""/api/recording: serve the recording for playback, and export it as a standalone HTML file."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ class AuditEntry(models.Model):
     api_token = models.CharField(max_length=80, blank=True)
     action = models.CharField(max_length=40)
     cluster = models.CharField(max_length=60, blank=True)
-    # A znode path, a server ID or the ID of a lab node (a client process). Empty if the action creates its target.
+    # A znode path, a server ID or the ID of a lab node. Empty if the action creates its target.
     target = models.TextField(blank=True)
     # Znode data is recorded only as its length and a digest.
     parameters = models.JSONField(default=dict, encoder=PortableJsonEncoder)

@@ -1,7 +1,4 @@
-"""Load the cluster configuration, and determine which cluster a request is for.
-
-Each cluster has a *hub*, the object that holds the web process's connection to that cluster's bridge.
-"""
+"""Load the cluster configuration, and determine which cluster a request is for."""
 
 import importlib.util
 import json

@@ -1,7 +1,6 @@
-"""Cache the topics that browsers subscribe to, and broadcast the bridge's updates to those browsers.
+"""Cache topic values, and broadcast the bridge's updates to the subscribed browsers.
 
-Each web process has one `Hub` per cluster. In this module, a *snapshot* is a frame with the complete value of a topic,
-and a *delta* is a frame with a change to that value.
+Each web process has one `Hub` per cluster.
 """
 
 from __future__ import annotations

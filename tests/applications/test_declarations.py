@@ -1,7 +1,7 @@
 """Tests for detecting applications, such as Kafka and Solr, from their znodes.
 
-A "declaration" describes how to recognize one application and how to read its status. A "layout" is the set of znodes
-that an application creates. An "anchor" is a persistent znode that identifies an application even if it has no members.
+A "declaration" describes how to recognize one application and how to read its status. An "anchor" is a persistent znode
+that identifies an application even if it has no members.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Test how `ApplicationDetector` finds groups in the znode tree, and how it updates and removes them.
 
-A "group" is a set of related znodes, such as an election, a lock or a service registry. Its "layout" names the recipe
-or application that the znodes belong to. The layout named "course" is the plain election and registry that the demo
-lab's nodes use, with znodes such as c_0000000001 and n_0000000001 (see `zkbridge.applications.course`).
+Its "layout" names the recipe or application that the znodes belong to. The layout named "course" is the plain election
+and registry that the demo lab's nodes use, with znodes such as c_0000000001 and n_0000000001 (see
+`zkbridge.applications.course`).
 """
 
 from __future__ import annotations

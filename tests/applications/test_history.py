@@ -1,7 +1,6 @@
 """Tests for tracking the leader terms and the missing members of an application.
 
-A "vacancy" is a period without a leader. It is recorded as a term with an empty leader name. A "gap" is a period in
-which the bridge was disconnected from ZooKeeper.
+A "vacancy" is a period without a leader. It is recorded as a term with an empty leader name.
 """
 
 from __future__ import annotations

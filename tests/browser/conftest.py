@@ -90,7 +90,7 @@ def demo(running_demo: Demo, lab_reset: LabReset) -> Demo:
 
 @pytest.fixture(autouse=True)
 def prepare_demo(request: pytest.FixtureRequest) -> None:
-    """Restore the demo's ZooKeeper servers and client processes before each test.
+    """Restore the demo's ZooKeeper servers and nodes before each test.
 
     In the high-availability deployment, also restart one of the deployment's processes to exercise failover.
     """

@@ -1,4 +1,4 @@
-"""A Playwright page object for the dashboard. A "node" is a client process of the demo lab."""
+"""A Playwright page object for the dashboard."""
 
 from __future__ import annotations
 

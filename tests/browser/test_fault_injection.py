@@ -1,6 +1,6 @@
 """Test fault injection in the lab, including network partitions and paused or killed processes.
 
-The times shown in the UI are checked against the logs of the lab's nodes (client processes).
+The times shown in the UI are checked against the logs of the lab's nodes.
 """
 
 from __future__ import annotations

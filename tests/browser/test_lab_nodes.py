@@ -1,4 +1,4 @@
-"""Tests for adding, stopping, killing and pausing nodes (the lab's client processes) from the UI."""
+"""Tests for adding, stopping, killing and pausing nodes from the UI."""
 
 from __future__ import annotations
 

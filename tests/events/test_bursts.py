@@ -1,7 +1,7 @@
 """Tests for the events that summarize znode changes as bursts.
 
-A "burst" is a series of changes of one kind in one subtree. An "overload" is a flood of writes that forces the bridge
-to reload the tree. The changes that it finds by reloading are "inferred".
+An "overload" is a flood of writes that forces the bridge to reload the tree. The changes that it finds by reloading are
+"inferred".
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""Test which values `FrameRecorder` records, how often it records them, and when it reports a gap.
-
-A *segment* is a sequence of recorded frames that starts with the full value of every topic. A *protected* znode is one
-that Zooscope cannot read because of its ACL.
-"""
+"""Test which values `FrameRecorder` records, how often it records them, and when it reports a gap."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Tests for the ``recording.tree`` command, which exports the history of the tree for playback.
 
-The export is a sequence of frames. Each frame sets or patches a topic, which is a value that browsers subscribe to.
-Replaying the frames must give the same values as the ``history.topic`` command. Only world-readable data is exported.
+The export is a sequence of frames. Replaying the frames must give the same values as the ``history.topic`` command.
+Only world-readable data is exported.
 """
 
 from __future__ import annotations

@@ -57,7 +57,7 @@ def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 @pytest.fixture
 def nodes(ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Nodes]:
-    """A launcher for nodes (the demo lab's client processes) that use the shared ensemble.
+    """A launcher for nodes that use the shared ensemble.
 
     The nodes are killed after the test.
     """

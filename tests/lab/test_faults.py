@@ -1,7 +1,7 @@
 """Test the demo lab's fault injection with a fake supervisor and a fake network.
 
 The faults are network partitions, slow links, and paused or stopped processes. A fault ends when a user heals it or
-when its time limit expires. A "node" is a client process of the lab.
+when its time limit expires.
 """
 
 from __future__ import annotations

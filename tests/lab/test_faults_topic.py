@@ -1,7 +1,4 @@
-"""Tests for the ``lab`` topic, which lists exited nodes and warns if a network partition would break the quorum.
-
-A "node" is a client process of the demo lab.
-"""
+"""Tests for the ``lab`` topic, which lists exited nodes and warns if a network partition would break the quorum."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test how the lab node (client process) that wins the election announces itself to the other nodes, its workers."""
+"""Test how the lab node that wins the election announces itself to the other nodes, its workers."""
 
 import http.client
 from collections.abc import Iterator

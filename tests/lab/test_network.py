@@ -1,7 +1,6 @@
 """Tests of how `Network` updates the relay's configuration and handles relay failures.
 
-The *relay* is the proxy that forwards the lab's connections, and its configuration is called the *plan*. A *node* is
-one of the lab's client processes.
+The relay's configuration is called the *plan*.
 """
 
 from __future__ import annotations

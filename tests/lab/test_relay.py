@@ -1,7 +1,7 @@
 """Tests for the relay, a TCP proxy that injects network faults such as partitions and latency into the demo lab.
 
 The relay runs in the test process, between a client and a server that the test controls. To "heal" a link means to
-remove its faults. A "node" is a client process of the lab.
+remove its faults.
 """
 
 from __future__ import annotations

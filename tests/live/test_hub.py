@@ -1,8 +1,4 @@
-"""Test the hub's fan-out, backpressure, reconnection and calls, using a fake bridge on a real Unix socket.
-
-The hub is the part of a web process that relays "topics" (values that browsers subscribe to) from the bridge. A
-"snapshot" is a frame with the complete value of a topic, and a "delta" is a frame with a change to that value.
-"""
+"""Test the hub's fan-out, backpressure, reconnection and calls, using a fake bridge on a real Unix socket."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""Test that the mirror applies changes in order despite late replies, reconnections and backlogs.
-
-The mirror is the in-memory copy of the znode tree. A "walk" is a read of the whole tree. A "gap" is a period during
-which the mirror could not observe changes.
-"""
+"""Test that the mirror applies changes in order despite late replies, reconnections and backlogs."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Test how change log entries are built from watch events and subsequent reads, using a model of ZooKeeper.
-
-A "gap" is a period during which Zooscope was disconnected and received no watch events.
-"""
+"""Test how change log entries are built from watch events and subsequent reads, using a model of ZooKeeper."""
 
 from __future__ import annotations
 

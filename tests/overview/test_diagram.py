@@ -1,4 +1,4 @@
-"""Tests for the ``diagram`` topic outside the lab. A "node" is a client shown in the diagram, not a znode."""
+"""Tests for the ``diagram`` topic outside the lab."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A fake source of topics, which are the values that browsers subscribe to."""
+"""A fake source of topics."""
 
 from __future__ import annotations
 

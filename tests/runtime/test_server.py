@@ -1,7 +1,4 @@
-"""Tests for the bridge's WebSocket server, on a real Unix socket.
-
-A "hub" is the client that a web process uses to connect to the bridge. A "snapshot" is the full value of a topic.
-"""
+"""Tests for the bridge's WebSocket server, on a real Unix socket."""
 
 from __future__ import annotations
 

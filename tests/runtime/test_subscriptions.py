@@ -1,8 +1,4 @@
-"""Test which frames the bridge sends to a hub, including rate limiting and fair scheduling.
-
-A "topic" is a value that browsers subscribe to, and a "hub" is the part of a web process that subscribes on their
-behalf. A "snapshot" is a frame with the complete value of a topic, and a "delta" is a frame with a change to it.
-"""
+"""Test which frames the bridge sends to a hub, including rate limiting and fair scheduling."""
 
 from __future__ import annotations
 

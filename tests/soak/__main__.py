@@ -1,7 +1,7 @@
 """Run the long soak test, for example with `make soak SECONDS=600 SEED=7`.
 
-The same seed gives the same schedule of faults. By default, the bridge (the process that talks to ZooKeeper) uses
-watches to track changes. With `FOLLOW=1`, it follows the leader's transaction stream instead.
+The same seed gives the same schedule of faults. By default, the bridge uses watches to track changes. With `FOLLOW=1`,
+it follows the leader's transaction stream instead.
 """
 
 from __future__ import annotations

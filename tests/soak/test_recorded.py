@@ -1,6 +1,6 @@
 """Test that the recorded history matches the servers' transaction logs.
 
-The bridge (the process that talks to ZooKeeper) records the history from the leader's transaction stream.
+The bridge records the history from the leader's transaction stream.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Verify that the soak test can detect a defect.
 
-The bridge (the process that talks to ZooKeeper) is sabotaged so that it drops one watch event in a thousand.
+The bridge is sabotaged so that it drops one watch event in a thousand.
 """
 
 from __future__ import annotations

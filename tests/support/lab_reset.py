@@ -26,7 +26,7 @@ class LabReset:
     """Undo what tests did to the demo in ``run_dir``. Create this object before any test has changed the demo.
 
     The history, the users and the ensemble's membership are not restored, so a test that replaces servers needs its own
-    demo. Dead nodes (the demo's client processes) are replaced with new ones, so tests must not rely on node names.
+    demo. Dead nodes are replaced with new ones, so tests must not rely on node names.
     """
 
     def __init__(self, run_dir: Path, node_count: int) -> None:
@@ -125,7 +125,7 @@ class LabReset:
         return values
 
     def _call(self, method: str, **params: str) -> None:
-        """Run a command on the bridge, the process that talks to ZooKeeper.
+        """Run a command on the bridge.
 
         An error result is ignored, because the caller checks the state of the demo afterward.
         """

@@ -1,4 +1,4 @@
-"""Run the demo lab's client processes, which are called "nodes", as real subprocesses."""
+"""Run the demo lab's nodes as real subprocesses."""
 
 from __future__ import annotations
 

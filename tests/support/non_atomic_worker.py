@@ -1,4 +1,4 @@
-"""A lab node (client process) whose worker has a deliberate bug.
+"""A lab node whose worker has a deliberate bug.
 
 The worker writes a task's result and deletes the task's assignment in separate transactions instead of atomically.
 Run this module in place of `zkbridge.lab.node`, with the same arguments.

@@ -1,7 +1,6 @@
 """Run the bridge's features without ZooKeeper, using simulated input and a clock that the test advances.
 
-The input consists of znode changes, server probes and records from the demo lab's process log. A "node" is a client
-process of the lab, and a "topic" is a value that browsers subscribe to.
+The input consists of znode changes, server probes and records from the demo lab's process log.
 """
 
 from __future__ import annotations

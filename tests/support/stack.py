@@ -163,7 +163,7 @@ def _manage(environment: dict[str, str], *arguments: str, stdin: str = "") -> st
 class LiveClient:
     """A WebSocket client that subscribes to topics, as the front end does. Use it with ``async with``.
 
-    A topic is a named value that the server keeps up to date. ``values`` holds the latest value of each topic.
+    ``values`` holds the latest value of each topic.
     """
 
     def __init__(self, stack: Stack, *topics: str) -> None:

@@ -1,4 +1,4 @@
-"""Run the lab's nodes (client processes) and the parts of the bridge that workload tests need."""
+"""Run the lab's nodes and the parts of the bridge that workload tests need."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""HTTP clients for the web tests, and a fake of the hub (the web process's connection to the bridge)."""
+"""HTTP clients for the web tests, and a fake of the hub."""
 
 from __future__ import annotations
 

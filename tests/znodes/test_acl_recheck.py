@@ -1,7 +1,7 @@
 """Tests for `AclRecheck`, which verifies that displayed znodes are still readable.
 
-A topic (a value that browsers subscribe to) must be withheld until its znodes have been reread. Those znodes must then
-be reread periodically for as long as the topic has subscribers.
+A topic must be withheld until its znodes have been reread. Those znodes must then be reread periodically for as long as
+the topic has subscribers.
 """
 
 from __future__ import annotations

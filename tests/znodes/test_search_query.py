@@ -1,6 +1,6 @@
 """Tests for the ``search.read`` command, which runs a single search over znode names and data.
 
-The mirror (Zooscope's in-memory copy of the tree) keeps only a preview of each znode: the first bytes of its data.
+The mirror keeps only a preview of each znode: the first bytes of its data.
 """
 
 from __future__ import annotations

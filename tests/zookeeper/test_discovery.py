@@ -1,7 +1,6 @@
 """Test server discovery, which identifies the server and the installation behind each address.
 
-An installation is an ensemble or a standalone server. A "foreign" server belongs to a different installation than the
-one that the bridge monitors.
+A "foreign" server belongs to a different installation than the one that the bridge monitors.
 """
 
 from __future__ import annotations

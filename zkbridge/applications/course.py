@@ -1,7 +1,7 @@
 """Recognize the znodes of example applications that are used for teaching.
 
-The leader election and the service registry come from the course that the demo lab accompanies. The lab's client
-processes implement both. The master-worker example comes from the O'Reilly ZooKeeper book.
+The leader election and the service registry come from the course that the demo lab accompanies. The lab's nodes
+implement both. The master-worker example comes from the O'Reilly ZooKeeper book.
 """
 
 from __future__ import annotations

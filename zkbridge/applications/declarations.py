@@ -1,7 +1,7 @@
 """The API for teaching Zooscope to recognize an application that uses ZooKeeper, such as Kafka or HBase.
 
 A `Declaration` consists of patterns that match the application's znodes, and a function that reads the application's
-status from those znodes. The function reads from the mirror, which is the in-memory copy of the znode tree.
+status from those znodes. The function reads from the mirror.
 
 An application's members are identified by session rather than by path. The leader is the session that owns the leader
 znode, so the leader can change when that znode is deleted and recreated.

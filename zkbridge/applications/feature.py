@@ -1,6 +1,6 @@
 """Set up the application detector and the names of clients, which the other features depend on.
 
-The detector finds groups in the tree. A group is an application, an election, a lock or a registry.
+The detector finds groups in the tree.
 """
 
 from __future__ import annotations

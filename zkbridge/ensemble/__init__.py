@@ -2,7 +2,7 @@
 
 - `evidence` derives the role of each server from the results of polling, and `state` the state of the quorum.
 - `terms`, `events` and `data_loss` record what has happened.
-- `servers_topic`, `status_topic` and `time_series` compute topics that browsers subscribe to.
+- `servers_topic`, `status_topic` and `time_series` compute topics.
 - `reconfig` changes the ensemble's membership.
 - `rolling_restart` and `restart_commands` restart the servers one at a time.
 """

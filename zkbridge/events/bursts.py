@@ -1,7 +1,4 @@
-"""Summarize znode changes as events, one for each burst.
-
-A burst is a series of changes of one kind in one subtree, such as "50 znodes were created under /dubbo".
-"""
+"""Summarize znode changes as events, one for each burst."""
 
 from __future__ import annotations
 

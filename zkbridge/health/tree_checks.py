@@ -1,4 +1,4 @@
-"""Definitions of the health checks that need only the in-memory copy of the znode tree.
+"""Definitions of the health checks that need only the mirror.
 
 `zkbridge.health.tree_monitor` evaluates these checks.
 """

@@ -1,9 +1,9 @@
 """Backfill znode values that are missing from the history, before they are overwritten in ZooKeeper.
 
-Some history rows are built from the mirror, the in-memory copy of the znode tree. These are the rows for the initial
-tree and for changes found after a reconnect or a restart. To save memory, the mirror keeps only the beginning of each
-value. Such rows are therefore stored with their values marked 'pending', and this module fetches the complete values in
-batches. After a restart, the backfill resumes with the rows that are still pending.
+Some history rows are built from the mirror. These are the rows for the initial tree and for changes found after a
+reconnect or a restart. To save memory, the mirror keeps only the beginning of each value. Such rows are therefore
+stored with their values marked 'pending', and this module fetches the complete values in batches. After a restart, the
+backfill resumes with the rows that are still pending.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The bridge's side of the change history: buffer changes, send them to the history process, and run queries there.
 
-Each change is stored as a *row*. A *gap* is a period in which changes may have been missed. *Reconciliation* closes a
-gap by comparing the history with a *snapshot*, which in this module means a copy of the mirrored tree.
+In this module, a *snapshot* is a copy of the mirrored tree, which reconciliation compares with the history.
 """
 
 from __future__ import annotations

@@ -4,9 +4,8 @@ New rows are appended to the table ``recent``. `ChangeStore.run_maintenance` mov
 ``sorted``, ordering each batch by path. The rows of one path are therefore stored close together, and a lookup among
 many millions of rows takes milliseconds. Large values are stored separately; see `zkbridge.history.values`.
 
-A *gap* is an interval in which changes were not observed. After a gap, *reconciliation* compares the history with a
-copy of the current tree and records the differences as changes. This module calls that copy a *snapshot*; it is not a
-ZooKeeper snapshot file. The *backfill* later fetches values that were left out (see `zkbridge.history.backfill`).
+In this module, a *snapshot* is the copy of the tree that reconciliation compares with the history, not a ZooKeeper
+snapshot file. The *backfill* later fetches values that were left out (see `zkbridge.history.backfill`).
 """
 
 from __future__ import annotations

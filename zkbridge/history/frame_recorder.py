@@ -1,7 +1,6 @@
 """Record topic values as frames, for time travel.
 
-A *frame* holds either the full value of a topic or a patch to the previous value. Frames are grouped into *segments*,
-each of which starts with the full value of every topic. A segment is written to disk in pieces called *chunks*.
+A segment is written to disk in pieces called *chunks*.
 
 In the lab, every published value is recorded. Outside the lab, each topic gets at most one frame per second. Metrics
 change constantly, so a change that affects only metrics is recorded at most once per `METRICS_INTERVAL_MS`.

@@ -1,9 +1,7 @@
 """SQLite storage for the recording that time travel plays back.
 
-The recording is a sequence of frames, which are the updates to the topics that browsers subscribe to. It is divided
-into segments, each of which starts with the full values of all topics. The open segment is the one being recorded.
-Each flush adds one row to it, called a chunk, so that the flushed frames are durable. When a segment is closed, its
-chunks are compressed into a single row.
+The open segment is the one being recorded. Each flush adds one row to it, called a chunk, so that the flushed frames
+are durable. When a segment is closed, its chunks are compressed into a single row.
 
 DuckDB is unsuitable for such large rows. It takes 300 ms to find one, and does not free their space after deletion.
 """

@@ -1,7 +1,7 @@
 """The ``history.topic`` command, which returns a topic as it was at a past point in time.
 
-A topic is a value that browsers subscribe to, such as the children of a znode. The command builds a partial tree and
-change log from the history, and passes them to the same code that computes the live topic.
+The command builds a partial tree and change log from the history, and passes them to the same code that computes the
+live topic.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The demo lab: a ZooKeeper ensemble and client processes ("nodes") that Zooscope starts and controls.
+"""The demo lab: a ZooKeeper ensemble and nodes that Zooscope starts and controls.
 
 - `demo` launches the lab.
 - `supervisor` runs the lab's processes and injects the faults that are defined in `faults`.

@@ -1,8 +1,7 @@
 """Implement ``make dev``: run the demo from a checkout, and reload it when the source code changes.
 
-Only the bridge and the web process are restarted. The ZooKeeper servers and the demo's client processes keep running,
-so the znodes are preserved.
-Open pages reload themselves after a front-end build (see static/build.js).
+Only the bridge and the web process are restarted. The ZooKeeper servers and the demo's nodes keep running, so the
+znodes are preserved. Open pages reload themselves after a front-end build (see static/build.js).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Bridge commands that control the lab's servers, network links and nodes (client processes).
+"""Bridge commands that control the lab's servers, network links and nodes.
 
 Each command is recorded in the lab's process log before it runs.
 """

@@ -1,8 +1,8 @@
 """The credentials of a lab.
 
 Every local user can reach the lab's ports, so each run generates a password for ZooKeeper's superuser, who bypasses all
-ACLs. The password is stored in a file that only the file's owner can read. The bridge and the lab's client processes
-(the *nodes*) log in with it.
+ACLs. The password is stored in a file that only the file's owner can read. The bridge and the lab's nodes log in with
+it.
 
 Other clients can read the znodes that the nodes create. They can also create children under any *shared parent*, which
 is a znode with `SHARED_PARENT_ACL`. This lets them take part in the election.

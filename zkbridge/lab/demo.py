@@ -1,7 +1,4 @@
-"""``zooscope demo``: run the lab, the bridge and the web process on this machine.
-
-The lab consists of a ZooKeeper ensemble and of client processes, which are called nodes.
-"""
+"""``zooscope demo``: run the lab, the bridge and the web process on this machine."""
 
 from __future__ import annotations
 

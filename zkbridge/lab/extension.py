@@ -253,7 +253,7 @@ class LabExtension:
                     await self._connection.watch_reader.get_listing(max_age_ms=0)
 
     async def _follow_node_traces(self, features: Features, feature: LabFeature) -> None:
-        """Receive request traces of the lab's nodes (its client processes), if the lab has a relay that traces them."""
+        """Receive request traces of the lab's nodes, if the lab has a relay that traces them."""
         socket = self._connection.lab.trace_socket
         if socket is None:
             return

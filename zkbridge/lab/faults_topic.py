@@ -1,7 +1,6 @@
 """The ``lab`` topic: the active faults, such as network partitions, and the resource usage of the lab's processes.
 
-Faults are read from the process log (`zkbridge.lab.records`). A *node* is one of the lab's client processes. A
-*link* is the network path from one process to another, in one direction.
+Faults are read from the process log (`zkbridge.lab.records`).
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ import msgspec
 
 HOST = "127.0.0.1"
 # Server IDs are never reused, so this limits the number of servers over the lab's lifetime. It keeps the addresses that
-# servers connect to below 127.200.0.0, where the range for nodes (the lab's client processes) begins.
+# servers connect to below 127.200.0.0, where the range for nodes begins.
 MAX_SERVER_ID = 60
 # Nodes use the addresses 127.200.1.x to 127.254.250.x.
 MAX_NODE_NUMBER = 55 * 250

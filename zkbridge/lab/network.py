@@ -1,7 +1,7 @@
 """Configure the lab's relay, the TCP proxy that simulates network partitions and latency.
 
-Servers and nodes (the lab's client processes) connect to the servers through the relay. The relay's configuration is
-called the plan. It lists the addresses to listen on and the state of each link.
+Servers and nodes connect to the servers through the relay. The relay's configuration is called the plan. It lists the
+addresses to listen on and the state of each link.
 """
 
 from __future__ import annotations

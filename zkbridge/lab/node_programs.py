@@ -1,4 +1,4 @@
-"""Build the command lines of the lab's nodes (its client processes), and limit the number of nodes."""
+"""Build the command lines of the lab's nodes, and limit the number of nodes."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """The demo lab's process log, which has one JSON record per line.
 
-The lab's client processes (called "nodes"), the supervisor and the bridge all append to the same file, so the records
-are in the order in which they were written. The log shows what each process knows, which can lag behind the tree. For
-example, a node can be the leader according to the tree before the node itself has noticed.
+The lab's nodes, the supervisor and the bridge all append to the same file, so the records are in the order in which
+they were written. The log shows what each process knows, which can lag behind the tree. For example, a node can be the
+leader according to the tree before the node itself has noticed.
 """
 
 from __future__ import annotations

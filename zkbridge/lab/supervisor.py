@@ -1,7 +1,4 @@
-"""Extend `zkbridge.launcher.supervisor` to manage the lab's nodes and servers, and to inject faults.
-
-A *node* is a ZooKeeper client process in the demo lab.
-"""
+"""Extend `zkbridge.launcher.supervisor` to manage the lab's nodes and servers, and to inject faults."""
 
 from __future__ import annotations
 

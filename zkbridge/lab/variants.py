@@ -1,4 +1,4 @@
-"""The leader election recipes that the lab's client processes (nodes) can use."""
+"""The leader election recipes that the lab's nodes can use."""
 
 from __future__ import annotations
 

@@ -7,9 +7,6 @@ only if the read is certain to reflect that event.
 Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then taken from a Stat: the znode's czxid for a create,
 its mzxid for a write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is
 marked as uncertain and gets an upper bound instead: the zxid of the next entry whose zxid is known.
-
-A "gap" is a period in which watch events were missed, for example during a disconnection. A "walk" is a read of the
-whole tree.
 """
 
 from __future__ import annotations

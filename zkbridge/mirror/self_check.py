@@ -1,4 +1,4 @@
-"""The background consistency check, which compares the in-memory copy of the tree with the ensemble.
+"""The background consistency check, which compares the mirror with the ensemble.
 
 The check also finds the changes that trigger no watch event: ACL changes, and changes to unreadable znodes. Other
 modules can request an immediate check of specific paths.

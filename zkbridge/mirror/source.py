@@ -1,7 +1,4 @@
-"""The interface through which the mirror receives changes, either from watches or from the transaction stream.
-
-The mirror maintains an in-memory copy of the znode tree.
-"""
+"""The interface through which the mirror receives changes, either from watches or from the transaction stream."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
 """Prevent the mirror from revealing the children of znodes that Zooscope is not allowed to read.
 
-The mirror is Zooscope's in-memory copy of the tree. It can learn the names of such children in two ways. Zooscope
-receives every transaction when it connects to the leader as a learner, and servers before 3.8.4 send watch events for
-unreadable znodes (CVE-2024-23944). This module calls these children "unlistable" and filters them out. The tree holds a
-child of an unreadable znode only if a user opened that child by its full path.
+The mirror can learn the names of such children in two ways. Zooscope receives every transaction when it connects to the
+leader as a learner, and servers before 3.8.4 send watch events for unreadable znodes (CVE-2024-23944). This module
+calls these children "unlistable" and filters them out. The tree holds a child of an unreadable znode only if a user
+opened that child by its full path.
 """
 
 from __future__ import annotations

@@ -1,11 +1,8 @@
-"""Queue ZooKeeper watch events for the mirror, which is the bridge's in-memory copy of the tree.
+"""Queue ZooKeeper watch events for the mirror.
 
 An event says only that a znode has changed, so the mirror takes events in batches and rereads the affected znodes.
 ZooKeeper delivers events and replies in order, so a reply reflects every event that arrived before it. A reply from an
 earlier connection never arrives late, because the session fails all pending requests before it reconnects.
-
-In this module, a *walk* is a read of the whole tree. The *stream* is the transaction stream, which the mirror can use
-instead of watch events.
 """
 
 from __future__ import annotations

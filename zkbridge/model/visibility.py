@@ -3,7 +3,7 @@
 All code that shows znodes to users consults `Visibility`. The policy combines the hidden and redacted paths in the
 cluster's configuration (`zkbridge.model.hidden`) with the ACLs that apply to Zooscope's own credentials. ZooKeeper uses
 one permission, READ, for both getData and getChildren, so an unreadable znode also conceals the names of its
-descendants. This module calls a znode *protected* if Zooscope's credentials cannot read it.
+descendants.
 
 Zooscope cannot rely on the servers to enforce ACLs. The learner, the tracing proxy and the servers' watch lists all
 bypass ACLs, and the history contains znodes that are no longer readable.

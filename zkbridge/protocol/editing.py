@@ -2,8 +2,7 @@
 
 Paths are relative to the chroot. In JSON, ``data`` is base64-encoded.
 
-The *mirror* is the bridge's in-memory copy of the tree. While the ensemble is unavailable, some commands can return the
-*last known state*, which is what Zooscope saw before it lost the connection.
+While the ensemble is unavailable, some commands can return the last known state.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The WebSocket frames that are exchanged between the bridge, hubs and browsers.
 
-A hub is the part of a web process that relays topics from a bridge to browsers. A topic is a value that browsers
-subscribe to. The hub is a client of the bridge and a server for the browsers, and both connections use the same frames.
+The hub is a client of the bridge and a server for the browsers, and both connections use the same frames.
 
 - Client to server: `Subscribe`, `Unsubscribe` and `Ack`. A hub also sends `Call` and `Presence`.
 - Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta` and `ErrorFrame`. A hub also receives `Result` and

@@ -1,10 +1,4 @@
-"""Messages for the ``groups`` and ``diagram`` topics.
-
-A *group* is an application, election, lock or registry that Zooscope has detected in the tree. Zooscope recognizes a
-group by its *layout*, which is the way that its znodes are named and arranged.
-
-A *node* is a client process that appears in the diagram. A *lab node* is a node that Zooscope's demo lab started.
-"""
+"""Messages for the ``groups`` and ``diagram`` topics."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Parameters and results of the ``history.*`` commands, which query the change history.
-
-A gap is a period in which changes may have been missed, for example because Zooscope was not running.
-"""
+"""Parameters and results of the ``history.*`` commands, which query the change history."""
 
 from __future__ import annotations
 

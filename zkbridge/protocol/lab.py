@@ -1,6 +1,6 @@
 """The ``lab`` topic, and the parameters and results of the lab's fault injection commands.
 
-The commands act on nodes (the lab's client processes), on servers, and on the network links between them.
+The commands act on nodes, on servers, and on the network links between them.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Create and apply JSON merge patches (RFC 7396), which describe changes to a topic that browsers subscribe to.
+"""Create and apply JSON merge patches (RFC 7396), which describe changes to a topic.
 
 A topic's value is a JSON object. The object must not contain ``null``, because ``null`` in a patch removes a key.
 A patch always replaces an array as a whole.

@@ -1,7 +1,7 @@
 """Redact recorded topic values with an allow-list.
 
-A topic is a value that browsers subscribe to. Recorded values are redacted when they are exported to a recording file.
-They are also redacted during playback if a znode has become unreadable since it was recorded.
+Recorded values are redacted when they are exported to a recording file. They are also redacted during playback if a
+znode has become unreadable since it was recorded.
 
 A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
 fields that are added to the protocol later.

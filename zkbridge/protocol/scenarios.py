@@ -1,7 +1,4 @@
-"""Messages for the ``scenario`` topic and its commands.
-
-A *scenario* is a scripted demonstration in the lab, and a *run* is one execution of a scenario.
-"""
+"""Messages for the ``scenario`` topic and its commands."""
 
 from __future__ import annotations
 

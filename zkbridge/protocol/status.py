@@ -44,7 +44,7 @@ SEPARATE_INSTALLATIONS_HINT = (
 class Overhead(Message, frozen=True):
     """The load that the bridge's session puts on the ensemble, and the results of the self-check.
 
-    The self-check compares znodes in the bridge's copy of the tree with those on the server.
+    The self-check compares znodes in the mirror with those on the server.
     """
 
     watches: int = 0

@@ -1,7 +1,6 @@
 """Parse and build topic keys, and validate znode paths.
 
-A topic is a value that browsers subscribe to. Its key is ``name`` or ``name?key=value&key=value``, with
-percent-encoded values.
+A topic's key is ``name`` or ``name?key=value&key=value``, with percent-encoded values.
 """
 
 from __future__ import annotations

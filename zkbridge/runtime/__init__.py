@@ -1,7 +1,7 @@
 """The framework that the bridge's features plug into.
 
-- `context` holds the shared state, `signals` delivers inputs to the features, and `topics` registers the values that
-  browsers subscribe to. These three modules perform no I/O.
+- `context` holds the shared state, `signals` delivers inputs to the features, and `topics` registers the topics.
+  These three modules perform no I/O.
 - `services` runs background tasks, `connection` manages the connection to ZooKeeper, and `dispatcher` routes commands.
 - `server`, `writer`, `subscriptions` and `channel_layer` publish topics to the web processes.
 """

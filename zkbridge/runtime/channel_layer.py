@@ -31,8 +31,6 @@ logger = logging.getLogger(__name__)
 class RedisPublisher:
     """Publish a topic through Redis while at least one hub subscribes to it.
 
-    A hub is the part of a web process that subscribes to topics on behalf of browsers.
-
     Args:
         address: The Redis URL, which may contain a password.
         run_id: The ID of this run of the bridge, as sent in `Hello.run`. It is part of each Redis channel name.

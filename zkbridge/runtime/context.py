@@ -28,7 +28,7 @@ class ClusterProfile:
             is recorded.
         tick_ms: The servers' tickTime, or 0 if it is not known.
         election: The path of the election that the diagram shows as its main group. If this is None, the main group is
-            chosen from the detected groups. A group is an election, a lock or a similar set of member znodes.
+            chosen from the detected groups.
         registry: The path of the service registry that belongs to ``election``.
     """
 

@@ -1,8 +1,7 @@
 """Serve topics and commands to web processes over WebSocket.
 
-Local web processes connect to a private Unix socket, and remote ones over TLS with a client certificate. Each connected
-web process is called a *hub*, and has its own `FrameWriter`. Hubs subscribe to values called *topics* on behalf of
-browsers. If Redis is configured, `RedisPublisher` sends each frame to all hubs at once.
+Local web processes connect to a private Unix socket, and remote ones over TLS with a client certificate. Each hub has
+its own `FrameWriter`. If Redis is configured, `RedisPublisher` sends each frame to all hubs at once.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Decide which snapshots and deltas each hub receives next. This module performs no I/O.
 
-A hub is the part of a web process that subscribes to topics on behalf of browsers. Frames for a hub are computed only
-when its connection is ready to send them. This provides backpressure: a slow hub skips intermediate values and does not
-delay other hubs. `TopicCache` computes each value once for all hubs.
+Frames for a hub are computed only when its connection is ready to send them. This provides backpressure: a slow hub
+skips intermediate values and does not delay other hubs. `TopicCache` computes each value once for all hubs.
 
 A topic's "revision" is a counter that increases whenever the topic's value may have changed.
 """

@@ -1,4 +1,4 @@
-"""The registry of topics, which are the values that the bridge computes and browsers subscribe to."""
+"""The registry of topics."""
 
 from __future__ import annotations
 

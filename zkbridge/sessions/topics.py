@@ -1,7 +1,6 @@
 """The ``sessions`` and ``session`` topics.
 
-``sessions`` lists the sessions and their expiry times. ``session`` previews the effects of expiring one session. In
-this module, a group is an election, lock or similar structure in the tree, and a node is a client process of the lab.
+``sessions`` lists the sessions and their expiry times. ``session`` previews the effects of expiring one session.
 """
 
 from __future__ import annotations

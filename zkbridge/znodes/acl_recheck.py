@@ -1,8 +1,7 @@
 """Periodically recheck that displayed znodes are still readable, because ACL changes fire no watch.
 
-`AclRecheck` wraps the source of topics, which are the values that browsers subscribe to. A new topic is not published
-until its znodes have been reread. After that, a single check every few seconds rereads the znodes of all topics that
-have subscribers. This module performs no I/O.
+`AclRecheck` wraps the source of topics. A new topic is not published until its znodes have been reread. After that, a
+single check every few seconds rereads the znodes of all topics that have subscribers. This module performs no I/O.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The ``application.table`` command, which returns a page of a table about an application, such as Kafka's topics.
 
-Rows are built on demand from the mirror, the in-memory copy of the znode tree. The work is split into short time slices
-so that it does not block the event loop. Rows stay cached until nobody has requested them for `IDLE_EXPIRY_MS`.
+Rows are built on demand from the mirror. The work is split into short time slices so that it does not block the event
+loop. Rows stay cached until nobody has requested them for `IDLE_EXPIRY_MS`.
 """
 
 from __future__ import annotations

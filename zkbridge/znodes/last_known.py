@@ -1,9 +1,8 @@
 """Answer reads from the last known state while the ensemble is unavailable.
 
-Names and Stats come from the mirror, which is the bridge's in-memory copy of the tree. The mirror stores no ACLs and
-only the first bytes of each value. ACLs and complete values therefore come from the recorded history, provided that the
-record matches the znode's Stat. If there is no matching record, they are reported as missing. Truncated data or an open
-ACL is never returned in their place.
+Names and Stats come from the mirror. The mirror stores no ACLs and only the first bytes of each value. ACLs and
+complete values therefore come from the recorded history, provided that the record matches the znode's Stat. If there is
+no matching record, they are reported as missing. Truncated data or an open ACL is never returned in their place.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The ``search`` topic: search znode paths or data, and keep the results up to date as znodes change.
 
-Searches run on the mirror, the in-memory copy of the znode tree, so this module performs no I/O. Each search is split
-into short steps. The bridge process repeatedly asks `SearchTopics` for the next `SearchStep`, and does other work
-between steps.
+Searches run on the mirror, so this module performs no I/O. Each search is split into short steps. The bridge process
+repeatedly asks `SearchTopics` for the next `SearchStep`, and does other work between steps.
 """
 
 from __future__ import annotations

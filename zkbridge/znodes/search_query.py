@@ -26,7 +26,7 @@ FULL_DATA_BYTES = 1 << 30  # A read limit that is larger than the data of any zn
 
 
 class SearchCommand:
-    """Search the mirror, which is the bridge's in-memory copy of the tree.
+    """Search the mirror.
 
     The mirror holds only a *preview* of each znode's data: the first ``preview_bytes`` bytes.
 

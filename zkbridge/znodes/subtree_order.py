@@ -26,7 +26,7 @@ SortedRuns = list[list[str]]
 
 
 class SubtreeOrder:
-    """Resumable traversals of the in-memory copy of the tree.
+    """Resumable traversals of the mirror.
 
     The generators yield None after expensive steps, so that the caller can yield to the event loop. The tree may change
     while a generator is paused.

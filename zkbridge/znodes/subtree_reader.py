@@ -1,7 +1,7 @@
 """Count the znodes in a subtree, and read a subtree page by page.
 
-Paths come from the mirror, which is the bridge's in-memory copy of the tree. Before the bridge counts a subtree or
-returns a first page, it waits until the mirror has every write that was acknowledged before the request.
+Paths come from the mirror. Before the bridge counts a subtree or returns a first page, it waits until the mirror has
+every write that was acknowledged before the request.
 
 Data and ACLs are read from the ensemble, because no watch event reports that a znode has become unreadable. If these
 reads show that a list of children in the mirror is outdated, the page is rebuilt.

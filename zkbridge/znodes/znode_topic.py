@@ -28,7 +28,7 @@ MAX_CACHED_PREVIEWS = 200
 def build_znode(
     path: str, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
 ) -> Znode:
-    """Compute the topic's value from the mirror, the bridge's in-memory copy of the tree. The data may be truncated."""
+    """Compute the topic's value from the mirror. The data may be truncated."""
     znode = tree.get(path)
     if znode is None:
         return Znode(path, exists=False)

@@ -3,9 +3,6 @@
 A server is identified by opening a short probe session, because the session ID contains the server's ID. The result of
 one probe session is a *sample*. Opening and closing a session are both transactions, so servers are identified only
 when necessary.
-
-An *installation* is one ensemble or one standalone server. A server is *foreign* if it does not belong to the
-installation that Zooscope shows.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Decide whether a server belongs to the same installation as the tree that Zooscope displays.
 
-An *installation* is one ensemble or one standalone server. ZooKeeper has no cluster id, and nothing stops a connect
-string or a load balancer from combining unrelated installations. Membership is therefore inferred from zxids, the
-configuration and the znodes. No znodes are written.
+ZooKeeper has no cluster id, and nothing stops a connect string or a load balancer from combining unrelated
+installations. Membership is therefore inferred from zxids, the configuration and the znodes. No znodes are written.
 """
 
 from __future__ import annotations

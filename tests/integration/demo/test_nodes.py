@@ -1,4 +1,4 @@
-"""Test leader election among the lab's nodes (its client processes), with real processes and a real ensemble."""
+"""Test leader election among the lab's nodes, with real processes and a real ensemble."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Test the demo lab's process supervisor with real child processes.
 
-The supervisor runs in a subprocess because it needs the main thread. A "node" is a client process of the lab.
+The supervisor runs in a subprocess because it needs the main thread.
 """
 
 from __future__ import annotations

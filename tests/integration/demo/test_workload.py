@@ -1,7 +1,6 @@
 """Test that the demo lab's master-worker workload completes each task exactly once, even if processes are killed.
 
-The tests use real ZooKeeper servers. A "node" is a client process of the lab, and the "leader" is the node that acts
-as the master.
+The tests use real ZooKeeper servers. The "leader" is the node that acts as the master.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Test the change history API against a real ensemble, including recovery after the bridge is killed.
 
-The *baseline* is the state of the tree when the history begins. The bridge observes later changes either through
-watches or by connecting as a *learner*, which receives the ensemble's transaction stream.
+The bridge observes later changes either through watches or by connecting as a learner.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Test that the history reproduces the values that a live client received at each point in time.
-
-A "topic" is a value that browsers subscribe to, such as the list of a znode's children.
-"""
+"""Test that the history reproduces the values that a live client received at each point in time."""
 
 from __future__ import annotations
 

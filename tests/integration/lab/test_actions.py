@@ -1,7 +1,6 @@
 """Test the demo lab's actions, such as killing a process, and measure how soon their effects reach a browser.
 
-A "node" is a client process of the lab. The nodes hold their own election, and "the leader" is the winner of that
-election. The "bridge" is the Zooscope process that talks to ZooKeeper.
+The nodes hold their own election, and "the leader" is the winner of that election.
 """
 
 from __future__ import annotations

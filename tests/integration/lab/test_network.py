@@ -1,7 +1,6 @@
 """Tests of network partitions, slow links and server restarts in a lab with real servers.
 
-``shared_lab`` is a demo with three servers, and ``single_lab`` is a separate demo with one server. A *node* is one of
-the lab's client processes. The *relay* is the proxy that forwards the lab's connections and injects network faults.
+``shared_lab`` is a demo with three servers, and ``single_lab`` is a separate demo with one server.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Test that the lab's scenarios pass on real servers, detect unexpected behavior, and reset the lab afterward.
 
-A *node* is one of the lab's client processes. A run that is started with ``hold`` leaves the lab in its final state
-until a reset is requested.
+A run that is started with ``hold`` leaves the lab in its final state until a reset is requested.
 """
 
 from __future__ import annotations

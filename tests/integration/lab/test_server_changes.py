@@ -1,4 +1,4 @@
-"""Test adding, removing, restarting and wiping the lab's servers while its nodes (client processes) are connected."""
+"""Test adding, removing, restarting and wiping the lab's servers while its nodes are connected."""
 
 from __future__ import annotations
 

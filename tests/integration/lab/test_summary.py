@@ -1,4 +1,4 @@
-"""Test the text of the event summary, using a real ensemble and real lab nodes (client processes)."""
+"""Test the text of the event summary, using a real ensemble and real lab nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test the mirror, Zooscope's in-memory copy of the tree, against a real ensemble.
+"""Test the mirror against a real ensemble.
 
 In these tests, the mirror uses watches to stay up to date. Its tree must match a fresh read from ZooKeeper, and its
 change log must contain every change.

@@ -1,4 +1,4 @@
-"""Test the mirror, Zooscope's in-memory copy of the tree, under connection resets, network partitions and slow links.
+"""Test the mirror under connection resets, network partitions and slow links.
 
 A "walk" reads the whole tree. A "gap" is an entry in the change log that marks a period in which the mirror may have
 missed changes. A session's "epoch" counts its connections, and is unrelated to ZooKeeper's leader epoch.

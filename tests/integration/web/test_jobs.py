@@ -77,7 +77,7 @@ def count_znodes(client: KazooClient, root: str) -> int:
 
 
 def wait_for_mirror(api: ApiClient, path: str, count: int) -> None:
-    """Wait until the subtree at ``path`` has ``count`` znodes in the mirror, which is the bridge's copy of the tree."""
+    """Wait until the subtree at ``path`` has ``count`` znodes in the mirror."""
     wait_for(f"{count} znodes at {path}", lambda: api.get("/api/subtree", path=path).get("znodes") == count)
 
 

@@ -1,8 +1,7 @@
 """Test that restricted znodes never leak.
 
 The test plants unique marker strings in the names and values of hidden, redacted and protected znodes, and then
-searches topics, API responses and history files for those markers. A *protected* znode is one that Zooscope cannot read
-because of its ACL.
+searches topics, API responses and history files for those markers.
 """
 
 from __future__ import annotations

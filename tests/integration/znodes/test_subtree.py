@@ -1,7 +1,4 @@
-"""Test the commands that read subtrees and apply batches of writes, using a real ensemble.
-
-The "mirror" is Zooscope's in-memory copy of the tree.
-"""
+"""Test the commands that read subtrees and apply batches of writes, using a real ensemble."""
 
 from __future__ import annotations
 

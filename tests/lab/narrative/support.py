@@ -1,7 +1,4 @@
-"""Helpers that simulate crashes, network partitions and failovers on a `SimulatedCluster`.
-
-A "node" is a client process of the demo lab.
-"""
+"""Helpers that simulate crashes, network partitions and failovers on a `SimulatedCluster`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
 """Tests for the ``diagram`` topic, which shows the members of an election or a lock and the watches between them.
 
-A "node" is a client shown in the diagram, not a znode. Its "slot" is its fixed place in the diagram, and its "position"
-is its current place in the queue.
+Its "slot" is its fixed place in the diagram, and its "position" is its current place in the queue.
 """
 
 from __future__ import annotations

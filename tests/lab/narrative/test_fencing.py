@@ -1,7 +1,7 @@
 """Test how the summary and the timeline report a write that was rejected because of a stale fencing token.
 
-In the demo lab, client processes called "nodes" elect a leader, which writes to a storage service. The storage service
-rejects a write if it has already accepted a higher token.
+In the demo lab, nodes elect a leader, which writes to a storage service. The storage service rejects a write if it has
+already accepted a higher token.
 """
 
 from __future__ import annotations

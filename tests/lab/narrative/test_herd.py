@@ -1,7 +1,6 @@
 """Tests for how the overview shows the herd effect.
 
-The "herd" is a second election in which every candidate watches the leader. The candidates are "nodes", the client
-processes of the demo lab.
+The "herd" is a second election in which every candidate watches the leader. The candidates are lab nodes.
 """
 
 from __future__ import annotations

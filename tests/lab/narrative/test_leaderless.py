@@ -1,4 +1,4 @@
-"""Test how the sessions of the demo lab's client processes ("nodes") are reported while the ensemble has no leader."""
+"""Test how the sessions of the demo lab's nodes are reported while the ensemble has no leader."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Test how the event log links causes to effects, and how the timeline is built from the log.
-
-The timeline has one *lane* (row) for each process. A *span* is a period in which a process was in one state.
-"""
+"""Test how the event log links causes to effects, and how the timeline is built from the log."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Tests that every topic (a value that browsers subscribe to) reports the same state for a process.
+"""Tests that every topic reports the same state for a process.
 
-A process is either a ZooKeeper server or a node, which is a client process of the demo lab.
+A process is either a ZooKeeper server or a node.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Test how the overview reports failover times, and processes that keep running after their session has expired.
 
-A "node" is a client process of the demo lab, and "the leader" is the node that has won the lab's election.
+"The leader" is the node that has won the lab's election.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Test that the summary names the correct leader when several of the lab's nodes (client processes) fail together."""
+"""Test that the summary names the correct leader when several of the lab's nodes fail together."""
 
 from __future__ import annotations
 

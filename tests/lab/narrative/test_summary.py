@@ -1,8 +1,7 @@
 """Test the exact text of the summary, which describes recent events in sentences.
 
 The "headline" is the most prominent entry of the summary. The numbers in parentheses are "marks", which link a clause
-to an element of the diagram. A "node" is a client process of the demo lab, the "bridge" is the process that talks to
-ZooKeeper, and a "gap" is a period during which the bridge was disconnected.
+to an element of the diagram.
 
 `SCENARIOS` pairs functions with their expected text. Each function simulates some events and returns the resulting
 headline. In functions whose names end in ``tree_only``, the nodes do not report how they react, so the bridge sees only

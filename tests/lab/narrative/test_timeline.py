@@ -1,8 +1,4 @@
-"""Tests for the ``timeline`` topic.
-
-A "lane" is a row of the timeline, and a "span" is a time interval in a lane. A "node" is a client process of the demo
-lab.
-"""
+"""Tests for the ``timeline`` topic."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
 """Tests for how the demo lab's workload is reported to browsers, using a simulated cluster.
 
-The workload is a queue of tasks that the elected leader assigns to workers. The leader and the workers are "nodes", the
-lab's client processes. Progress is reported in the ``workload`` topic (a value that browsers subscribe to) and in the
-summary, which describes recent events in sentences.
+The workload is a queue of tasks that the elected leader assigns to workers. The leader and the workers are lab nodes.
+Progress is reported in the ``workload`` topic and in the summary, which describes recent events in sentences.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Measure how far the bridge lags behind a bulk load, and how far it lags while still reporting its status as live.
 
-This uses the demo, whose bridge has the transaction stream and the history. The baseline is a bare MultiRead loop over
-the same tree. All timestamps come from the monotonic clock.
+This uses the demo, whose bridge has the transaction stream and the history. All timestamps come from the monotonic
+clock.
 """
 
 from __future__ import annotations

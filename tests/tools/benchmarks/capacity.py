@@ -1,7 +1,6 @@
 """Measure how many clients one web process can serve at 20 frames per second.
 
-The number of clients increases in steps until the frame latency is too high. The baseline is a plain asyncio server
-that sends the same frames but has no users, permissions or topics.
+The number of clients increases in steps until the frame latency is too high.
 """
 
 from __future__ import annotations

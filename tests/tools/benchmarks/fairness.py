@@ -1,7 +1,6 @@
 """Measure how users who generate maximum load affect the latency and the rejection rate of other users.
 
 All users share one IP address, as in a classroom or behind a proxy, so the server cannot tell them apart by address.
-A "topic" is a value that a browser subscribes to over a WebSocket.
 """
 
 from __future__ import annotations

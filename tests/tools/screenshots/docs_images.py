@@ -219,7 +219,7 @@ def save_animation(name: str, frames: list[tuple[float, bytes]], box: tuple[int,
 
 
 def capture_failover(browser: Browser, directory: Path) -> None:
-    """Record an animation of the demo in which the elected client process is killed and its successor takes over."""
+    """Record an animation of the demo in which the elected node is killed and its successor takes over."""
     with Demo(directory, node_count=5) as demo:
         page = sign_in(browser, demo.operator_link, demo.base_url)
         page.wait_until("all nodes have joined", lambda: len(page.nodes_in_state("alive", "leader")) == demo.node_count)

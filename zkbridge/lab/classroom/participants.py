@@ -2,10 +2,9 @@
 
     python -m zkbridge.lab.classroom.participants --lab RUN_DIRECTORY
 
-A participant is a student who joins from a phone. The phone only displays a page, and this process holds the sessions
-for the whole class. Each participant is a candidate in the leader election under ``/class``: it owns an ephemeral
-sequential znode and watches its predecessor. The lab's nodes use a different election, so participants never affect
-them.
+A participant's phone only displays a page, and this process holds the sessions for the whole class. Each participant is
+a candidate in the leader election under ``/class``: it owns an ephemeral sequential znode and watches its predecessor.
+The lab's nodes use a different election, so participants never affect them.
 
 A participant is *awake* while its browser sends heartbeats. When the heartbeats stop, the participant is *asleep*: this
 process stops sending pings on the session and ignores the session's events. ZooKeeper then expires the session, as it

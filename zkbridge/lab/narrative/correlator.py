@@ -1,16 +1,14 @@
 """Turn observations into events, and link each event to its cause.
 
 The observations are znode changes, group changes, records from the lab's process log, server roles, and interruptions
-of the bridge's connection. A *group* is an election, a lock or a similar set of member znodes. A *node* is a client
-process of the lab.
+of the bridge's connection.
 
 Each kind of observation has one ``on_*`` method. Observations from different sources can arrive in any order, so an
 effect finds its cause by key. A key consists of a label and a session, path or process ID. An example is
 ``("session_ended", session)``.
 
-A *zombie* is a node that keeps acting without knowing that its session has expired. The key ``("zombie", node_id)``
-refers to the latest event that could explain such behavior. That event is a pause, a partition or a disconnection, or
-the session end or recovery that followed it.
+The key ``("zombie", node_id)`` refers to the latest event that could explain such behavior. That event is a pause, a
+partition or a disconnection, or the session end or recovery that followed it.
 """
 
 from __future__ import annotations
@@ -750,7 +748,7 @@ class EventCorrelator:
             self.disconnection = self._add(ev.BridgeDisconnected, at, "zooscope", key=("gap", ""))
 
     def on_connected(self, at: Ms, present_members: Collection[str], *, is_initial: bool) -> None:
-        """Log that the bridge's copy of the tree is in sync with ZooKeeper.
+        """Log that the mirror is in sync with ZooKeeper.
 
         ``present_members`` are the subjects that have a znode in the main group, which is the one in the diagram.
         """

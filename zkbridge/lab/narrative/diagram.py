@@ -1,4 +1,4 @@
-"""Extend the ``diagram`` topic with what the lab knows about its nodes (its client processes) and the classroom."""
+"""Extend the ``diagram`` topic with what the lab knows about its nodes and the classroom."""
 
 from __future__ import annotations
 

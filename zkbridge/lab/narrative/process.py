@@ -1,4 +1,4 @@
-"""The known state of a server, an external client, or a node (a client process of the demo lab)."""
+"""The known state of a server, an external client, or a node."""
 
 from __future__ import annotations
 

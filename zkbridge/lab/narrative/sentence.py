@@ -1,7 +1,7 @@
 """Build the text of summaries.
 
 The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode
-or a node (a client process). A mark is a number that links a clause to an element of the diagram.
+or a node. A mark is a number that links a clause to an element of the diagram.
 
 `summary` decides the content, and `descriptions` has the template for each event.
 """

@@ -4,8 +4,8 @@ An entry is a few sentences of text. It describes the events in chronological or
 similar events. It then describes the resulting state: who leads now, and what is expected to happen next. The
 dashboard shows the most important entry as its headline.
 
-A chain becomes *final* when no more events are expected for it, and is then no longer rendered on every refresh.
-The *initial* entry describes the cluster as Zooscope found it at startup. A *node* is a client process of the lab.
+A chain becomes *final* when no more events are expected for it, and is then no longer rendered on every refresh. The
+*initial* entry describes the cluster as Zooscope found it at startup.
 """
 
 from __future__ import annotations

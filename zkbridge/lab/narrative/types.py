@@ -1,7 +1,6 @@
 """The event types, defined as a tagged union of structs.
 
-Events hold only data, which `descriptions` renders as text. The tag of an event is its class name in
-snake case. In this module, a *node* is a client process of the demo lab.
+Events hold only data, which `descriptions` renders as text. The tag of an event is its class name in snake case.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The interface through which a scenario observes and controls the lab.
 
-A scenario reads topics, which are the values that browsers subscribe to. It acts by making calls, which are the
-commands that users send to the bridge. A node is a client process of the lab.
+A scenario reads topics. It acts by making calls, which are the commands that users send to the bridge.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Helpers for scenarios that observe a leader election among the lab's client processes, which are called nodes."""
+"""Helpers for scenarios that observe a leader election among the lab's nodes."""
 
 from __future__ import annotations
 

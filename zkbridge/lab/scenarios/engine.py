@@ -442,7 +442,7 @@ class _LabConditions(msgspec.Struct, frozen=True):
 
     Attributes:
         servers: The number of servers.
-        nodes: The number of the lab's client processes that are alive.
+        nodes: The number of the lab's nodes that are alive.
         live: Whether the bridge is connected to the ensemble.
         problem: Why no scenario can run, or ''.
     """

@@ -1,4 +1,4 @@
-"""Scenario: nodes (the lab's client processes) join an election, and each one watches its predecessor.
+"""Scenario: nodes join an election, and each one watches its predecessor.
 
 The scenario verifies the watches against the lists that the servers report.
 """

@@ -24,7 +24,7 @@ class StepResult:
 
     The text can contain markup:
 
-    - '<node-3>', '<server 2>' and '</election>' link to a lab node (a client process), a server and a znode.
+    - '<node-3>', '<server 2>' and '</election>' link to a lab node, a server and a znode.
     - '[process_killed node-3]' is shown as a numbered marker that links to an event. The brackets contain the event's
       tag, followed by a process or a path. '[watch_fired /election/c_1]' matches all watches on that znode, and
       '[client_suspended *]' matches all clients.

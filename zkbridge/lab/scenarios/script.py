@@ -178,7 +178,7 @@ class Scenario(msgspec.Struct, frozen=True):
         play: The coroutine function that runs the scenario.
         questions: The questions, in the order in which ``play`` asks them.
         sizes: The supported ensemble sizes, or empty for any.
-        min_nodes: The minimum number of running nodes (the lab's client processes).
+        min_nodes: The minimum number of running nodes.
     """
 
     name: str

@@ -1,7 +1,4 @@
-"""A scenario that shows that a single server is a single point of failure.
-
-In this module, a "node" is a client process of the demo lab.
-"""
+"""A scenario that shows that a single server is a single point of failure."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Commands that start, stop and clear a workload, and the loop that creates its tasks.
 
-A workload is a series of task znodes that the lab's client processes work on (see `zkbridge.lab.workload.worker`). Its
-parameters, called the spec, are stored in the data of /tasks. The loop rereads the spec and the task count from /tasks
-at every step, so a restarted bridge resumes where the previous one stopped.
+A workload is a series of task znodes that the lab's nodes work on (see `zkbridge.lab.workload.worker`). Its parameters,
+called the spec, are stored in the data of /tasks. The loop rereads the spec and the task count from /tasks at every
+step, so a restarted bridge resumes where the previous one stopped.
 """
 
 from __future__ import annotations
