@@ -10,7 +10,6 @@ from django.views.decorators.http import require_safe
 from ninja.errors import HttpError, ValidationError
 
 from dashboard.api import (
-    actions,
     alerts,
     applications,
     audit,
@@ -108,7 +107,6 @@ api.add_router("/classroom", classroom.lecturer_router)
 api.add_router("/health", health.router)
 api.add_router("/incidents", incidents.router)
 api.add_router("/alerts", alerts.router)
-api.add_router("/actions", actions.router)
 api.add_router("/tokens", tokens.router)
 api.add_router("/users", users.router)
 api.add_router("/jobs", jobs.router)

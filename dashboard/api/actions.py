@@ -1,7 +1,6 @@
 """Run audited actions: check the permission, open an audit log entry, call the bridge, record the result.
 
-A bridge call is never retried, and it runs to completion even if the HTTP client disconnects. The client can look up
-the outcome later at /api/actions.
+A bridge call is never retried, and it runs to completion even if the HTTP client disconnects.
 """
 
 from __future__ import annotations
@@ -12,13 +11,13 @@ import json
 import logging
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
 from uuid import UUID
 
 import msgspec
 from asgiref.sync import sync_to_async
 from django.http import HttpResponse, JsonResponse
-from ninja import Router, Schema
+from ninja import Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import permissions
@@ -40,7 +39,6 @@ SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
 TopicValue = TypeVar("TopicValue", bound=Message)
 
-router = Router(tags=["audit"])
 
 logger = logging.getLogger(__name__)
 
@@ -71,12 +69,9 @@ class Command:
         value: dict[str, Any] = await hub.call(self.method, self.parameters, username)
         return value
 
-    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: ErrorInfo) -> dict[str, Any]:
         """Return extra fields for an error response. They are computed for each response and are not stored."""
         return {}
-
-    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        """Called if the outcome is unknown. Subclasses can override this to check whether the change was applied."""
 
 
 async def run_action(
@@ -211,11 +206,9 @@ async def _execute_and_record(request: ApiRequest, command: Command, entry: Audi
     finally:
         try:
             await audit_log.close_entry(entry, result, {"status": status, **payload}, code)
-            if result == Result.UNKNOWN:
-                command.on_result_lost(get_hub(request).unchecked, entry)
         except Exception:
             logger.exception("Could not store the result of audit log entry %s: %s", entry.pk, result)
-    return await _build_response(request, command, entry, payload, status)
+    return await _build_response(request, command, payload, status)
 
 
 async def _replay_response(request: ApiRequest, command: Command, entry: AuditEntry) -> HttpResponse:
@@ -227,17 +220,15 @@ async def _replay_response(request: ApiRequest, command: Command, entry: AuditEn
         await asyncio.sleep(0.1)
         entry = await audit_log.get_entry(entry.pk)
     payload = dict(entry.response or {})
-    return await _build_response(request, command, entry, payload, payload.pop("status"))
+    return await _build_response(request, command, payload, payload.pop("status"))
 
 
-async def _build_response(
-    request: ApiRequest, command: Command, entry: AuditEntry, payload: dict[str, Any], status: int
-) -> HttpResponse:
+async def _build_response(request: ApiRequest, command: Command, payload: dict[str, Any], status: int) -> HttpResponse:
     if "problem" not in payload:
         return JsonResponse(payload, status=status)
     problem = ErrorInfo(**payload["problem"])
     try:
-        extra = await command.get_error_details(get_hub(request), problem, entry.pk)
+        extra = await command.get_error_details(get_hub(request), problem)
     except (CallError, RequestError):
         extra = {}
     return errors.json_response(problem, **extra)
@@ -287,10 +278,7 @@ class AuthorizedHub:
 
     @property
     def unchecked(self) -> AuthorizedHub:
-        """A hub for work that must finish even if the user has lost the permission.
-
-        It is used to check whether a change with a lost result was applied, and to remove temporary ACL entries.
-        """
+        """A hub for removing temporary ACL entries, which must finish even if the user has lost the permission."""
         return AuthorizedHub(self._hub, self._user, recheck=False)
 
     async def _recheck(self) -> None:
@@ -341,66 +329,3 @@ _RESULT_LOST = errors.make_problem(
 _BRIDGE_UNRESPONSIVE = errors.make_problem(
     "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
 )
-
-
-class ActionStatus(Schema):
-    result: Literal["pending", "ok", "failed", "unknown"]
-    # Whether the change was applied. This is set only if `result` is 'unknown', and only once Zooscope has checked.
-    verdict: Literal["", "applied", "not-applied", "undetermined"]
-    verdict_message: str
-
-
-@router.get("/{int:audit_id}", response=ActionStatus, summary="Get the outcome of one of your actions")
-async def get_outcome(request: ApiRequest, audit_id: int) -> ActionStatus:
-    entry = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
-    if entry is None:
-        raise RequestError(errors.make_problem("no-such-action"))
-    return ActionStatus.from_orm(entry)
-
-
-# When the result of a change is lost, Zooscope polls for a verdict on whether the change was applied. These are the
-# backoff delays between attempts. The last delay is repeated until the timeout.
-VERDICT_RETRY_DELAYS_SECONDS = (0.5, 1.0, 2.0, 4.0, 8.0)
-
-# This must be shorter than the front end's own timeout for a verdict.
-VERDICT_TIMEOUT_SECONDS = 280.0
-
-
-_verdict_tasks: set[asyncio.Task[None]] = set()
-
-
-def resolve_in_background(
-    hub: Any, entry: AuditEntry, parameters: dict[str, Any], method: str = "znode.outcome"
-) -> None:
-    """Determine the outcome of a change whose result was lost, and record the verdict in its audit log entry.
-
-    This polls the read-only ``method`` with ``parameters``; the change itself is never retried. If this process exits
-    before a verdict arrives, the entry keeps the result 'unknown' and never gets a verdict.
-    """
-    task = asyncio.create_task(_poll_verdict(hub, entry, parameters, method))
-    _verdict_tasks.add(task)
-    task.add_done_callback(_verdict_tasks.discard)
-
-
-async def _poll_verdict(hub: Any, entry: AuditEntry, parameters: dict[str, Any], method: str = "znode.outcome") -> None:
-    deadline = asyncio.get_running_loop().time() + VERDICT_TIMEOUT_SECONDS
-    verdict = {
-        "verdict": "undetermined",
-        "message": f"The ensemble did not respond for {VERDICT_TIMEOUT_SECONDS / 60:.0f} minutes.",
-    }
-    attempt = 0
-    while asyncio.get_running_loop().time() < deadline:
-        await asyncio.sleep(VERDICT_RETRY_DELAYS_SECONDS[min(attempt, len(VERDICT_RETRY_DELAYS_SECONDS) - 1)])
-        attempt += 1
-        try:
-            verdict = await hub.call(method, parameters, entry.user)
-            break
-        except CallError as error:
-            logger.info("The outcome of audit log entry %s is still unknown: %s", entry.pk, error.problem.code)
-            if error.problem.code in ("bad-request", "no-such-method"):
-                verdict = {"verdict": "undetermined", "message": error.problem.message}
-                break
-    try:
-        await audit_log.record_verdict(entry, verdict["verdict"], verdict["message"])
-    except Exception:
-        logger.exception("Could not store the verdict of audit log entry %s: %s", entry.pk, verdict["verdict"])

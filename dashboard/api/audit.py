@@ -59,8 +59,6 @@ class AuditEntry(Schema):
     result: str
     code: str
     ended_at: str | None
-    verdict: str
-    verdict_message: str
     parameters: Any
     response: Any
 

@@ -1,9 +1,7 @@
 """/api/ensemble: the servers and their metrics, reconfiguration and rolling restarts."""
 
 import asyncio
-import time
-from dataclasses import dataclass
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
 import msgspec
 from django.http import HttpResponse, JsonResponse
@@ -12,13 +10,10 @@ from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api import actions
 from dashboard.api.actions import Command, EmptyRequest, execute_command, query_bridge, read_topic, run_action
 from dashboard.api.schemas import ActionResult, protocol_response
-from dashboard.audit.models import AuditEntry
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.charts import Charts, ChartSpan, MetricSeriesList
 from zkbridge.protocol.ensemble import (
@@ -89,28 +84,6 @@ class ReconfigRequest(Schema):
     force: bool = False
 
 
-@dataclass
-class Reconfiguration(Command):
-    """A command that reconfigures the ensemble.
-
-    If the result is lost, the bridge is asked whether the change was applied. The bridge uses ``started_at_ms`` to
-    decide whether the change could still take effect.
-    """
-
-    started_at_ms: float = 0.0
-
-    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
-        self.started_at_ms = time.time() * 1000
-        return await super().execute(hub, username)
-
-    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
-        return {"audit_id": audit_id} if problem.code == "unknown" else {}
-
-    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        parameters = {"request": self.parameters, "at": self.started_at_ms}
-        actions.resolve_in_background(hub, entry, parameters, method="ensemble.outcome")
-
-
 @router.post("/preview", summary="Preview a reconfiguration", openapi_extra=protocol_response(Preview))
 async def preview(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
     """Does not modify the ensemble. Zooscope connects to the client port of each new server to check its state."""
@@ -128,9 +101,7 @@ async def reconfig(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
         message = "The configuration version is required."
         raise RequestError(errors.make_problem("bad-request", message, "Use the version that the preview returns."))
     server_ids = [*(server.id for server in body.add), *body.remove, *body.roles]
-    return await execute_command(
-        request, Reconfiguration("ensemble.reconfig", ", ".join(server_ids)[:200], body.dict())
-    )
+    return await execute_command(request, Command("ensemble.reconfig", ", ".join(server_ids)[:200], body.dict()))
 
 
 class RollingRestartRequest(Schema):

@@ -20,8 +20,8 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import Command, execute_command
 from dashboard.api.schemas import ZnodePath
-from dashboard.api.znodes import CLUSTER_UNREACHABLE, validate_path
-from dashboard.core import clusters
+from dashboard.api.znodes import validate_path
+from dashboard.core import clusters, errors
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.calls import IDENTITY_USE
 from zkbridge.protocol.editing import IdentityReadResult
@@ -119,3 +119,8 @@ def _is_valid_ticket(ticket: str, credentials_mac: str) -> bool:
         )
     except signing.BadSignature:
         return False
+
+
+CLUSTER_UNREACHABLE = errors.make_problem(
+    "bridge-unavailable", "The cluster is unreachable. Nothing was changed.", "Try again in a few seconds."
+)

@@ -144,14 +144,9 @@ class ErrorInfo(Schema):
 
 
 class ErrorResponse(Schema):
-    """An error.
-
-    If the outcome of an action is unknown, use ``audit_id`` to look up the action at /api/actions. After a version
-    conflict, ``current`` is the current state of the znode.
-    """
+    """An error. After a version conflict, ``current`` is the current state of the znode."""
 
     problem: ErrorInfo
-    audit_id: int | None = None
     current: dict[str, Any] | None = None
 
 

@@ -1,7 +1,6 @@
 """/api/sessions: list the sessions that ended, expire a session, and preview the impact of doing so."""
 
 import re
-import time
 from dataclasses import dataclass
 from typing import Annotated, Any
 
@@ -11,13 +10,10 @@ from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api import actions
 from dashboard.api.actions import Command, execute_command, query_bridge
 from dashboard.api.schemas import UnixMs, protocol_response
-from dashboard.audit.models import AuditEntry
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.sessions import MAX_ENDED_SESSIONS_PER_PAGE, EndedSessions, ExpiredSession, ExpiryPreview
 
 router = Router(tags=["sessions"])
@@ -51,17 +47,6 @@ class SessionExpiry(Command):
             self.method, {**self.parameters, "protected_paths": list(self.protected_paths)}, username
         )
         return value
-
-    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
-        return {"audit_id": audit_id} if problem.code == "unknown" else {}
-
-    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        parameters = {
-            "id": self.target,
-            "at": time.time() * 1000,
-            "ephemeral_count": self.parameters.get("ephemeral_count", 0),
-        }
-        actions.resolve_in_background(hub, entry, parameters, "session.outcome")
 
 
 class EndedSessionsQuery(Schema):

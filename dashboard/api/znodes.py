@@ -3,10 +3,9 @@
 The znode's path is a percent-encoded query parameter, because it contains slashes.
 """
 
-import asyncio
 import base64
 import hashlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -19,7 +18,6 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import Command, execute_command, query_bridge
 from dashboard.api.schemas import EMPTY_DATA, AllowStale, Data, ZnodePath, file_response
-from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs.subtree import parent_of
@@ -124,10 +122,8 @@ async def create(request: ApiRequest, body: CreateRequest) -> HttpResponse:
 async def set_data(request: ApiRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
     await permissions.check(request.auth, "znode.set", validate_path(path))
     data = base64.b64encode(body.data.to_bytes(request.body)).decode()
-    parameters = {"path": path, "data": data, "version": body.version}
-    return await execute_command(
-        request, ZnodeChange("znode.set", path, parameters, expected_zxids={"mzxid": body.mzxid})
-    )
+    parameters = {"path": path, "data": data, "version": body.version, **_omit_empty(mzxid=body.mzxid)}
+    return await execute_command(request, ZnodeChange("znode.set", path, parameters))
 
 
 @router.delete("/znodes", response={200: schemas.Changed}, summary="Delete a znode that has no children")
@@ -143,10 +139,12 @@ async def delete(
         raise RequestError(
             errors.make_problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
-    expected_zxids = {"czxid": czxid, "mzxid": mzxid}
-    return await execute_command(
-        request, ZnodeChange("znode.delete", path, {"path": path, "version": version}, expected_zxids=expected_zxids)
-    )
+    parameters = {"path": path, "version": version, **_omit_empty(czxid=czxid, mzxid=mzxid)}
+    return await execute_command(request, ZnodeChange("znode.delete", path, parameters))
+
+
+def _omit_empty(**zxids: str) -> dict[str, str]:
+    return {name: zxid for name, zxid in zxids.items() if zxid}
 
 
 async def find_topmost_creatable(user: permissions.AnyUser, permission: str, path: str) -> str:
@@ -366,27 +364,14 @@ async def read_znode_from_hub(hub: Any, path: str, username: str, *, allow_stale
 
 # Modifying a znode
 
-BASELINE_TIMEOUT_SECONDS = 3.0
-
 
 @dataclass
 class ZnodeChange(Command):
-    """A write to one znode.
-
-    Before the write, the znode's state is saved in ``baseline``. If the reply to the write is lost, that state is used
-    to determine whether the write was applied.
-
-    ZooKeeper checks only the version, which is not enough: a re-created znode can have the same version, and the
-    version -1 matches anything. The czxid and mzxid that the user saw are therefore also checked just before the write.
-    ``expected_zxids`` maps "czxid" and "mzxid" to those values. An empty value skips the check.
-    """
-
-    baseline: dict[str, Any] = field(default_factory=dict)
-    expected_zxids: dict[str, str] = field(default_factory=dict)
+    """A write to one znode."""
 
     @property
     def audit_parameters(self) -> dict[str, Any]:
-        parameters = self.parameters | {name: zxid for name, zxid in self.expected_zxids.items() if zxid}
+        parameters = dict(self.parameters)
         if "data" in parameters:
             data = base64.b64decode(parameters["data"])
             parameters["data"] = {"length": len(data), "sha256": hashlib.sha256(data).hexdigest()}
@@ -394,32 +379,10 @@ class ZnodeChange(Command):
             parameters["acl"] = [_mask_entry(entry) for entry in parameters["acl"]]
         return parameters
 
-    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
-        baseline_request = {"path": self.parameters["path"], "sequential": self.parameters.get("sequential", False)}
-        try:
-            async with asyncio.timeout(BASELINE_TIMEOUT_SECONDS):
-                self.baseline = await hub.call("znode.baseline", baseline_request, username)
-        except TimeoutError:
-            raise CallError(CLUSTER_UNREACHABLE) from None
-        except CallError as error:
-            raise CallError(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
-        current_stat = self.baseline.get("stat") or {}
-        for name, zxid in self.expected_zxids.items():
-            if zxid and name in current_stat and int(current_stat[name], 16) != int(zxid, 16):
-                raise CallError(CONFLICT_PROBLEMS[name])
-        return await super().execute(hub, username)
-
-    async def get_error_details(self, hub: Any, problem: ErrorInfo, audit_id: int) -> dict[str, Any]:
-        if problem.code == "unknown":
-            return {"audit_id": audit_id}
+    async def get_error_details(self, hub: Any, problem: ErrorInfo) -> dict[str, Any]:
         if problem.code == "wrong-version" and self.method == "znode.set":
             return {"current": await self._read_current_state(hub)}
         return {}
-
-    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        actions.resolve_in_background(
-            hub, entry, {"method": self.method, "params": self.parameters, "baseline": self.baseline}
-        )
 
     async def _read_current_state(self, hub: Any) -> dict[str, Any]:
         """Return the current version and data, so that the client can resolve a conflict."""
@@ -437,20 +400,3 @@ class ZnodeChange(Command):
 
 def _mask_entry(entry: dict[str, Any]) -> dict[str, Any]:
     return {**entry, "id": acl.mask_digest(AclEntry(**entry)).id}
-
-
-CONFLICT_PROBLEMS = {
-    "czxid": errors.make_problem(
-        "wrong-version",
-        "The znode was deleted and re-created after you loaded it. Nothing was changed.",
-        "Check the new znode, then try again.",
-    ),
-    "mzxid": errors.make_problem(
-        "wrong-version",
-        "The data was modified after you loaded it. Nothing was changed.",
-        "Check the current data, then try again.",
-    ),
-}
-CLUSTER_UNREACHABLE = errors.make_problem(
-    "bridge-unavailable", "The cluster is unreachable. Nothing was changed.", "Try again in a few seconds."
-)

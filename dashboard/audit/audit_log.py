@@ -82,11 +82,6 @@ def record(actor: Actor | str, action: str, target: str, parameters: dict[str, A
     entries_written[action] += 1
 
 
-def _get_mutable_entries() -> models.QuerySet[AuditEntry]:
-    """Return a query set that, unlike the default one, allows updates."""
-    return models.QuerySet(AuditEntry)
-
-
 @sync_to_async
 def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], code: str = "") -> None:
     """Record the result of a pending entry.
@@ -94,25 +89,11 @@ def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], cod
     Raises:
         ImmutableEntryError: The entry is already closed.
     """
-    still_open = _get_mutable_entries().filter(pk=entry.pk, result=Result.PENDING)
+    # Use a plain QuerySet, because the model's own QuerySet rejects updates.
+    still_open = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.PENDING)
     if not still_open.update(result=result, code=code, response=response, ended_at=timezone.now()):
         raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a result.")
 
 
-@sync_to_async
-def record_verdict(entry: AuditEntry, verdict: str, message: str) -> None:
-    """Record whether an action with an unknown result was applied. A verdict can be recorded only once."""
-    unresolved = _get_mutable_entries().filter(pk=entry.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
-    if not unresolved.update(verdict=AuditEntry.Verdict(verdict), verdict_message=message):
-        raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a verdict, or its result is known.")
-
-
 async def get_entry(pk: int) -> AuditEntry:
     return await AuditEntry.objects.aget(pk=pk)
-
-
-async def get_user_entry(username: str, pk: int) -> AuditEntry | None:
-    """Return the entry with this ID if it belongs to ``username``, and None otherwise."""
-    if pk >= 2**63:  # The database would raise an error for an ID that does not fit in 64 bits.
-        return None
-    return await AuditEntry.objects.filter(user=username, pk=pk).afirst()

@@ -21,8 +21,6 @@ COLUMNS = (
     "result",
     "code",
     "ended_at",
-    "verdict",
-    "verdict_message",
     "parameters",
     "response",
 )
@@ -45,8 +43,6 @@ def serialize_entry(entry: AuditEntry) -> dict[str, Any]:
         "result": entry.result,
         "code": entry.code,
         "ended_at": entry.ended_at.isoformat() if entry.ended_at else None,
-        "verdict": entry.verdict,
-        "verdict_message": entry.verdict_message,
         "parameters": entry.parameters,
         "response": entry.response,
     }

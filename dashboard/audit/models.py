@@ -42,12 +42,6 @@ class AuditEntry(models.Model):
         FAILED = "failed"
         UNKNOWN = "unknown"
 
-    class Verdict(models.TextChoices):
-        NONE = ""
-        APPLIED = "applied"
-        NOT_APPLIED = "not-applied"
-        UNDETERMINED = "undetermined"
-
     at = models.DateTimeField(default=timezone.now)
     user = models.CharField(max_length=150)
     client_ip = models.CharField(max_length=45)
@@ -67,10 +61,6 @@ class AuditEntry(models.Model):
     code = models.CharField(max_length=40, blank=True)
     response = models.JSONField(null=True, encoder=PortableJsonEncoder)
     ended_at = models.DateTimeField(null=True)
-    # When the result is "unknown", Zooscope can inspect the ensemble later to determine whether the action was applied.
-    # This field holds the conclusion, and can be set only once.
-    verdict = models.CharField(max_length=12, choices=Verdict.choices, default=Verdict.NONE)
-    verdict_message = models.TextField(blank=True)
 
     objects = AuditEntryQuerySet.as_manager()
 

@@ -151,9 +151,9 @@ def _exclude_path(entries: QuerySet[AuditEntry], prefix: str) -> QuerySet[AuditE
     )
     json_prefix = json.dumps(prefix, ensure_ascii=False)[1:-1]
     mentions_path = Q(target=prefix) | Q(target_prefix=f"{prefix}/")
-    for column, text in (("parameters_text", json_prefix), ("response_text", json_prefix), ("verdict_message", prefix)):
-        pattern = f"{_PATH_START}{re.escape(text)}{_PATH_END}"
-        mentions_path |= Q(**{f"{column}__contains": text, f"{column}__regex": pattern})
+    pattern = f"{_PATH_START}{re.escape(json_prefix)}{_PATH_END}"
+    for column in ("parameters_text", "response_text"):
+        mentions_path |= Q(**{f"{column}__contains": json_prefix, f"{column}__regex": pattern})
     return entries.exclude(mentions_path)
 
 

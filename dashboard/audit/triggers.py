@@ -1,9 +1,6 @@
 """Tamper protection for the audit log: database triggers (SQLite and PostgreSQL) that make it append-only.
 
-The triggers reject all deletions. They allow only two kinds of update, each at most once per entry:
-
-- Recording the result of a pending entry.
-- Adding a verdict to an entry whose result is unknown. The verdict says whether the action was applied.
+The triggers reject all deletions. The only update that they allow records the result of a pending entry.
 
 `prune` is the only way to delete entries, and each call to it is logged.
 
@@ -34,8 +31,6 @@ _IMMUTABLE_COLUMNS = (
     "parameters",
     "request_id",
 )
-_RESULT_COLUMNS = ("result", "code", "response", "ended_at")
-_VERDICT_COLUMNS = ("verdict", "verdict_message")
 
 _ERROR_MESSAGE = "Audit log entries cannot be modified or deleted."
 
@@ -61,19 +56,10 @@ def _execute(connection: Any, statements: list[str]) -> None:
             cursor.execute(statement)
 
 
-def _unchanged_sql(columns: tuple[str, ...], equality_operator: str) -> str:
-    """Build the SQL condition that ``columns`` are unchanged, using the database's null-safe equality operator."""
-    return " AND ".join(f'NEW."{name}" {equality_operator} OLD."{name}"' for name in columns)
-
-
 def _allowed_update_sql(equality_operator: str) -> str:
-    """Build the SQL condition for an update that closes a pending entry or adds a verdict to an unknown result."""
-    request_unchanged = _unchanged_sql(_IMMUTABLE_COLUMNS, equality_operator)
-    result_unchanged = _unchanged_sql(_RESULT_COLUMNS, equality_operator)
-    verdict_unchanged = _unchanged_sql(_VERDICT_COLUMNS, equality_operator)
-    sets_result = f"OLD.result = 'pending' AND NEW.result <> 'pending' AND {verdict_unchanged}"
-    sets_verdict = f"OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> '' AND {result_unchanged}"
-    return f"{request_unchanged} AND (({sets_result}) OR ({sets_verdict}))"
+    """Build the SQL condition for an update that closes a pending entry, given the null-safe equality operator."""
+    unchanged = " AND ".join(f'NEW."{name}" {equality_operator} OLD."{name}"' for name in _IMMUTABLE_COLUMNS)
+    return f"{unchanged} AND OLD.result = 'pending' AND NEW.result <> 'pending'"
 
 
 _SQLITE_TRIGGERS = [

@@ -47,7 +47,6 @@ _DEFAULT_MESSAGES = {
         "The Zooscope database is unavailable.",
         "Try again shortly. The Zooscope log has the details.",
     ),
-    "no-such-action": ("None of your actions has this ID.", "Use the audit_id from the action's response."),
     "failed": ("Internal server error.", "The web process log has the details."),
 }
 

@@ -17,12 +17,6 @@ from dashboard.pages.views import render_page, sign_in_required
 
 PAGE_SIZE = 50
 
-_VERDICT_LABELS = {
-    "applied": "applied",
-    "not-applied": "not applied",
-    "undetermined": "outcome undetermined",
-}
-
 
 def _text_input(placeholder: str = "") -> forms.TextInput:
     return forms.TextInput({"placeholder": placeholder, "autocomplete": "off", "spellcheck": "false"})
@@ -80,7 +74,6 @@ def _build_row(entry: AuditEntry) -> dict[str, Any]:
         "parameters": _format_json(entry.parameters),
         "error": problem.get("message", ""),
         "response": _format_json(details),
-        "verdict": _VERDICT_LABELS.get(entry.verdict, ""),
         "duration_ms": round((entry.ended_at - entry.at).total_seconds() * 1000) if entry.ended_at else None,
     }
 

@@ -24,7 +24,6 @@ from zkbridge.protocol.sessions import (
     ExpiryPreview,
     GroupImpact,
     ReadWatches,
-    ResolveExpiryOutcome,
     Session,
     SessionCoverage,
 )
@@ -292,61 +291,6 @@ async def test_expire_fails_if_it_cannot_be_recorded_or_there_is_no_quorum(monke
     assert problem.code == "failed" and "No space left" in problem.message
     harness.client.live = False
     assert (await harness.expect_error(A)).code == "no-quorum"
-
-
-async def test_unacknowledged_expiry_counts_as_applied_once_the_session_and_its_znodes_are_gone(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    harness = ExpiryHarness(monkeypatch)
-    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now)
-    with pytest.raises(CommandError) as raised:
-        await harness.commands.resolve_outcome(request)
-    assert raised.value.problem.code == "invalid-state", (
-        "there must be no verdict while the close may still take effect"
-    )
-    harness.client.now += 11_000
-    assert (await harness.commands.resolve_outcome(request)).verdict == "not-applied"
-    harness.registry.existing.discard(A)
-    with_ephemerals = await harness.commands.resolve_outcome(request)
-    assert with_ephemerals.verdict == "not-applied"
-    del harness.tree.owners[A]
-    assert (await harness.commands.resolve_outcome(request)).verdict == "applied"
-
-
-@pytest.mark.parametrize(
-    ("coverage", "ephemeral_count", "early_verdict", "late_verdict"),
-    [
-        ("all", 0, "applied", "applied"),
-        ("connected", 0, "", "applied"),
-        ("", 0, "", "undetermined"),
-        ("", 2, "applied", "applied"),
-    ],
-)
-async def test_verdict_depends_on_how_completely_servers_list_sessions(
-    monkeypatch: pytest.MonkeyPatch,
-    coverage: SessionCoverage,
-    ephemeral_count: int,
-    early_verdict: str,
-    late_verdict: str,
-) -> None:
-    """The verdict says whether an unacknowledged request to close a session was applied.
-
-    ``early_verdict`` is expected while the request may still take effect, and ``late_verdict`` afterward. An empty
-    string means that the command fails because it cannot give a verdict yet.
-    """
-    harness = ExpiryHarness(monkeypatch)
-    harness.registry.coverage = coverage
-    harness.registry.existing.discard(A)
-    del harness.tree.owners[A]
-    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now, ephemeral_count=ephemeral_count)
-    if early_verdict:
-        assert (await harness.commands.resolve_outcome(request)).verdict == early_verdict
-    else:
-        with pytest.raises(CommandError) as raised:
-            await harness.commands.resolve_outcome(request)
-        assert raised.value.problem.code == "invalid-state"
-    harness.client.now += 11_000
-    assert (await harness.commands.resolve_outcome(request)).verdict == late_verdict
 
 
 # Watches

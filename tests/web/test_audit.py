@@ -44,7 +44,7 @@ async def sample_entries(database: None) -> None:
         for number in range(5):
             create_entry(number)
         create_entry(5, user="bob", action="znode.delete", target="/ab", result="failed", code="no-znode")
-        create_entry(6, target="/a", result="unknown", verdict="applied", verdict_message="It has version 3.")
+        create_entry(6, target="/a", result="unknown", code="unknown")
         create_entry(7, target="/A/1", result="pending", response=None)
         create_entry(8, target="/secret", cluster="elsewhere")
 
@@ -186,7 +186,7 @@ async def test_exports_apply_filters(
     monkeypatch.setattr("dashboard.api.audit.EXPORT_BATCH_SIZE", 2)
     exported = json.loads(await download(operator, "/api/audit.json", path="/a"))
     assert [item["target"] for item in exported] == ["/a", "/a/4", "/a/3", "/a/2", "/a/1", "/a/0"]
-    assert exported[0]["verdict"] == "applied" and exported[0]["verdict_message"] == "It has version 3."
+    assert exported[0]["result"] == "unknown"
     lines = list(csv.DictReader(io.StringIO(await download(operator, "/api/audit.csv", path="/a"))))
     assert [line["target"] for line in lines] == [item["target"] for item in exported]
     assert tuple(lines[0]) == export.COLUMNS
@@ -222,7 +222,7 @@ async def test_page_renders_and_escapes_entries(sample_entries: None, operator: 
     assert "pg1, <code>0x7</code>" in page
     assert "<script>alert" not in page and "<b>&quot;" not in page and "&lt;i&gt;" in page
     assert page.index("&lt;script") < page.index("/A/1") < page.index("/a/0")
-    assert '"audit-verdict">applied<' in page and "It has version 3." in page
+    assert '"audit-error-code">unknown<' in page
     assert (await operator.browser.get("/audit", {"user": "nobody"})).content.count(b"<tr>") == 0
 
 
@@ -260,7 +260,6 @@ def get_unchecked_queryset() -> models.QuerySet[AuditEntry]:
         {"target": "/b"},
         {"result": "failed"},
         {"response": {}},
-        {"verdict": "applied"},
         {"parameters": []},
         {"result": "pending"},
         {"api_token": "x"},
@@ -282,15 +281,12 @@ def test_trigger_rejects_delete(triggers: None) -> None:
     assert AuditEntry.objects.filter(pk=entry.pk).exists()
 
 
-def test_trigger_allows_result_and_verdict_to_be_set_only_once(triggers: None) -> None:
+def test_trigger_allows_result_to_be_set_only_once(triggers: None) -> None:
     entry = get_unchecked_queryset().filter(pk=create_entry(1, result="pending", response=None).pk)
     with pytest.raises(DatabaseError), transaction.atomic():
         entry.update(result="ok", user="eve")
     assert entry.update(result="unknown", response={}, code="unknown", ended_at=DAY) == 1
-    with pytest.raises(DatabaseError), transaction.atomic():
-        entry.update(verdict="applied", result="ok")
-    assert entry.update(verdict="applied", verdict_message="It is there.") == 1
-    for change in ({"verdict": "not-applied"}, {"verdict_message": "x"}, {"result": "ok"}):
+    for change in ({"code": "x"}, {"result": "ok"}, {"result": "pending"}):
         with pytest.raises(DatabaseError), transaction.atomic():
             entry.update(**change)
 

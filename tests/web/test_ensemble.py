@@ -12,7 +12,6 @@ from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group, User
 from django.core.management import CommandError, call_command
 
-from dashboard.api import actions
 from dashboard.audit.models import AuditEntry
 from tests.live.support import FakeBridge
 from tests.web.support import FakeHub, SignedInUser, configure_cluster, problem
@@ -103,22 +102,6 @@ async def test_invalid_reconfiguration_is_rejected(admin: SignedInUser, hub: Fak
     response = await admin.post(RECONFIG_URL, body)
     assert (response.status_code, problem(response)) == (400, code)
     assert hub.calls == [] and await audit_entries() == []
-
-
-async def test_unknown_reconfiguration_outcome_is_resolved_in_the_audit_log(
-    admin: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    hub.fail_with("unknown", "ensemble.reconfig")
-    hub.outcomes["ensemble.outcome"] = {"verdict": "applied", "message": "The configuration is as wanted."}
-    response = await admin.post(RECONFIG_URL, REQUEST_BODY)
-    assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
-    for task in list(actions._verdict_tasks):
-        await task
-    [params] = hub.get_calls("ensemble.outcome")
-    assert params["request"] == BRIDGE_PARAMETERS and params["at"] > 1e12
-    [entry] = await audit_entries()
-    assert (entry.pk, entry.result, entry.verdict) == (response.json()["audit_id"], "unknown", "applied")
-    assert len(hub.get_calls("ensemble.reconfig")) == 1
 
 
 async def test_operator_can_accept_state_of_read_only_cluster(

@@ -138,7 +138,6 @@ async def test_audit_log_omits_entries_that_mention_hidden_paths(operator: Signe
         ):
             response = {"problem": {"code": "failed", "message": message, "hint": ""}}
             AuditEntry.objects.create(**{**defaults, "target": "/a", "parameters": {}, "response": response})
-        AuditEntry.objects.create(**defaults, target="/a", parameters={}, verdict_message="/a/hush still exists.")
         # These paths only resemble the hidden one, so their entries stay visible.
         for message in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):
             AuditEntry.objects.create(**{**defaults, "target": "/c", "parameters": {}, "response": {"w": message}})

@@ -45,7 +45,7 @@ def test_schema_names_are_unique() -> None:
 
 async def test_every_operation_documents_security_and_responses(anonymous: Browser) -> None:
     schema = await get_openapi(anonymous)
-    assert schema["components"]["schemas"]["ErrorResponse"]["properties"].keys() == {"problem", "audit_id", "current"}
+    assert schema["components"]["schemas"]["ErrorResponse"]["properties"].keys() == {"problem", "current"}
     for path, operations in schema["paths"].items():
         for http_method, operation in operations.items():
             responses = operation["responses"]

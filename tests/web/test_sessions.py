@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 import pytest
 
-from dashboard.api import actions
 from dashboard.audit.models import AuditEntry
-from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, configure_cluster, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, configure_cluster, problem
 
 SESSION_ID = "0x100001757c70000"
 EXPIRE_URL = f"/api/sessions/{SESSION_ID}/expire"
@@ -93,20 +91,6 @@ async def test_read_only_cluster_rejects_expiry(
 
 async def test_expiry_requires_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
     assert problem(await operator.post(EXPIRE_URL, headers={"X-CSRFToken": ""})) == "not-permitted" and hub.calls == []
-
-
-async def test_outcome_of_expiry_is_determined_after_the_reply_is_lost(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.fail_with("unknown", "session.expire")
-    hub.outcomes["session.outcome"] = {"verdict": "applied", "message": "The session is gone."}
-    response = await operator.post(EXPIRE_URL, {"ephemeral_count": 2})
-    assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
-    url = f"/api/actions/{response.json()['audit_id']}"
-    async with asyncio.timeout(10 * TIMEOUT_SCALE):
-        await asyncio.gather(*actions._verdict_tasks)
-    assert (await operator.browser.get(url)).json()["verdict"] == "applied"
-    (params,) = hub.get_calls("session.outcome")
-    assert params["id"] == SESSION_ID and params["at"] > 1e12 and params["ephemeral_count"] == 2
-    assert len(hub.get_calls("session.expire")) == 1, "the expiry must not be retried"
 
 
 async def test_viewer_can_preview_expiry(viewer: SignedInUser, hub: FakeHub) -> None:

@@ -1,8 +1,4 @@
-"""Tests for reading and modifying single znodes: validation, permissions, auditing, conflicts and lost replies.
-
-Before each write, the API reads the znode's current state, which is called the "baseline". If the reply to the write is
-lost, the API uses the baseline to determine whether the write was applied. That conclusion is the "verdict".
-"""
+"""Tests for reading and modifying single znodes: validation, permissions, auditing, conflicts and lost replies."""
 
 from __future__ import annotations
 
@@ -18,11 +14,10 @@ import pytest
 from django.conf import settings
 
 from dashboard.accounts import permissions
-from dashboard.api import actions
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError, make_problem
-from tests.web.support import TIMEOUT_SCALE, FakeHub, SignedInUser, problem
+from tests.web.support import FakeHub, SignedInUser, problem
 
 ZNODE_URL = "/api/znodes?path=%2Fa"
 STAT = {
@@ -61,29 +56,14 @@ async def audit_entries() -> list[AuditEntry]:
     return [audit_entry async for audit_entry in AuditEntry.objects.order_by("id")]
 
 
-@pytest.fixture(autouse=True)
-def shorten_retry_delay(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(actions, "VERDICT_RETRY_DELAYS_SECONDS", (0.01,))
-
-
-async def wait_for_verdict() -> AuditEntry:
-    """Wait until the only audit log entry has a verdict, and return it."""
-    async with asyncio.timeout(5 * TIMEOUT_SCALE):
-        while not (entries := await audit_entries()) or not entries[0].verdict:  # noqa: ASYNC110 - there is no event to wait for
-            await asyncio.sleep(0.01)
-    return entries[0]
-
-
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_write_is_sent_once_after_reading_the_baseline_and_is_audited(
-    operator: SignedInUser, hub: FakeHub, method: str
-) -> None:
+async def test_write_is_sent_once_and_is_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     http_method, url, body = REQUESTS[method]
-    hub.outcomes = {"znode.baseline": {"zxid": "0x5"}, method: {"path": "/a", "zxid": "0x6"}}
+    hub.outcomes = {method: {"path": "/a", "zxid": "0x6"}}
     response = await operator.send(http_method, url, body)
     assert response.status_code == (201 if http_method == "post" else 200), response.content
     assert response.json() == {"result": "ok", "path": "/a", "zxid": "0x6"}
-    assert [called for called, _, _ in hub.calls] == ["znode.baseline", method]
+    assert [called for called, _, _ in hub.calls] == [method]
     [audit_entry] = await audit_entries()
     assert (audit_entry.action, audit_entry.target, audit_entry.user, audit_entry.result, audit_entry.cluster) == (
         method,
@@ -93,7 +73,7 @@ async def test_write_is_sent_once_after_reading_the_baseline_and_is_audited(
         "zookeeper",
     )
     if method in ("znode.create", "znode.set"):
-        assert hub.calls[1][1]["data"] == "aGk="
+        assert hub.calls[0][1]["data"] == "aGk="
         audited = audit_entry.parameters["data"]
         assert audited == {"length": 2, "sha256": hashlib.sha256(b"hi").hexdigest()}
 
@@ -144,7 +124,7 @@ async def test_sequential_znode_is_authorized_with_its_suffix(
 
     monkeypatch.setattr(permissions, "check", check)
     await operator.post("/api/znodes", {"path": "/a/", "sequential": True})
-    assert checked_paths == ["/a/0000000000"] and hub.calls[1][1]["path"] == "/a/"
+    assert checked_paths == ["/a/0000000000"] and hub.calls[0][1]["path"] == "/a/"
 
 
 async def test_parents_are_created_only_where_permitted(
@@ -249,35 +229,14 @@ async def test_invalid_version_is_rejected(operator: SignedInUser, hub: FakeHub,
     assert (await operator.send("delete", ZNODE_URL)).status_code == 400 and hub.calls == []
 
 
-async def test_delete_rejects_recreated_znode(operator: SignedInUser, hub: FakeHub) -> None:
-    """A recreated znode can have the same version as the znode that the user intended to delete."""
-    hub.outcomes = {"znode.baseline": {"stat": {"czxid": "0x1a"}}, "znode.delete": {"path": "/a", "zxid": "0x6"}}
-    response = await operator.send("delete", f"{ZNODE_URL}&version=0&czxid=0x19")
-    assert (response.status_code, problem(response)) == (409, "wrong-version")
-    assert "deleted and re-created" in response.json()["problem"]["message"] and not hub.get_calls("znode.delete")
-    for czxid in ("0x1a", "0x001a", ""):
-        assert (await operator.send("delete", f"{ZNODE_URL}&version=0&czxid={czxid}")).status_code == 200
-    assert hub.get_calls("znode.delete") == [{"path": "/a", "version": 0}] * 3
-    first, second, *_ = await audit_entries()
-    assert (first.result, first.code) == ("failed", "wrong-version")
-    assert second.parameters["czxid"] == "0x1a"
-    # If the znode is missing or hidden, the API forwards the request and leaves it to the bridge to report the error.
-    hub.outcomes["znode.baseline"] = {"stat": None}
-    assert (await operator.send("delete", f"{ZNODE_URL}&version=0&czxid=0x19")).status_code == 200
+async def test_expected_zxids_are_validated_forwarded_and_audited(operator: SignedInUser, hub: FakeHub) -> None:
     for invalid in ("19", "0x", "0x1g", "0x" + "1" * 17):
         assert problem(await operator.send("delete", f"{ZNODE_URL}&version=0&czxid={invalid}")) == "bad-request"
-
-
-async def test_write_rejects_stale_mzxid(operator: SignedInUser, hub: FakeHub) -> None:
-    """A version can wrap around to -1, which ZooKeeper treats as "any version". Only the mzxid detects a conflict."""
-    hub.outcomes = {"znode.baseline": {"stat": {"mzxid": "0x1a"}}, "znode.read": ZNODE}
-    body = {"data": {"encoding": "text", "value": ""}, "version": -1, "mzxid": "0x19"}
-    for response in (
-        await operator.send("put", ZNODE_URL, body),
-        await operator.send("delete", f"{ZNODE_URL}&version=-1&mzxid=0x19"),
-    ):
-        assert (response.status_code, problem(response)) == (409, "wrong-version")
-    assert not hub.get_calls("znode.set") and not hub.get_calls("znode.delete")
+    await operator.send("delete", f"{ZNODE_URL}&version=0&czxid=0x19&mzxid=0x1a")
+    expected = [{"path": "/a", "version": 0, "czxid": "0x19", "mzxid": "0x1a"}]
+    assert hub.get_calls("znode.delete") == [entry.parameters for entry in await audit_entries()] == expected
+    await operator.send("put", ZNODE_URL, {"data": {"encoding": "text", "value": ""}, "version": -1, "mzxid": "0x19"})
+    assert [parameters["mzxid"] for parameters in hub.get_calls("znode.set")] == ["0x19"]
 
 
 async def test_conflict_returns_current_data_without_auditing_it(operator: SignedInUser, hub: FakeHub) -> None:
@@ -322,52 +281,15 @@ async def test_request_id_cannot_be_reused_for_another_change_or_cluster(
     assert len(hub.get_calls("znode.set")) == 1
 
 
-@pytest.mark.parametrize("code", ["not-live", "no-quorum", "bridge-unavailable", "unknown"])
-async def test_change_is_not_sent_if_reading_the_baseline_fails(
-    operator: SignedInUser, hub: FakeHub, code: str
+@pytest.mark.parametrize("method", REQUESTS)
+async def test_lost_reply_is_audited_as_unknown_and_not_retried(
+    operator: SignedInUser, hub: FakeHub, method: str
 ) -> None:
-    hub.fail_with(code, "znode.baseline")
-    response = await operator.send(*REQUESTS["znode.set"])
-    expected = "bridge-unavailable" if code == "unknown" else code
-    assert (response.status_code, problem(response)) == (503, expected)
-    assert hub.get_calls("znode.set") == []
-    assert [(audit_entry.result, audit_entry.code) for audit_entry in await audit_entries()] == [("failed", expected)]
-
-
-async def test_verdict_is_recorded_after_a_lost_reply(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.fail_with("unknown", "znode.set")
-    hub.fail_with("not-live", "znode.outcome")
-    hub.outcomes["znode.baseline"] = {"zxid": "0x5"}
-    response = await operator.send(*REQUESTS["znode.set"])
-    assert response.status_code == 504 and problem(response) == "unknown"
-    url = f"/api/actions/{response.json()['audit_id']}"
-    assert (await operator.browser.get(url)).json() == {"result": "unknown", "verdict": "", "verdict_message": ""}
-    hub.outcomes["znode.outcome"] = {"verdict": "applied", "message": "It has version 4."}
-    await wait_for_verdict()
-    params = hub.get_calls("znode.outcome")[-1]
-    assert params == {"method": "znode.set", "params": hub.get_calls("znode.set")[0], "baseline": {"zxid": "0x5"}}
-    answer = (await operator.browser.get(url)).json()
-    assert answer == {"result": "unknown", "verdict": "applied", "verdict_message": "It has version 4."}
-    assert len(hub.get_calls("znode.set")) == 1
-
-
-async def test_verdict_is_undetermined_after_timeout(
-    operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(actions, "VERDICT_TIMEOUT_SECONDS", 0.05)
-    hub.fail_with("unknown", "znode.delete")
-    hub.fail_with("not-live", "znode.outcome")
-    await operator.send(*REQUESTS["znode.delete"])
-    assert (await wait_for_verdict()).verdict == "undetermined"
-
-
-async def test_action_outcome_is_visible_only_to_its_user(operator: SignedInUser, viewer: SignedInUser) -> None:
-    assert (await operator.send(*REQUESTS["znode.set"])).status_code == 200
-    [audit_entry] = await audit_entries()
-    assert (await operator.browser.get(f"/api/actions/{audit_entry.pk}")).json()["result"] == "ok"
-    for client, number in ((viewer, audit_entry.pk), (operator, audit_entry.pk + 1), (operator, 1 << 70)):
-        response = await client.browser.get(f"/api/actions/{number}")
-        assert (response.status_code, problem(response)) == (404, "no-such-action")
+    hub.fail_with("unknown", method)
+    response = await operator.send(*REQUESTS[method])
+    assert (response.status_code, problem(response)) == (504, "unknown")
+    assert [entry.result for entry in await audit_entries()] == ["unknown"]
+    assert [called for called, _, _ in hub.calls] == [method]
 
 
 # Reading
@@ -482,7 +404,6 @@ async def test_create_rejects_empty_acl(operator: SignedInUser, hub: FakeHub) ->
 
 
 async def test_create_rejects_path_too_long_for_a_url(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.outcomes["znode.baseline"] = {}
     for path in ("/" + "a" * 60_000, "/" + "ü" * 2_667, "/" + "a" * 15_998):
         response = await operator.post("/api/znodes", {"path": path})
         assert (response.status_code, problem(response)) == (400, "bad-path"), path[:9]

@@ -1,7 +1,4 @@
-"""Dynamic reconfiguration: validate, preview and apply changes to the ensemble's membership.
-
-If the reply to a change is lost, the configuration is read again to find out whether the change was applied.
-"""
+"""Dynamic reconfiguration: validate, preview and apply changes to the ensemble's membership."""
 
 from __future__ import annotations
 
@@ -24,7 +21,6 @@ from zkbridge.model.observations import format_address
 from zkbridge.model.znode import unpack
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.ensemble import (
     Ensemble,
     MemberStatus,
@@ -32,7 +28,6 @@ from zkbridge.protocol.ensemble import (
     Quorum,
     Reconfigure,
     Reconfigured,
-    ResolveReconfigOutcome,
     ServerSpec,
 )
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -55,8 +50,6 @@ MAX_RECONFIG_LAG_TXNS = 1_000  # A server at most this far behind the leader cou
 RECONCILE_TIMEOUT_SECONDS = 10.0
 RECONCILE_INTERVAL_SECONDS = 0.1
 
-# The bridge sends a change to ZooKeeper within this time of the user's request, or not at all.
-MAX_RECONFIG_SEND_DELAY_MS = 25_000.0
 
 # No configuration has this version, so ZooKeeper rejects any request that expects it.
 IMPOSSIBLE_VERSION = -2
@@ -422,7 +415,6 @@ class ReconfigCommands:
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.ENSEMBLE_PREVIEW, self.preview)
         dispatcher.register(calls.ENSEMBLE_RECONFIG, self.reconfig)
-        dispatcher.register(calls.ENSEMBLE_OUTCOME, self.resolve_outcome)
 
     async def read_configuration(self) -> DynamicConfig:
         """Read the current configuration after a sync with the leader. Raise `CommandError` if that fails."""
@@ -468,25 +460,6 @@ class ReconfigCommands:
                 raise
             return await self._reconcile(change, error)
         return _build_result(change, parse_config(reply.value))
-
-    async def resolve_outcome(self, query: ResolveReconfigOutcome) -> WriteOutcome:
-        """Determine the outcome of a change whose reply was lost."""
-        config = await self.read_configuration()
-        if _matches_request(config, query.request):
-            return WriteOutcome("applied", f"The requested configuration is active, at version {config.version_hex}.")
-        if config.version_hex != query.request.version:
-            return WriteOutcome(
-                "undetermined",
-                f"The configuration is now at version {config.version_hex}, but differs from the requested one.",
-            )
-        remaining_ms = (
-            query.at + MAX_RECONFIG_SEND_DELAY_MS + 2 * self._client.session.timeout_ms - self._client.clock()
-        )
-        if remaining_ms > 0:
-            raise CommandError(
-                "invalid-state", "The change may still take effect.", f"Try again in {remaining_ms / 1000:.0f} s."
-            )
-        return WriteOutcome("not-applied", f"The configuration is still at version {config.version_hex}.")
 
     async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, Preview]:
         config = await self.read_configuration()
@@ -569,11 +542,10 @@ class ReconfigCommands:
         return whoami.value if isinstance(whoami, Reply) else None
 
     async def _reconcile(self, change: MembershipChange, unknown_outcome: CommandError) -> Reconfigured:
-        """When the reply to a change is lost, poll the configuration to determine whether the change was applied.
+        """Read the configuration after a lost reply. Raise ``unknown_outcome`` unless it is the requested one.
 
-        The reply is often lost when the change removes the leader.
+        A change that removes or demotes the leader often succeeds without a reply, so this is not a rare failure.
         """
-        session = self._client.session.id
         loop = asyncio.get_running_loop()
         deadline = loop.time() + RECONCILE_TIMEOUT_SECONDS
         while loop.time() < deadline:
@@ -584,15 +556,7 @@ class ReconfigCommands:
                 continue
             if _matches_change(config, change):
                 return _build_result(change, config, reconciled=True)
-            if config.version != change.before.version:
-                break
-            if self._client.session.id == session:
-                # Requests of one session are ordered, so the change cannot arrive after this read.
-                raise CommandError(
-                    "failed",
-                    "The connection was lost before anything was sent. The configuration was not changed.",
-                    "Try again.",
-                )
+            break
         raise unknown_outcome
 
 
@@ -605,18 +569,6 @@ def _matches_change(config: DynamicConfig, change: MembershipChange) -> bool:
     """Return whether ``config`` is the result of ``change``, rather than of another client's change."""
     expected = {server_id: _normalize_spec(spec) for server_id, spec in change.after.items()}
     return config.version > change.before.version and _normalized_specs(config) == expected
-
-
-def _matches_request(config: DynamicConfig, request: Reconfigure) -> bool:
-    specs = _normalized_specs(config)
-    return (
-        config.version_hex != request.version
-        and all(specs.get(spec.id) == _normalize_spec(spec) for spec in request.add)
-        and not any(server_id in specs for server_id in request.remove)
-        and all(
-            server_id in specs and config.specs[server_id].role == role for server_id, role in request.roles.items()
-        )
-    )
 
 
 def _normalized_specs(config: DynamicConfig) -> dict[str, ServerSpec]:

@@ -93,8 +93,6 @@ ZNODE_SET = _declare("znode.set", editing.SetData, editing.WriteResult, "znode.s
 ZNODE_DELETE = _declare("znode.delete", editing.DeleteZnode, editing.WriteResult, "znode.delete", mutates=True)
 ZNODE_ACL = _declare("znode.acl", editing.SetAcl, editing.WriteResult, "znode.acl", mutates=True)
 ZNODE_READ = _declare("znode.read", editing.ReadZnode, editing.ZnodeContents)
-ZNODE_BASELINE = _declare("znode.baseline", editing.CaptureBaseline, editing.WriteBaseline)
-ZNODE_OUTCOME = _declare("znode.outcome", editing.ResolveOutcome, editing.WriteOutcome)
 IDENTITY_USE = _declare("identity.use", editing.UseIdentity, editing.IdentityReadResult, "identity.use")
 SEARCH_READ = _declare("search.read", search.ReadSearch, search.SearchResults, timeout_seconds=35)
 
@@ -128,7 +126,6 @@ SESSION_PREVIEW = _declare("session.preview", sessions.PreviewExpiry, sessions.E
 SESSION_EXPIRE = _declare(
     "session.expire", sessions.ExpireSession, sessions.ExpiredSession, "session.expire", mutates=True
 )
-SESSION_OUTCOME = _declare("session.outcome", sessions.ResolveExpiryOutcome, editing.WriteOutcome)
 WATCHES_READ = _declare("watches.read", sessions.ReadWatches, sessions.Watches, "watches.read")
 
 # Ensemble
@@ -141,7 +138,6 @@ ENSEMBLE_RECONFIG = _declare(
     mutates=True,
     timeout_seconds=20,
 )
-ENSEMBLE_OUTCOME = _declare("ensemble.outcome", ensemble.ResolveReconfigOutcome, editing.WriteOutcome)
 ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensemble.RollingRestart, "ensemble.restart")
 ENSEMBLE_ACCEPT = _declare("ensemble.accept", ensemble.AcceptDataLoss, Message, "ensemble.accept")
 CHARTS_READ = _declare("charts.read", charts.ReadCharts, charts.Charts)
@@ -271,7 +267,6 @@ PROBLEM_STATUS: dict[str, int] = {
     "no-such-node": 404,
     "no-such-server": 404,
     "no-such-method": 404,
-    "no-such-action": 404,
     "no-such-job": 404,
     "no-such-token": 404,
     "no-such-session": 404,

@@ -7,7 +7,7 @@ While the ensemble is unavailable, some commands can return the last known state
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
 from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request
 from zkbridge.protocol.znodes import MissingDataReason, Stat, ZnodeKind
@@ -58,6 +58,8 @@ class SetData(Request, frozen=True):
     path: Path
     data: bytes
     version: int
+    mzxid: Hex = ""
+    """The expected mzxid, or empty for any."""
 
 
 class DeleteZnode(Request, frozen=True):
@@ -65,6 +67,10 @@ class DeleteZnode(Request, frozen=True):
 
     path: Path
     version: int
+    czxid: Hex = ""
+    """The expected czxid, or empty for any."""
+    mzxid: Hex = ""
+    """The expected mzxid, or empty for any."""
 
 
 class SetAcl(Request, frozen=True):
@@ -161,58 +167,6 @@ class IdentityReadResult(Message, frozen=True):
     """The children, sorted by name and truncated if there are many. None if the identity cannot list them."""
     omitted_count: int = 0
     """The number of children that are not listed in ``children``."""
-
-
-class CaptureBaseline(Request, frozen=True):
-    """``znode.baseline``: record the state of a znode and its parent just before a write.
-
-    For a ``sequential`` znode, only the parent is recorded, because the znode's path is not known yet.
-    """
-
-    path: Path
-    sequential: bool = False
-
-
-class WriteBaseline(Message, frozen=True):
-    """The state of a znode just before a write. If the reply is lost, this is used to determine the write's outcome.
-
-    ``stat`` is the Stat of the znode itself. ``ancestor`` is the path of its nearest existing ancestor, and ``parent``
-    is that ancestor's Stat.
-    """
-
-    zxid: Hex
-    """The last known zxid. The write will have a higher one."""
-    session: Hex
-    """The bridge's session."""
-    timeout: int
-    """The session timeout in ms."""
-    at: Ms
-    stat: Stat | None = None
-    ancestor: Path = ""
-    parent: Stat | None = None
-
-
-class ResolveOutcome(Request, frozen=True):
-    """``znode.outcome``: determine the outcome of a write whose reply was lost.
-
-    The command fails with ``invalid-state`` as long as the write could still take effect.
-    """
-
-    method: Literal["znode.create", "znode.set", "znode.delete", "znode.acl"]
-    params: dict[str, Any]
-    baseline: WriteBaseline
-
-
-class WriteOutcome(Message, frozen=True):
-    """The outcome of a write whose reply was lost, inferred from the current state of the ensemble.
-
-    The verdict is ``undetermined`` if the ensemble is unreachable, or if its state would look the same whether or not
-    the write was applied.
-    """
-
-    verdict: Literal["applied", "not-applied", "undetermined"]
-    message: str
-    """An explanation for the user."""
 
 
 class CountSubtree(Request, frozen=True):

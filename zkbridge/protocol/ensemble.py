@@ -406,13 +406,3 @@ class Reconfigured(Message, frozen=True):
     message: str
     reconciled: bool = False
     """Whether the reply was lost, and the result was read from the configuration instead."""
-
-
-class ResolveReconfigOutcome(Request, frozen=True):
-    """Determine the outcome of ``request``, which was sent at ``at`` and got no reply.
-
-    Fails with ``invalid-state`` while the change can still take effect.
-    """
-
-    request: Reconfigure
-    at: Ms

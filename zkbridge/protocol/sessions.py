@@ -261,18 +261,6 @@ class ExpiredSession(Message, frozen=True):
     """The session's display name."""
 
 
-class ResolveExpiryOutcome(Request, frozen=True):
-    """Parameters of ``session.outcome``, which returns a `zkbridge.protocol.editing.WriteOutcome`.
-
-    The command determines the outcome of a ``session.expire`` request whose reply was lost. ``at`` is the time of that
-    request on the caller's clock. ``ephemeral_count`` is the number of znodes that the session owned at that time.
-    """
-
-    id: Hex
-    at: Ms
-    ephemeral_count: int = 0
-
-
 # The ``watches.read`` command, which lists the watches on all servers once.
 
 

@@ -1,4 +1,4 @@
-"""Expire another client's session: the commands ``session.preview``, ``session.expire`` and ``session.outcome``.
+"""Expire another client's session: the commands ``session.preview`` and ``session.expire``.
 
 A session is closed at most once. The request is retried on another server only if it is certain that the previous
 server did not close the session.
@@ -15,13 +15,11 @@ from zkbridge.model.observations import Member, format_address, format_hex, pars
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.sessions import (
     ExpiredSession,
     ExpireSession,
     ExpiryPreview,
     PreviewExpiry,
-    ResolveExpiryOutcome,
     Session,
 )
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -39,7 +37,6 @@ from zkbridge.zookeeper.command_client import READ_TIMEOUT_SECONDS, CommandClien
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
-CLOSE_SETTLE_MS = 10_000.0  # A closeSession request can no longer take effect this long after it was sent.
 MAX_SERVERS_TRIED = 3
 
 # If a server does not acknowledge a close, the bridge polls to see whether the session has disappeared.
@@ -82,7 +79,6 @@ class SessionExpiryCommands:
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.SESSION_PREVIEW, self.preview)
         dispatcher.register(calls.SESSION_EXPIRE, self.expire)
-        dispatcher.register(calls.SESSION_OUTCOME, self.resolve_outcome)
 
     async def preview(self, request: PreviewExpiry) -> ExpiryPreview:
         return self._registry.expiry_preview(format_hex(parse_session_id(request.id)))
@@ -97,7 +93,7 @@ class SessionExpiryCommands:
             )
         self._client.require_connection()
         # Catch up first, so that the checks include ephemeral znodes that the session has just created.
-        await self._sync_mirror("so the session was not expired")
+        await self._sync_mirror()
         preview = self._registry.expiry_preview(format_hex(session))
         self._validate_expiry(request, session, preview)
         ephemeral_count = len(self._tree.owners.get(session, ()))
@@ -111,34 +107,6 @@ class SessionExpiryCommands:
         finally:
             self._expiring.discard(session)
         return ExpiredSession(format_hex(session), closed.server, closed.duration_ms, ephemeral_count, details.name)
-
-    async def resolve_outcome(self, request: ResolveExpiryOutcome) -> WriteOutcome:
-        """Determine the outcome of an expiry that was not acknowledged."""
-        session = parse_session_id(request.id)
-        self._client.require_connection()
-        await self._sync_mirror("so the result is not known yet")
-        exists = self._exists(session)
-        coverage = self._registry.coverage
-        is_settled = self._client.clock() - request.at >= CLOSE_SETTLE_MS
-        if not exists and (request.ephemeral_count or coverage == "all"):
-            return WriteOutcome(
-                "applied", "The session no longer exists. Either this request expired it, or it ended independently."
-            )
-        if not is_settled:
-            raise CommandError(
-                "invalid-state",
-                "The session may still exist, and the request may still take effect.",
-                "Try again in a few seconds.",
-            )
-        if exists:
-            return WriteOutcome("not-applied", "The session still exists.")
-        if coverage == "connected":
-            return WriteOutcome("applied", "The session is no longer connected to any server.")
-        return WriteOutcome(
-            "undetermined",
-            "Zooscope cannot determine whether the session exists: the servers do not list sessions, and it owned no "
-            "ephemeral znodes.",
-        )
 
     def _exists(self, session: int) -> bool:
         return self._registry.expiry_preview(format_hex(session)).exists or session in self._tree.owners
@@ -156,12 +124,12 @@ class SessionExpiryCommands:
             await asyncio.sleep(EXPIRY_POLL_INTERVAL_SECONDS)
         return False
 
-    async def _sync_mirror(self, consequence: str) -> None:
+    async def _sync_mirror(self) -> None:
         try:
             async with asyncio.timeout(READ_TIMEOUT_SECONDS):
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
-            message = f"The ensemble is not responding, {consequence}."
+            message = "The ensemble is not responding, so the session was not expired."
             raise CommandError("invalid-state", message, "Try again in a few seconds.") from None
 
     def _validate_expiry(self, request: ExpireSession, session: int, preview: ExpiryPreview) -> None:

@@ -8,22 +8,20 @@ from ipaddress import ip_address, ip_network
 from itertools import islice
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.model.observations import format_hex
+from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import Znode, name_of, parent_of, to_stat, unpack
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.base import CommandError, Hex, Path
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
     OPEN_ACL,
     AclEntry,
-    CaptureBaseline,
     CreateZnode,
     DeleteZnode,
     ReadZnode,
     SetAcl,
     SetData,
-    WriteBaseline,
     WriteResult,
     ZnodeContents,
 )
@@ -103,7 +101,6 @@ class ZnodeCommands:
         dispatcher.register(calls.ZNODE_DELETE, self.delete)
         dispatcher.register(calls.ZNODE_ACL, self.set_acl)
         dispatcher.register(calls.ZNODE_READ, self.read)
-        dispatcher.register(calls.ZNODE_BASELINE, self.capture_baseline)
 
     # Writes
 
@@ -200,6 +197,7 @@ class ZnodeCommands:
 
     async def set(self, request: SetData) -> WriteResult:
         validate_path(request.path)
+        await self._check_zxids(request.path, mzxid=request.mzxid)
         reply = await self._write(SetDataRequest(self._absolute(request.path), request.data, request.version), request)
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
@@ -207,6 +205,7 @@ class ZnodeCommands:
         validate_path(request.path)
         if request.path == "/":
             raise CommandError("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
+        await self._check_zxids(request.path, czxid=request.czxid, mzxid=request.mzxid)
         reply = await self._write(DeleteRequest(self._absolute(request.path), request.version), request)
         return WriteResult(request.path, zxid=format_hex(reply.zxid))
 
@@ -217,6 +216,32 @@ class ZnodeCommands:
             raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
         reply = await self._write(SetAclRequest(self._absolute(request.path), request.acl, request.aversion), request)
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
+
+    async def _check_zxids(self, path: Path, *, czxid: Hex = "", mzxid: Hex = "") -> None:
+        """Raise `CommandError` if the znode is no longer the one that the user saw.
+
+        ZooKeeper checks only the version, which is not enough: a re-created znode can have the same version, and a
+        version that has wrapped around to -1 matches anything.
+        """
+        if not (czxid or mzxid):
+            return
+        self._client.require_connection()
+        (reply,) = await self._synced_read("/", ExistsRequest(self._absolute(path)))
+        if not isinstance(reply, Reply):
+            return  # The znode is missing or unreadable, so only the server can decide.
+        znode = unpack(reply.value)
+        if czxid and parse_hex(czxid) != znode.czxid:
+            raise CommandError(
+                "wrong-version",
+                "The znode was deleted and re-created after you loaded it. Nothing was changed.",
+                "Check the new znode, then try again.",
+            )
+        if mzxid and parse_hex(mzxid) != znode.mzxid:
+            raise CommandError(
+                "wrong-version",
+                "The data was modified after you loaded it. Nothing was changed.",
+                "Check the current data, then try again.",
+            )
 
     async def _write(self, request: ZooKeeperRequest, change: Change) -> Reply:
         try:
@@ -308,29 +333,6 @@ class ZnodeCommands:
             except (CommandError, TimeoutError):
                 pass  # Assume that the servers enforce ACLs, so that the read can still be answered.
         return self._skips_acls_by_epoch.get(epoch, False)
-
-    async def capture_baseline(self, request: CaptureBaseline) -> WriteBaseline:
-        """Record the state before a write, so that `write_outcome` can determine the outcome if the reply is lost."""
-        validate_path(request.path, sequential=request.sequential)
-        self._client.require_connection()
-        ancestor_paths = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
-        # The path of a sequential znode is not known in advance.
-        paths = ancestor_paths if request.sequential else [request.path, *ancestor_paths]
-        replies = await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in paths))
-        znodes = [unpack(reply.value) if isinstance(reply, Reply) else None for reply in replies]
-        target = None if request.sequential else znodes[0]
-        ancestors = [(path, znode) for path, znode in zip(paths, znodes, strict=True) if znode and path != request.path]
-        ancestor_path, ancestor = ancestors[0] if ancestors else ("", None)
-        session = self._client.session
-        return WriteBaseline(
-            format_hex(session.zxid),
-            format_hex(session.id),
-            session.timeout_ms,
-            self._client.clock(),
-            to_stat(target) if target else None,
-            ancestor_path,
-            to_stat(ancestor) if ancestor else None,
-        )
 
     async def _synced_read(self, sync_path: str, *requests: ZooKeeperRequest) -> list[Reply | ZooKeeperError]:
         """Send reads after a sync with the leader. A read-only server has no leader, so the sync is skipped."""

@@ -25,7 +25,6 @@ from zkbridge.znodes.path_versions import PathVersions
 from zkbridge.znodes.publishing import PublishedTopics
 from zkbridge.znodes.search_query import SearchCommand
 from zkbridge.znodes.subtree_reader import SubtreeReadCommands
-from zkbridge.znodes.write_outcome import WriteOutcomeCommand
 from zkbridge.znodes.znode_topic import build_znode
 
 
@@ -92,7 +91,6 @@ class ZnodesFeature:
         subtrees.register(dispatcher)
         ZnodeCommands(client, hidden, last_known, allow_changes=dispatcher.allow_changes).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
-        WriteOutcomeCommand(client).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
         BatchWriteCommands(client).register(dispatcher)
         ApplicationTableCommand(

@@ -34,20 +34,6 @@ class Migration(migrations.Migration):
                 ("code", models.CharField(blank=True, max_length=40)),
                 ("response", models.JSONField(encoder=dashboard.core.json_encoder.PortableJsonEncoder, null=True)),
                 ("ended_at", models.DateTimeField(null=True)),
-                (
-                    "verdict",
-                    models.CharField(
-                        choices=[
-                            ("", "None"),
-                            ("applied", "Applied"),
-                            ("not-applied", "Not Applied"),
-                            ("undetermined", "Undetermined"),
-                        ],
-                        default="",
-                        max_length=12,
-                    ),
-                ),
-                ("verdict_message", models.TextField(blank=True)),
             ],
             options={
                 "ordering": ["-id"],

@@ -173,16 +173,14 @@ function withProgress({ body }: Response, onProgress: (bytes: number) => void): 
 }
 
 function success<Value>(value: Value): Outcome<Value> {
-  return { ok: true, problem: null, value, auditId: null };
+  return { ok: true, problem: null, value };
 }
 
 /** Builds a failed outcome. Its `value` is the body of the error response, without the field "problem". */
 function failure(problem: ErrorInfo, errorBody: Record<string, unknown> = {}): Failure {
   const value = { ...errorBody };
   delete value["problem"];
-  // If the outcome is unknown, the caller can poll this entry of the audit log to learn whether the write was applied.
-  const auditId = problem.code === "unknown" && typeof value["audit_id"] === "number" ? value["audit_id"] : null;
-  return { ok: false, problem, value, auditId };
+  return { ok: false, problem, value };
 }
 
 function parseProblem(value: Record<string, unknown>): ErrorInfo | null {

@@ -41,7 +41,7 @@ export type ResponseOf<Method extends HttpMethod, Path extends ApiPath<Method>> 
 
 export type Outcome<Value = unknown> = Success<Value> | Failure;
 
-type Success<Value> = { ok: true; problem: null; value: Value; auditId: null };
+type Success<Value> = { ok: true; problem: null; value: Value };
 
 export interface Failure {
   ok: false;
@@ -52,6 +52,4 @@ export interface Failure {
   problem: ErrorInfo | null;
   /** The other fields of the error response. */
   value: Omit<ErrorResponse, "problem">;
-  /** If the outcome is unknown, the ID of the audit log entry that will show whether the change was applied. */
-  auditId: number | null;
 }

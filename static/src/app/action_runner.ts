@@ -60,7 +60,7 @@ export class ActionRunner {
     // The backend can detect a loss of the quorum that the page did not foresee. Let the user force the action.
     if (outcome.problem?.code === "would-lose-quorum" && canForce(request))
       return this.confirm({ ...request, warning: outcome.problem.message });
-    void reportOutcome(api, toasts, describeAction(method, id), outcome);
+    reportOutcome(toasts, describeAction(method, id), outcome);
     if (outcome.ok) this.handleSuccess(request, outcome.value);
   }
 

@@ -18,7 +18,7 @@ export interface FormOptions<Result> {
  * The submission state of a dialog's form. The host component holds the values of the fields.
  *
  * Only one request runs at a time. An error is shown above the buttons until the next edit. If it is unknown whether a
- * request took effect, a toast also says so, and is updated once the outcome is known.
+ * request took effect, a toast also says so.
  */
 export class FormController<Result = unknown> {
   isSubmitting = false;
@@ -53,17 +53,15 @@ export class FormController<Result = unknown> {
   /** Submits the form. Pass `send` to make a different request than the form's usual one. */
   async submit(send: FormOptions<Result>["send"] = () => this.options.send()): Promise<void> {
     if (this.isSubmitting || !this.options.isValid()) return;
-    const { api, toasts } = this.host.services;
+    const { toasts } = this.host.services;
     const description = this.options.describe();
     this.isSubmitting = true;
     this.setProblem(null);
     const outcome = await send();
     this.isSubmitting = false;
     this.setProblem(outcome.problem);
-    // `auditId` is set only if the outcome is unknown. It identifies the audit log entry to poll for the outcome.
-    const isOutcomeUnknown = outcome.auditId !== null;
     if (outcome.ok) this.options.onSuccess(outcome.value);
-    else if (isOutcomeUnknown) void reportOutcome(api, toasts, description, outcome);
+    else if (outcome.problem?.code === "unknown") reportOutcome(toasts, description, outcome);
   }
 
   setProblem(problem: ErrorInfo | null): void {

@@ -21,7 +21,7 @@ describe("ApiClient", () => {
     saveCsrfToken("the-token");
     const { client, sentRequests } = createClient(() => jsonResponse(200, { result: "ok" }));
     const outcome = await client.run("node.kill", "node-3");
-    expect(outcome).toEqual({ ok: true, problem: null, value: { result: "ok" }, auditId: null });
+    expect(outcome).toEqual({ ok: true, problem: null, value: { result: "ok" } });
     expect(sentRequests[0]).toMatchObject({
       url: "/api/nodes/node-3/kill",
       method: "POST",

@@ -25,7 +25,7 @@ from tests.support import latency_targets
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
-from zkbridge.ensemble.reconfig import MAX_RECONFIG_SEND_DELAY_MS, ReconfigCommands
+from zkbridge.ensemble.reconfig import ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.readiness import free_ports
@@ -47,8 +47,7 @@ class Bridge:
     def __init__(self, mirroring: MirrorHarness) -> None:
         self.mirroring = mirroring
         self.ensemble_state = EnsembleState(0)
-        self.clock_offset_ms = 0.0
-        self.client = CommandClient(mirroring.session, self._status, lambda: clock() + self.clock_offset_ms)
+        self.client = CommandClient(mirroring.session, self._status, clock)
         self._commands = ReconfigCommands(self.client, lambda: self.ensemble_state.value(clock()))
         self._dispatcher = make_dispatcher(self._commands)
         self._server_probes = ServerProbes(lambda: mirroring.mirror.members, clock, needs_fast_probes=lambda: True)
@@ -113,9 +112,6 @@ class Bridge:
         with pytest.raises(CommandError) as raised:
             await self._dispatcher.execute(method, msgspec.to_builtins(params))
         return raised.value.problem
-
-    async def resolve_outcome(self, params: dict[str, Any], at: float) -> Any:
-        return await self._dispatcher.execute("ensemble.outcome", msgspec.to_builtins({"request": params, "at": at}))
 
 
 @pytest.fixture(scope="module")
@@ -390,7 +386,7 @@ async def test_restarted_server_learns_the_current_members(bridge: Bridge, ensem
 
 
 @pytest.mark.thorough
-async def test_outcome_of_a_change_is_determined_after_a_lost_reply(
+async def test_change_without_a_reply_succeeds_only_if_the_configuration_shows_it(
     bridge: Bridge, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await bridge.wait_for_members("1", "2", "3")
@@ -409,24 +405,12 @@ async def test_outcome_of_a_change_is_determined_after_a_lost_reply(
     result = await bridge.reconfig(version=version, roles={follower: "observer"})
     assert result.reconciled
     assert next(spec.role for spec in result.members if spec.id == follower) == "observer"
-    params = {"version": version, "roles": {follower: "observer"}}
-    assert (await bridge.resolve_outcome(params, clock())).verdict == "applied"
     monkeypatch.setattr(bridge.client, "write", lose_request)
     await bridge.wait_for_members("1", "2", "3", observers=follower)
     revert = {"version": result.version, "roles": {follower: "participant"}}
-    assert (await bridge.expect_error("ensemble.reconfig", **revert)).code == "failed", (
-        "a lost request must be reported as failed immediately if the session is unchanged"
-    )
-    with pytest.raises(CommandError) as raised:
-        await bridge.resolve_outcome(revert, clock())
-    assert raised.value.problem.code == "invalid-state"
-    started = clock()
-    bridge.clock_offset_ms = MAX_RECONFIG_SEND_DELAY_MS + 60_000
-    assert (await bridge.resolve_outcome(revert, started)).verdict == "not-applied"
-    bridge.clock_offset_ms = 0
+    assert (await bridge.expect_error("ensemble.reconfig", **revert)).code == "unknown"
     monkeypatch.setattr(bridge.client, "write", original_write)
     await bridge.reconfig(**revert)
-    assert (await bridge.resolve_outcome(params, started)).verdict == "undetermined"
     await bridge.wait_for_members("1", "2", "3")
 
 

@@ -43,7 +43,6 @@ LAB_ROUTES = (
 )
 # These operations need specific input, such as an existing ID, that the fuzzer rarely generates.
 UNLIKELY_TO_SUCCEED = {
-    "GET /api/actions/{audit_id}",
     "GET /api/applications/table",
     "GET /api/incidents/{id}",
     "GET /api/incidents/{id}/export",

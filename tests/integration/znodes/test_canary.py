@@ -106,7 +106,6 @@ class Deployment:
         self.timestamps_ms: list[int] = []
         self.job_ids: list[str] = []
         self.incident_ids: list[str] = []
-        self.audit_rows: list[int] = []
 
     def start_bridge(self, hidden: list[Area], redacted: list[Area]) -> None:
         stack = self.stack
@@ -213,7 +212,6 @@ class Deployment:
         arguments: canary.Arguments = {
             "path": ["/", *roots],
             "id": [*sessions, *self.job_ids, *self.incident_ids],
-            "audit_id": self.audit_rows,
             "q": ["e"],
             "from": self.timestamps_ms[:1],
             "to": self.timestamps_ms[-1:],
@@ -297,7 +295,6 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     edit = {"data": {"encoding": "text", "value": HIDDEN_LATER.marker("value")}, "version": 1}
     status, response = deployment.user.send("PUT", f"/api/znodes?path={HIDDEN_LATER.child}", edit)
     assert status == 200, response
-    deployment.audit_rows.append(json.loads(deployment.get("/api/audit"))["entries"][0]["id"])
     for area in (OPEN, HIDDEN_LATER):
         status, response = deployment.user.post("/api/jobs/diff", {"left": area.root, "right": "/public"})
         assert status == 202, response

@@ -1,8 +1,4 @@
-"""Test writes to individual znodes on real servers, including rejected writes and writes whose reply is lost.
-
-When a reply is lost, the bridge compares the znode with a *baseline* that was read before the write. The result is a
-*verdict*, which says whether the write was applied.
-"""
+"""Test writes to individual znodes on real servers, including rejected writes and writes whose reply is lost."""
 
 from __future__ import annotations
 
@@ -23,10 +19,9 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.proxy import Proxy, proxied
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.editing import AclEntry, WriteBaseline, WriteOutcome, WriteResult, ZnodeContents
+from zkbridge.protocol.editing import AclEntry, WriteResult, ZnodeContents
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import MAX_CREATED_PARENTS, ZnodeCommands
-from zkbridge.znodes.write_outcome import MAX_WRITE_SEND_DELAY_MS, WriteOutcomeCommand
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import DEFAULT_MAX_REQUEST_BYTES, REQUEST_HEADER_BYTES, SetDataRequest
 
@@ -43,9 +38,8 @@ class Bridge:
     def __init__(self, mirroring: MirrorHarness) -> None:
         self.mirroring = mirroring
         self.session = mirroring.session
-        self.clock_offset_ms = 0.0
-        command_client = CommandClient(self.session, self._status, lambda: clock() + self.clock_offset_ms)
-        self._dispatcher = make_dispatcher(ZnodeCommands(command_client), WriteOutcomeCommand(command_client))
+        command_client = CommandClient(self.session, self._status, clock)
+        self._dispatcher = make_dispatcher(ZnodeCommands(command_client))
 
     def _status(self) -> Status:
         status = self.mirroring.mirror.status
@@ -66,15 +60,6 @@ class Bridge:
     async def read(self, path: str) -> ZnodeContents:
         contents: ZnodeContents = await self.call("znode.read", path)
         return contents
-
-    async def baseline(self, path: str, **params: Any) -> WriteBaseline:
-        baseline: WriteBaseline = await self.call("znode.baseline", path, **params)
-        return baseline
-
-    async def verdict(self, baseline: WriteBaseline, method: str, path: str, **params: Any) -> WriteOutcome:
-        request = {"method": method, "params": {"path": path, **params}, "baseline": baseline}
-        verdict: WriteOutcome = await self._dispatcher.execute("znode.outcome", msgspec.to_builtins(request))
-        return verdict
 
 
 @pytest_asyncio.fixture
@@ -170,9 +155,6 @@ async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: Sy
         assert (await bridge.create("/a/b-", sequential=True, parents=True)).path == "/a/b-0000000000"
         assert client.exists("/app/a/b-0000000000")
         assert (await bridge.create("/a/b-", sequential=True)).path == "/a/b-0000000001"
-        baseline = await bridge.baseline("/a/b/c")
-        assert baseline.ancestor == "/a" and (await bridge.read("/")).exists
-        assert (await bridge.verdict(baseline, "znode.create", "/a/b/c")).verdict == "not-applied"
         problem = await bridge.expect_error("znode.set", "/zookeeper", data=b"", version=-1)
         assert problem.code == "no-znode" and "/app" not in problem.message
 
@@ -312,7 +294,6 @@ async def test_write_is_not_sent_unless_the_session_is_live(
         "znode.set": {"data": "", "version": -1},
         "znode.delete": {"version": -1},
         "znode.acl": {"acl": msgspec.to_builtins(READ_ONLY_ACL), "aversion": -1},
-        "znode.baseline": {},
     }.items():
         with pytest.raises(CommandError) as raised:
             await make_dispatcher(ZnodeCommands(command_client)).execute(method, {"path": "/a", **params})
@@ -361,7 +342,7 @@ def write_counter(client: SyncingClient) -> Callable[[], int]:
 
 
 @pytest.mark.parametrize(("method", "path", "params"), CASES)
-async def test_write_with_a_lost_reply_is_resolved_as_applied(
+async def test_write_with_a_lost_reply_is_applied_once(
     proxied_bridge: tuple[Bridge, Proxy],
     client: SyncingClient,
     monkeypatch: pytest.MonkeyPatch,
@@ -371,7 +352,6 @@ async def test_write_with_a_lost_reply_is_resolved_as_applied(
 ) -> None:
     bridge, proxy = proxied_bridge
     before = write_counter(client)()
-    baseline = await bridge.baseline(path, sequential=params.get("sequential", False))
     send = bridge.session.send
 
     def hold_reply(request: Any, done: Any) -> None:
@@ -387,12 +367,11 @@ async def test_write_with_a_lost_reply_is_resolved_as_applied(
     assert problem.code == "unknown" and "may or may not have happened" in problem.message
     proxy.replies.set()
     await bridge.mirroring.wait_until_live(2)
-    verdict = await bridge.verdict(baseline, method, path, **params)
-    assert verdict.verdict == "applied", verdict
+    assert write_counter(client)() == before + 1
 
 
 @pytest.mark.parametrize(("method", "path", "params"), [case for case in CASES if "parents" not in case[2]])
-async def test_write_that_never_arrived_is_resolved_as_not_applied(
+async def test_write_that_never_arrived_is_not_sent_again(
     proxied_bridge: tuple[Bridge, Proxy],
     client: SyncingClient,
     monkeypatch: pytest.MonkeyPatch,
@@ -402,7 +381,6 @@ async def test_write_that_never_arrived_is_resolved_as_not_applied(
 ) -> None:
     bridge, proxy = proxied_bridge
     before = write_counter(client)()
-    baseline = await bridge.baseline(path, sequential=params.get("sequential", False))
     send = bridge.session.send
     write_sent = asyncio.Event()
 
@@ -421,35 +399,34 @@ async def test_write_that_never_arrived_is_resolved_as_not_applied(
     assert (await bridge.expect_error("znode.set", "/a", data=b"", version=-1)).code == "not-live"
     proxy.requests.set()
     await bridge.mirroring.wait_until_live(2)
-    verdict = await bridge.verdict(baseline, method, path, **params)
-    assert verdict.verdict == "not-applied" and write_counter(client)() == before, verdict
+    assert write_counter(client)() == before
 
 
-async def test_verdict_waits_until_the_earlier_session_has_expired(bridge: Bridge, client: SyncingClient) -> None:
-    """After the bridge restarts, a write from its previous session may still be queued on a server."""
-    client.create("/a", b"1")
-    baseline = msgspec.structs.replace(await bridge.baseline("/a"), session="0x1234")
-    arguments: tuple[Any, ...] = (baseline, "znode.set", "/a")
-    with pytest.raises(CommandError) as raised:
-        await bridge.verdict(*arguments, data=b"x", version=0)
-    assert raised.value.problem.code == "invalid-state" and "Try again in" in raised.value.problem.hint
-    bridge.clock_offset_ms = MAX_WRITE_SEND_DELAY_MS + 2 * baseline.timeout
-    assert (await bridge.verdict(*arguments, data=b"x", version=0)).verdict == "not-applied"
-    bridge.clock_offset_ms = 0.0
-    client.set("/a", b"x")
-    assert (await bridge.verdict(*arguments, data=b"x", version=0)).verdict == "applied"
+async def test_write_rejects_recreated_znode_with_the_same_version(bridge: Bridge, client: SyncingClient) -> None:
+    old = (await bridge.create("/a")).stat
+    client.delete("/a")
+    client.create("/a", b"new")
+    new = (await bridge.read("/a")).stat
+    assert old is not None and new is not None and old.version == new.version == 0
+    for problem in (
+        await bridge.expect_error("znode.delete", "/a", version=0, czxid=old.czxid),
+        await bridge.expect_error("znode.delete", "/a", version=-1, mzxid=old.mzxid),
+        await bridge.expect_error("znode.set", "/a", data=b"x", version=0, mzxid=old.mzxid),
+    ):
+        assert problem.code == "wrong-version"
+    assert client.get("/a")[0] == b"new"
+    await bridge.call("znode.delete", "/a", version=0, czxid=new.czxid, mzxid=new.mzxid)
+    assert (await bridge.expect_error("znode.delete", "/a", version=0, czxid=new.czxid)).code == "no-znode"
 
 
-async def test_timed_out_write_is_resolved_on_the_same_connection(
+async def test_timed_out_write_is_visible_to_the_next_read_on_the_same_connection(
     proxied_bridge: tuple[Bridge, Proxy], client: SyncingClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """ZooKeeper processes a connection's requests in order, so the bridge can check the outcome without waiting."""
     monkeypatch.setattr("zkbridge.zookeeper.command_client.WRITE_TIMEOUT_SECONDS", 0.2)
     bridge, proxy = proxied_bridge
-    baseline = await bridge.baseline("/a")
     proxy.replies.clear()
     problem = await bridge.expect_error("znode.set", "/a", data=b"x", version=0)
     assert problem.code == "unknown" and "0.2 s" in problem.message
     proxy.replies.set()
-    assert (await bridge.verdict(baseline, "znode.set", "/a", data=b"x", version=0)).verdict == "applied"
+    assert (await bridge.read("/a")).data == b"x"
     assert bridge.session.epoch == 1

@@ -145,7 +145,6 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
     arguments: canary.Arguments = {
         "path": paths,
         "id": [*sessions, *incidents[:2]],
-        "audit_id": [1],
         "q": ["x"],
         "from": [first_ms],
         "to": [last_ms],
@@ -160,7 +159,7 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
     doctor = await asyncio.to_thread(run_doctor, "--zookeeper", deployment.stack.hosts, "--format", "json")
     outputs["doctor"] = doctor.stdout.encode()
 
-    assert failed <= {*FAILING_ENDPOINTS, "/api/jobs/{id}", "/api/actions/{audit_id}"}
+    assert failed <= {*FAILING_ENDPOINTS, "/api/jobs/{id}"}
     bounded = {source: body for source, body in outputs.items() if not source.startswith(EXACT_ENDPOINTS)}
     assert {source: len(body) for source, body in bounded.items() if len(body) > MAX_RESPONSE_BYTES} == {}
     huge_text = json.dumps(HUGE_NAME[:MAX_PATH_BYTES]).strip('"').encode()

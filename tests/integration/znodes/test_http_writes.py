@@ -178,18 +178,14 @@ async def proxied_stack(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack,
             await asyncio.to_thread(lambda: next(lifecycle, None))
 
 
-async def wait_for_verdict(user: SignedInUser, response: tuple[int, dict[str, Any]]) -> str:
-    """Assert that ``response`` reports an unknown outcome, and poll until the outcome is resolved."""
+async def read_after_unknown_outcome(user: SignedInUser, response: tuple[int, dict[str, Any]]) -> tuple[bytes, int]:
+    """Assert that ``response`` reports an unknown outcome. Then return the data and the version of /a."""
     status, problem = response
     assert (status, problem["problem"]["code"]) == (504, "unknown"), response
-    for _ in range(int(600 * TIMEOUT_SCALE)):
-        status, action = await asyncio.to_thread(user.send, "GET", f"/api/actions/{problem['audit_id']}")
-        assert status == 200 and action["result"] == "unknown"
-        if action["verdict"]:
-            assert action["verdict_message"]
-            return str(action["verdict"])
-        await asyncio.sleep(0.05)
-    raise AssertionError("the outcome was never resolved")
+    url = url_for("/a", allow_stale="false")
+    await until("the bridge is live", lambda: user.send("GET", url)[0] == 200)
+    _, znode = await asyncio.to_thread(user.send, "GET", url)
+    return base64.b64decode(znode["data"]), znode["stat"]["version"]
 
 
 def start_set_data(user: SignedInUser, value: str, version: int) -> asyncio.Task[tuple[int, dict[str, Any]]]:
@@ -204,7 +200,7 @@ async def until(description: str, condition: Callable[[], object]) -> None:
 
 
 @pytest.mark.thorough
-async def test_lost_write_is_reported_as_unknown_and_then_resolved(
+async def test_lost_write_is_reported_as_unknown_and_never_sent_again(
     proxied_stack: tuple[Stack, SignedInUser, Proxy], ensemble: RunningEnsemble
 ) -> None:
     stack, user, proxy = proxied_stack
@@ -216,24 +212,24 @@ async def test_lost_write_is_reported_as_unknown_and_then_resolved(
             return bool(client.get("/a")[0] == data)
 
         proxy.hold_replies_on = b"one"
-        pending_write = start_set_data(user, "one", 0)
+        pending_write = start_set_data(user, "one", -1)  # With any version, a second attempt would succeed.
         await until("the write is applied", lambda: has_data(b"one"))
         proxy.reset()
         proxy.hold_replies_on = b""
         proxy.replies.set()
-        assert await wait_for_verdict(user, await pending_write) == "applied"
+        assert await read_after_unknown_outcome(user, await pending_write) == (b"one", 1)
 
         proxy.hold_requests_on = b"two"
-        pending_write = start_set_data(user, "two", 1)
+        pending_write = start_set_data(user, "two", -1)
         await until("the request is held", lambda: not proxy.requests.is_set())
         proxy.reset()
         proxy.hold_requests_on = b""
         proxy.requests.set()
-        assert await wait_for_verdict(user, await pending_write) == "not-applied" and has_data(b"one")
+        assert await read_after_unknown_outcome(user, await pending_write) == (b"one", 1)
 
-        # The bridge is killed while it waits for the reply. The next bridge resolves the outcome.
+        # The bridge is killed while it waits for the reply.
         proxy.hold_replies_on = b"three"
-        pending_write = start_set_data(user, "three", 1)
+        pending_write = start_set_data(user, "three", -1)
         await until("the write is applied", lambda: has_data(b"three"))
         stack.process("bridge").kill()
         response = await pending_write
@@ -242,20 +238,11 @@ async def test_lost_write_is_reported_as_unknown_and_then_resolved(
         assert (await start_set_data(user, "four", 2))[1]["problem"]["code"] == "bridge-unavailable"
         stack.process("bridge").wait()
         stack.launch_bridge()
-        assert await wait_for_verdict(user, response) == "applied" and has_data(b"three")
-
-        # The bridge is frozen before it receives the request.
-        await until("the bridge is live", lambda: user.send("GET", url_for("/a"))[0] == 200)
-        stack.process("bridge").send_signal(signal.SIGSTOP)
-        status, rejection = await start_set_data(user, "four", 2)
-        assert (status, rejection["problem"]["code"]) == (503, "bridge-unavailable")
-        assert "Nothing was changed" in rejection["problem"]["message"]
-        stack.process("bridge").send_signal(signal.SIGCONT)
-        assert has_data(b"three")
+        assert await read_after_unknown_outcome(user, response) == (b"three", 2)
 
 
 @pytest.mark.thorough
-async def test_write_during_a_quorum_loss_is_resolved_or_rejected(make_ensemble: Factory) -> None:
+async def test_write_during_a_quorum_loss_is_unknown_or_rejected(make_ensemble: Factory) -> None:
     ensemble = await asyncio.to_thread(make_ensemble, 2)
     leader = ensemble.leader()
     other = "2" if leader == "1" else "1"
@@ -272,10 +259,8 @@ async def test_write_during_a_quorum_loss_is_resolved_or_rejected(make_ensemble:
         ensemble.signal(other, signal.SIGSTOP)
         response = await start_set_data(user, "1", 0)
         ensemble.signal(other, signal.SIGCONT)
-        verdict = await wait_for_verdict(user, response)
-        await until("the bridge is live", lambda: state() == "live")
-        status, read = await asyncio.to_thread(user.send, "GET", url_for("/a"))
-        assert (verdict, base64.b64decode(read["data"])) in (("applied", b"1"), ("not-applied", b"0"))
+        data, version = await read_after_unknown_outcome(user, response)
+        assert (data, version) in ((b"1", 1), (b"0", 0))
 
         await asyncio.to_thread(ensemble.kill, other)
         await until("there is no quorum", lambda: state() == "no-quorum")
@@ -284,7 +269,6 @@ async def test_write_during_a_quorum_loss_is_resolved_or_rejected(make_ensemble:
         assert "nothing was done" in rejection["problem"]["message"]
         ensemble.launch(other)
         await until("the bridge is live", lambda: state() == "live")
-        version = read["stat"]["version"]
         assert (await start_set_data(user, "2", version))[0] == 200
     finally:
         ensemble.signal(other, signal.SIGCONT)

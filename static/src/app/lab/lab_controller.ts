@@ -143,7 +143,7 @@ export class LabController {
     const { api, toasts } = this.options.services;
     const outcome = await api.run(`workload.${action}`, /* id */ "", body);
     // There is no outcome if the same action is already running.
-    if (outcome) await reportOutcome(api, toasts, WORKLOAD_LABELS[action], outcome);
+    if (outcome) reportOutcome(toasts, WORKLOAD_LABELS[action], outcome);
   }
 
   private async runClassroomAction<Action extends ClassroomAction>(
@@ -151,7 +151,7 @@ export class LabController {
     body?: ClassroomBody<Action>,
   ): Promise<void> {
     const { api, toasts } = this.options.services;
-    await reportOutcome(api, toasts, "Classroom action", await api.runClassroomAction(action, body));
+    reportOutcome(toasts, "Classroom action", await api.runClassroomAction(action, body));
   }
 
   private async answerQuestion(question: string, option: string): Promise<void> {

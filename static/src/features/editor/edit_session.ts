@@ -1,19 +1,10 @@
 import type { ApiClient, Outcome } from "../../api/client";
 import type { Changed } from "../../api/endpoints";
-import { pollVerdict, type Verdict } from "../../api/outcomes";
 import type { AclEntry } from "../../format/acl";
-import { bytesEqual } from "../../format/bytes";
 import type { ErrorInfo, Znode } from "../../live/protocol";
 import { readForEditing } from "./read_for_editing";
 import { isLaterZxid, type VersionedData, wasRecreated } from "./versioned_data";
 import { parseWriteResult, recreateZnode, writeData } from "./write_requests";
-
-/** A save whose response was lost, and what is known so far about whether it was applied. */
-export interface UnknownSave {
-  /** "pending" means that the audit log is still being polled for the answer. */
-  verdict: Verdict["verdict"] | "pending";
-  message: string;
-}
 
 /** The result of reading the znode. If it is "unreadable", `EditSession.problem` has the reason. */
 type FetchResult = VersionedData | "deleted" | "unreadable";
@@ -47,8 +38,8 @@ export class EditSession {
   isDeleted = false;
   /** Why the last read or save failed. Conflicts, deletions and lost responses have their own fields. */
   problem: ErrorInfo | null = null;
-  /** Set if the response to a save was lost. */
-  unknownSave: UnknownSave | null = null;
+  /** Why the outcome of the last save is unknown. If the save was applied, it shows up as a `remoteChange`. */
+  unknownSave: string | null = null;
   /** The data that a successful save replaced, for undoing it. */
   replacedData: Uint8Array | null = null;
   /** The ACL with which to re-create the znode after a deletion. Null if it is unknown or has masked digests. */
@@ -211,48 +202,13 @@ export class EditSession {
         this.isDeleted = true;
         break;
       case "response-lost":
-        this.handleLostResponse(result.message, result.auditId, data);
+        this.unknownSave = result.message;
         break;
       case "failed":
         this.problem = result.problem;
         break;
     }
     this.onChange();
-  }
-
-  /** The save may or may not have been applied. Only its entry in the audit log, if there is one, can show which. */
-  private handleLostResponse(message: string, auditId: number | null, data: Uint8Array): void {
-    if (auditId === null) {
-      this.unknownSave = { message, verdict: "undetermined" };
-    } else {
-      this.unknownSave = { message, verdict: "pending" };
-      void this.resolveUnknownSave(auditId, data);
-    }
-  }
-
-  /** Waits until the audit log shows whether a save with a lost response was applied. */
-  private async resolveUnknownSave(auditId: number, data: Uint8Array): Promise<void> {
-    const pendingSave = this.unknownSave;
-    const verdict = await pollVerdict(this.api, auditId);
-    // Ignore the verdict if another request has started in the meantime.
-    if (this.unknownSave !== pendingSave) return;
-    this.unknownSave = verdict ?? { message: "No response within five minutes.", verdict: "undetermined" };
-    if (verdict?.verdict === "applied") this.handleAppliedSave(data, await this.fetchCurrent());
-    this.onChange();
-  }
-
-  /** Checks an applied save against the current version, because another client may have changed the znode since. */
-  private handleAppliedSave(savedData: Uint8Array, current: FetchResult): void {
-    if (current === "deleted") {
-      this.isDeleted = true;
-    } else if (current === "unreadable") {
-      // The znode cannot be read, but the save (which may have re-created it) is the latest evidence that it exists.
-      this.isDeleted = false;
-    } else if (bytesEqual(current.data, savedData)) {
-      this.markSaved(current);
-    } else {
-      this.conflict = current;
-    }
   }
 
   /** Fetches the znode's current version. Also remembers its `kind` and `acl`, in case it must be re-created. */

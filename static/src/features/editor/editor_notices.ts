@@ -4,17 +4,10 @@ import { formatCount } from "../../format/numbers";
 import { formatTimeAgo, formatTimeOfDay } from "../../format/times";
 import { copyToClipboard } from "../../ui/clipboard";
 import { icon } from "../../ui/icons";
-import type { EditSession, UnknownSave } from "./edit_session";
+import type { EditSession } from "./edit_session";
 import type { EditorController } from "./editor_controller";
 
 const STORAGE_FULL_MESSAGE = "The draft could not be saved because browser storage is full.";
-
-const VERDICT_HEADLINES: Record<UnknownSave["verdict"], string> = {
-  pending: "The outcome of this save is unknown.",
-  applied: "The save succeeded.",
-  "not-applied": "The save was not applied.",
-  undetermined: "The outcome of this save is unknown.",
-};
 
 /** Renders the notes above the text: the restored draft, concurrent changes and errors. */
 export function renderEditorNotices(editor: EditorController): TemplateResult {
@@ -67,14 +60,12 @@ function renderRemoteChange(session: EditSession): TemplateResult | typeof nothi
   );
 }
 
-/** Reports a save whose response was lost, and what is known so far about whether it was applied. */
 function renderUnknownSave(session: EditSession): TemplateResult | typeof nothing {
   if (!session.unknownSave) return nothing;
-  const { verdict, message } = session.unknownSave;
   return renderNotice(
     "unknown",
-    html`<b>${VERDICT_HEADLINES[verdict]}</b> ${message} ${verdict === "pending" ? "Checking…" : nothing}`,
-    verdict === "undetermined" ? renderLink("Show the current version", () => session.loadConflict()) : nothing,
+    html`<b>The outcome of this save is unknown.</b> ${session.unknownSave}`,
+    renderLink("Show the current version", () => session.loadConflict()),
   );
 }
 

@@ -43,14 +43,14 @@ type WriteResult =
   /** Another client has changed the znode to `current`. */
   | { status: "conflict"; current: VersionedData }
   | { status: "deleted" }
-  /** The write may or may not have been applied. `auditId` identifies its entry in the audit log, if there is one. */
-  | { status: "response-lost"; message: string; auditId: number | null }
+  /** The write may or may not have been applied. */
+  | { status: "response-lost"; message: string }
   | { status: "failed"; problem: ErrorInfo | null };
 
 /** Interprets the outcome of a request to write `data`. */
 export function parseWriteResult(outcome: Outcome<Changed>, data: Uint8Array): WriteResult {
   if (outcome.ok) return { status: "saved", saved: toVersionedData(outcome.value, data) };
-  const { problem, value, auditId } = outcome;
+  const { problem, value } = outcome;
   switch (problem?.code) {
     case "wrong-version": {
       // The error response normally includes the znode's current data.
@@ -60,7 +60,7 @@ export function parseWriteResult(outcome: Outcome<Changed>, data: Uint8Array): W
     case "no-znode":
       return { status: "deleted" };
     case "unknown":
-      return { status: "response-lost", message: `${problem.message} ${problem.hint ?? ""}`.trim(), auditId };
+      return { status: "response-lost", message: `${problem.message} ${problem.hint ?? ""}`.trim() };
     default:
       return { status: "failed", problem };
   }

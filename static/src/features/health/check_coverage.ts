@@ -131,6 +131,6 @@ export class ScanControl extends AppComponent {
     this.isSending = true;
     const outcome = await api.request("POST", path, { body: { scan: this.name } });
     this.isSending = false;
-    await reportOutcome(api, toasts, SCAN_TITLES[this.name], outcome);
+    reportOutcome(toasts, SCAN_TITLES[this.name], outcome);
   }
 }

@@ -108,12 +108,12 @@ export class Notifications extends AppComponent {
     const { api, dialogs, toasts } = this.services;
     const outcome = await api.request("GET", "/api/alerts");
     if (outcome.ok) dialogs.open(new RuleDialog(outcome.value, name));
-    else await reportOutcome(api, toasts, "Edit rules", outcome);
+    else reportOutcome(toasts, "Edit rules", outcome);
   }
 
   private async resetRules(): Promise<void> {
     const { api, toasts } = this.services;
-    await reportOutcome(api, toasts, "Reset rules", await api.request("DELETE", "/api/alerts"));
+    reportOutcome(toasts, "Reset rules", await api.request("DELETE", "/api/alerts"));
   }
 
   private async sendTest(receiver: string): Promise<void> {

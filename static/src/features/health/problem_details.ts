@@ -119,7 +119,7 @@ export class ProblemDetails extends AppComponent {
     const { api, dialogs, toasts } = this.services;
     if (!problem.silence) return dialogs.open(new SilenceDialog(problem));
     const outcome = await api.request("POST", "/api/health/unsilence", { body: { problem: problem.id } });
-    await reportOutcome(api, toasts, `Unsilence ${problem.title}`, outcome);
+    reportOutcome(toasts, `Unsilence ${problem.title}`, outcome);
   };
 }
 

@@ -138,8 +138,8 @@ export class JobDialog extends Dialog {
   };
 
   private async stop(job: Job): Promise<void> {
-    const { api, toasts, jobs } = this.services;
-    void reportOutcome(api, toasts, `Stop ${truncateName(jobTitle(job))}`, await jobs.cancel(job.id));
+    const { toasts, jobs } = this.services;
+    reportOutcome(toasts, `Stop ${truncateName(jobTitle(job))}`, await jobs.cancel(job.id));
   }
 }
 

@@ -163,7 +163,7 @@ export class JobReport extends AppComponent {
    * between two past times, and the preview of a zip import offers no writes.
    */
   private async rerunDiff(resolvedPath: string): Promise<void> {
-    const { api, toasts, jobs } = this.services;
+    const { toasts, jobs } = this.services;
     const { id, path, parameters } = this.job;
     const { left, right } = parameters;
     const uploadedFile = jobs.uploads.get(id);
@@ -176,7 +176,7 @@ export class JobReport extends AppComponent {
       await jobs.waitFor(rerunId);
       if (this.latestRerunId === rerunId) this.onRerun(rerunId);
     } else {
-      void reportOutcome(api, toasts, "Rerun diff", outcome);
+      reportOutcome(toasts, "Rerun diff", outcome);
     }
     if (this.expandedPath === resolvedPath) this.collapseAndFocusNext();
   }

@@ -94,7 +94,7 @@ export class BatchController implements ReactiveController {
     }
     this.setPhase("finished");
     if (this.toastId !== null) this.reportInToast(this.toastId);
-    return { ok: true, problem: null, value: null, auditId: null };
+    return { ok: true, problem: null, value: null };
   }
 
   /** Lists the znodes. `describePath` provides a detail line for a step without an error. */

@@ -16,7 +16,7 @@ const RESTARTED_CLASSROOM: Classroom = { admission: "open" };
 const createSession = () => {
   const options = {
     // The backend accepts the join request, and names the phone "maple".
-    post: vi.fn(async () => ({ ok: true as const, problem: null, value: { name: "maple" }, auditId: null })),
+    post: vi.fn(async () => ({ ok: true as const, problem: null, value: { name: "maple" } })),
     onChange: vi.fn(),
     onWatchFired: vi.fn(),
     // Skip all delays.
@@ -58,7 +58,6 @@ it("clears the error and joins when an unreachable class is available again", as
     ok: false,
     problem: { code: "no-lab", message: "The class is unreachable. Nothing was changed." },
     value: {},
-    auditId: null,
   } as never);
   await session.run("join");
   expect(session.problem?.code).toBe("no-lab");

@@ -68,39 +68,18 @@ describe("failed saves", () => {
     expect(server.writeRequests).toHaveLength(2);
   });
 
-  // `storedText` is the znode's data after the attempt to replace "old" with "new".
-  test.each([
-    { verdict: "applied", storedText: "new", phase: "saved" },
-    { verdict: "not-applied", storedText: "old", phase: "editing" },
-    { verdict: "undetermined", storedText: "old", phase: "editing" },
-  ])("never retries a timed-out save whose verdict is $verdict", async ({ verdict, storedText, phase }) => {
+  test("reports an unknown outcome after a network error, does not retry, and can load the stored data", async () => {
     const { server, session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
-    // The write times out. The session then polls its entry in the audit log, which shows whether it was applied.
-    server.writeResponse = [504, { problem: { code: "unknown", message: "No response.", hint: "" }, audit_id: 12 }];
-    server.handlers.unshift(({ pathname }) =>
-      pathname === "/api/actions/12"
-        ? { result: "unknown", verdict, verdict_message: "The reason for the verdict." }
-        : undefined,
-    );
-    await session.save(utf8("new"));
-    expect(session.unknownSave).toMatchObject({ verdict: "pending" });
-
-    // Only after the verdict "applied" does the session read the znode, to confirm that it has the saved text.
-    server.znode = { text: storedText, version: 4, mzxid: "0x11" };
-    await vi.advanceTimersByTimeAsync(1500); // The first poll is after 1 s.
-    expect(server.writeRequests).toHaveLength(1);
-    expect(session.phase).toBe(phase);
-    expect(session.unknownSave).toEqual({ verdict, message: "The reason for the verdict." });
-  });
-
-  test("leaves the outcome undetermined after a network error, and can load the stored data", async () => {
-    const { server, session } = await openSession({ text: "old", version: 3, mzxid: "0x10" });
+    let writeCount = 0;
     server.handlers.unshift(({ method }) => {
-      if (method === "PUT") throw new TypeError("network");
-      return undefined;
+      if (method !== "PUT") return undefined;
+      writeCount += 1;
+      throw new TypeError("network");
     });
     await session.save(utf8("new"));
-    expect(session.unknownSave?.verdict).toBe("undetermined");
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(session.unknownSave).not.toBeNull();
+    expect(writeCount).toBe(1);
 
     // The write did arrive. The session cannot identify the writer of version 4, so it presents that version as a conflict.
     server.znode = { text: "new", version: 4, mzxid: "0x11" };

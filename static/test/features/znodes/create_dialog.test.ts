@@ -110,7 +110,7 @@ describe("CreateDialog", () => {
   it("stays open and shows a toast if the outcome is unknown", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
       method === "POST" && pathname === "/api/znodes"
-        ? [504, problem("unknown", "The connection was lost.", { audit_id: 7 })]
+        ? [504, problem("unknown", "The connection was lost.")]
         : undefined,
     );
     page.fakeTree.add("/app");
