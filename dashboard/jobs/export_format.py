@@ -10,7 +10,7 @@ from typing import Literal, TypeVar
 import msgspec
 
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, has_parent, is_unknown_acl, sort_key
-from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, AclEntry
+from zkbridge.protocol.editing import MAX_DATA_BYTES, MAX_TTL_MS, UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
@@ -24,9 +24,6 @@ MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
 # An ACL cannot be larger than a ZooKeeper request. This limit is checked before the ACL is parsed, because a parsed ACL
 # takes far more memory than its JSON.
 MAX_ACL_BYTES = 1_000_000
-
-# ZooKeeper stores a TTL in 40 bits.
-MAX_TTL_MS = 2**40 - 1
 
 NO_ACL = msgspec.Raw(b"null")
 

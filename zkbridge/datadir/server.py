@@ -9,7 +9,7 @@ from zkbridge.model.limits import ServerLimits
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.editing import OPEN_ACL
+from zkbridge.protocol.editing import MAX_TTL_MS, OPEN_ACL
 from zkbridge.zookeeper.snapshots import OPEN_ACL_ID, Acl, read_acl_id_aversion_and_owner
 
 Version = tuple[int, int, int]
@@ -24,8 +24,6 @@ DELETES_EMPTY_LOG_SINCE: Version = (3, 9, 3)  # ZOOKEEPER-2332
 REJECTS_GAPS_SINCE: Version = (3, 9, 4)  # ZOOKEEPER-4925
 REPAIRS_ACLS_SINCE: tuple[Version, ...] = ((3, 8, 5), (3, 9, 4))  # ZOOKEEPER-4846
 TOLERATES_STRAY_QUOTA_SINCE: tuple[Version, ...] = ((3, 8, 8), (3, 9, 7))  # CVE-2026-100300
-
-MAX_TTL_MS = 2**40 - 1  # EphemeralType.TTL.maxValue
 
 
 def has_fix(version: Version, fixed_in: tuple[Version, ...]) -> bool:

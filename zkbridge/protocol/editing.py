@@ -15,6 +15,9 @@ from zkbridge.protocol.znodes import MissingDataReason, Stat, ZnodeKind
 # Servers accept about 1 MB unless ``jute.maxbuffer`` is raised.
 MAX_DATA_BYTES = 16_777_216
 
+# EphemeralType.TTL stores the TTL in 40 bits.
+MAX_TTL_MS = 2**40 - 1
+
 
 class AclEntry(Request, frozen=True):
     """One entry of an ACL. ``perms`` are letters from 'cdrwa': create, delete, read, write, admin."""

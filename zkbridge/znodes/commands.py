@@ -15,6 +15,7 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Path
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
+    MAX_TTL_MS,
     OPEN_ACL,
     AclEntry,
     CreateZnode,
@@ -65,7 +66,6 @@ from zkbridge.zookeeper.requests import (
 )
 from zkbridge.zookeeper.session import ZooKeeperError
 
-MAX_TTL_MS = (1 << 40) - 1  # EphemeralType.TTL stores the TTL in 40 bits.
 MAX_CREATED_PARENTS = 64
 _FIRST_SEQUENCE_SUFFIX = "0000000000"
 
