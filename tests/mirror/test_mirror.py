@@ -170,6 +170,22 @@ async def test_stream_backlog_is_measured_in_writes(transaction_count: int, is_s
     assert (log.last_id == 0, mirror.status.state) == (is_skipped, "catching-up" if is_skipped else "live")
 
 
+async def test_mirror_stays_live_when_it_returns_to_stream_after_a_walk() -> None:
+    now = 1_000.0
+    session, stream, mirror, _ = await start_streaming_mirror(lambda: now)
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
+    run_task = asyncio.create_task(mirror.run())
+    await wait_for_requests(session)  # The lag check asks for the zxid of the change.
+    stream.deliver(mirror, TransactionGap(1, 2))
+    assert not mirror.status.uses_transaction_stream
+    session.reply()
+    await wait_until(lambda: mirror.status.uses_transaction_stream)
+    run_task.cancel()
+    now += MAX_LIVE_LAG_MS + 1
+    mirror.on_problem_changed()
+    assert mirror.status.state == "live"
+
+
 async def test_reconnect_in_stream_mode_leaves_no_gap() -> None:
     session, stream, mirror, log = await start_streaming_mirror()
     session.disconnect()

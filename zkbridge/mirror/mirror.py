@@ -492,6 +492,7 @@ class Mirror:
         self._watches.clear()
         for callback in self._watches.take_waiters():
             stream.call_when_applied(callback)
+        stream.notify_waiters()  # A lag check may have been waiting since the stream was last active.
         self._schedule_flush()
 
     def _go_live_without_walk(self) -> None:
