@@ -121,7 +121,7 @@ async def test_cluster_metrics_reflect_topics(operator: SignedInUser) -> None:
     assert get_sample(samples, "zooscope_server_lag_transactions", server="2") == 2
     assert get_sample(samples, "zooscope_server_outstanding_requests", server="2") == 7
     assert get_sample(samples, "zooscope_server_up", server='odd "id"\\\\x0a') == 0
-    assert get_sample(samples, "zooscope_server_latency_seconds", server='odd "id"\\\n') is None
+    assert get_sample(samples, "zooscope_server_latency_seconds", server='odd "id"\\\\x0a') is None
     assert (get_sample(samples, "zooscope_sessions"), get_sample(samples, "zooscope_sessions_complete")) == (4, 0)
     assert get_sample(samples, "zooscope_ephemerals") == 9
     assert get_sample(samples, "zooscope_selfcheck_samples_total") == 640
