@@ -151,10 +151,16 @@ def test_session_that_reaches_its_expiry_time_is_expired_and_listed_briefly() ->
 
 def test_cause_is_unknown_if_the_session_may_have_been_closed_just_before_its_server_failed() -> None:
     harness = RegistryHarness()
-    harness.registry.set_own_session(B, SESSION_TIMEOUT_MS, "", connected=True)
+    harness.registry.set_own_session(SessionStatus("live", START_MS, session=B, timeout_ms=SESSION_TIMEOUT_MS))
     harness.poll([(A, START_MS)], owners=(A,))
     harness.wait(3_000).poll([], owners=(A,))
     assert get_ended(harness.wait(2_000).poll([])).cause == ""
+
+
+def test_own_session_is_connected_while_only_the_servers_are_monitored() -> None:
+    harness = RegistryHarness()
+    harness.registry.set_own_session(SessionStatus("servers-only", START_MS, session=B))
+    assert harness.registry.sessions[B].connected
 
 
 def test_ended_session_keeps_its_last_contact_from_before_its_server_stopped_listing_it() -> None:

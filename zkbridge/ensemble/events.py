@@ -141,7 +141,7 @@ class EnsembleEvents:
                 self._fail(_QUORUM, event, outage.since if outage.is_start_observed else None)
 
     def _compare_connection(self, session: SessionStatus, now: Ms) -> None:
-        if session.is_serving or session.state == "servers-only":
+        if session.is_connected:
             self._has_connected = True
             self._recover(_CONNECTION, Event("zooscope-connected", now, "session"))
         elif self._has_connected:

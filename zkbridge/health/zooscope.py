@@ -66,7 +66,7 @@ class ZooscopeMonitor:
         error = session.problem
         if session.state == "read-only":
             message = f"Zooscope is connected to {session.server}, which is read-only and may be out of date."
-        elif session.is_serving or (error is not None and error.code == TREE_TOO_LARGE):
+        elif session.is_connected:
             return CheckResult(DISCONNECTED)
         elif error is None and (session.state == "connecting" or session.znodes_read):
             return CheckResult(DISCONNECTED, skip_reason=LOADING_REASON)

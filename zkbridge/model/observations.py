@@ -76,6 +76,10 @@ class SessionStatus(msgspec.Struct, frozen=True):
         """Whether the tree is complete and reads are answered."""
         return self.state in SERVED_STATES
 
+    @property
+    def is_connected(self) -> bool:
+        return self.is_serving or self.state == "servers-only"
+
 
 class MirrorOverhead(msgspec.Struct, frozen=True):
     """The load that the bridge's session has put on the ensemble, and the results of the mirror's self-check."""

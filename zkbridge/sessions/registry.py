@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from zkbridge.applications.names import ClientNames, put_bounded
 from zkbridge.ensemble.state import EnsembleState
-from zkbridge.model.observations import ClientConnection, Probe, format_hex
+from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
@@ -196,17 +196,18 @@ class SessionRegistry:
             deadline = math.ceil(deadline / self.tick) * self.tick
         return deadline, False
 
-    def set_own_session(self, session: int, timeout: int, server: str, connected: bool) -> None:
+    def set_own_session(self, status: SessionStatus) -> None:
         """Track the bridge's own session, which is known even if the servers list no sessions."""
+        session = status.session
         if self._own_session and self._own_session != session:
             self.sessions.pop(self._own_session, None)
         self._own_session = session
-        self._is_tree_live = connected
+        self._is_tree_live = status.is_serving
         if session:
             tracked = self.sessions.setdefault(session, TrackedSession(session))
-            tracked.timeout = timeout
-            tracked.connected = connected
-            tracked.server = self.server_ids_by_address.get(server, tracked.server)
+            tracked.timeout = status.timeout_ms
+            tracked.connected = status.is_connected
+            tracked.server = self.server_ids_by_address.get(status.server, tracked.server)
 
     def add_probes(self, probes: tuple[Probe, ...], owners: Iterable[int], now: Ms) -> None:
         """Apply one polling round. ``owners`` are the sessions that own ephemeral znodes."""

@@ -154,7 +154,7 @@ class SessionTopics:
         if status.session != self._own_status.session:
             self.changed.send()
         self._own_status = status
-        self._registry.set_own_session(status.session, status.timeout_ms, status.server, status.is_serving)
+        self._registry.set_own_session(status)
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self._registry.add_probes(probes, self._tree.owners, now)
