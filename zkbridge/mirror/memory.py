@@ -30,8 +30,8 @@ DEFAULT_MEMORY_FRACTION = 0.2
 RETRY_COUNT_FRACTION = 0.9
 
 _HINT = (
-    "Raise `mirror_memory_mb` if there is enough memory, add a chroot to the connect string, list large subtrees under "
-    "`hidden`, or lower `preview_bytes`. Then restart Zooscope. It also tries again once a tenth of the znodes have "
+    "Raise 'mirror_memory_mb' if there is enough memory, add a chroot to the connect string, list large subtrees under "
+    "'hidden', or lower 'preview_bytes'. Then restart Zooscope. It also tries again once a tenth of the znodes have "
     "been deleted."
 )
 

@@ -133,7 +133,7 @@ class _SnapshotTooLargeError(LearnerError):
         super().__init__(
             "learner-too-large",
             "The ensemble has too many ephemeral or protected znodes to track, so Zooscope uses only watches.",
-            "Raise `mirror_memory_mb`, or remove the `learner` setting. Then restart Zooscope.",
+            "Raise 'mirror_memory_mb', or remove the 'learner' setting. Then restart Zooscope.",
         )
 
 
