@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
+import { openBulkDelete, reportSubtree, selected } from "./bulk_delete_support";
 import { mountAsOperator, problem, subtreeCount, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
@@ -129,6 +130,19 @@ describe("backup before deletion", () => {
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
     expect(page.text()).toContain("it cannot restore 1 unreadable znode.");
     expect(page.writes).toEqual([]);
+  });
+
+  it("warns that ACLs of several selected znodes cannot be restored, and that their backup is incomplete", async () => {
+    const page = await openBulkDelete(
+      [selected("/a"), selected("/b")],
+      reportSubtree("/a", { znodes: 1 }),
+      reportSubtree("/b", { znodes: 1 }),
+      ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 1, truncated: false } : undefined),
+      ({ pathname }) => (pathname === "/api/export" ? { end: true, znodes: 1, hidden_acls: 1 } : undefined),
+    );
+    expect(page.text()).toContain("The ACLs of 2 znodes cannot be restored");
+    await page.click("Export a backup first");
+    await waitFor(() => expect(page.text()).toContain("The backup is incomplete: it cannot restore 2 ACLs."));
   });
 
   it("rejects an export that ends without a summary line", async () => {
