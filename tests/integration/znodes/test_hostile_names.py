@@ -118,10 +118,10 @@ def test_changes_of_huge_paths_are_not_retained(deployment: Deployment) -> None:
         deployment.client.delete(path)
         if number % 10 == 0:  # A backlog would also take memory, and its size depends on the machine.
             deployment.wait_for_history(f"/progress-{number}")
-    deployment.wait_until_recorded("/finished")
+    at_ms = deployment.wait_until_recorded("/finished")
     assert read_peak_memory_bytes(pid) - before_bytes < 100_000_000
-    for url in ("/api/history?path=/&recursive=true&limit=1000", "/api/recording", "/api/events"):
-        assert len(json.dumps(deployment.get(url))) < 200_000, url
+    for url in ("/api/history?path=/&recursive=true&limit=1000", f"/api/recording?at={at_ms}", "/api/events"):
+        assert len(deployment.user.get_bytes(url)) < 200_000, url
 
 
 async def test_every_feature_works_with_hostile_names(deployment: Deployment, receiver: Receiver) -> None:
