@@ -86,10 +86,11 @@ class MemoryLimit:
     def __init__(self, limit_mb: int = 0) -> None:
         self.limit_bytes = limit_mb * BYTES_PER_MB or int(read_available_bytes() * DEFAULT_MEMORY_FRACTION)
         self.problem: ErrorInfo | None = None
+        self._refused_count = 0
         self._retry_count: float | None = None
 
-    def admit(self, estimated_bytes: int, subject: str = "The tree") -> bool:
-        """Return whether a tree of this size fits. If it does not, set ``problem``."""
+    def admit(self, estimated_bytes: int, znode_count: int, subject: str = "The tree") -> bool:
+        """Return whether a tree of at least this size fits. If it does not, set ``problem``."""
         if estimated_bytes <= self.limit_bytes:
             return True
         message = (
@@ -97,17 +98,19 @@ class MemoryLimit:
             f"needs an estimated {estimated_bytes / BYTES_PER_MB:,.0f} MB or more. Only the servers are monitored."
         )
         self.problem = ErrorInfo(TREE_TOO_LARGE, message, _HINT)
+        self._refused_count = znode_count
         self._retry_count = None
         return False
 
     def admit_count(self, znode_count: int) -> bool:
         """Return whether this many znodes would fit if they had no names or data."""
-        return self.admit(znode_count * (ZNODE_BYTES + STAT.size), f"The tree of {znode_count:,} znodes")
+        return self.admit(znode_count * (ZNODE_BYTES + STAT.size), znode_count, f"The tree of {znode_count:,} znodes")
 
     def reconsider(self, server_znode_count: int) -> bool:
         """Clear ``problem`` and return True if enough znodes have been deleted since the tree was refused."""
         if self._retry_count is None:
-            self._retry_count = server_znode_count * RETRY_COUNT_FRACTION
+            # The servers' first count may already reflect the deletions.
+            self._retry_count = max(server_znode_count, self._refused_count) * RETRY_COUNT_FRACTION
         if server_znode_count < self._retry_count:
             self.problem = None
         return self.problem is None

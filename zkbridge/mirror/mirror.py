@@ -442,7 +442,8 @@ class Mirror:
             self._start_walk()
 
     def _enforce_memory_limit(self) -> None:
-        if not self.memory.admit((self._walk or self._tree).estimated_bytes):
+        znode_count = len(self._tree) if self._walk is None else self._walk.read_count
+        if not self.memory.admit((self._walk or self._tree).estimated_bytes, znode_count):
             self._stop_mirroring()
 
     def _stop_mirroring(self) -> None:
