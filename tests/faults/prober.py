@@ -17,6 +17,8 @@ from tests.faults.record import PROBE_SESSION_TIMEOUT_SECONDS
 PROBE_PATH = "/probe"
 WRITE_INTERVAL_SECONDS = 0.5
 RECONNECT_DELAY_SECONDS = 0.2
+# The accept queue of a paused server fills up. TCP would then retry with a backoff, and connect long after the pause.
+CONNECT_TIMEOUT_SECONDS = 1.0
 # A later acknowledgment, such as from a server that was paused, does not show when the write was committed.
 MAX_WRITE_SECONDS = 2.0
 
@@ -37,7 +39,8 @@ class Connection:
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
 
     async def connect(self) -> None:
-        self._streams = await asyncio.open_connection(DIRECT_HOST, self._port)
+        async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+            self._streams = await asyncio.open_connection(DIRECT_HOST, self._port)
         session_id, password = self._session
         request = (
             struct.pack(">iqiq", 0, 0, PROBE_SESSION_TIMEOUT_SECONDS * 1000, session_id) + _buffer(password) + b"\0"
