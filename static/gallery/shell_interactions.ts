@@ -1,11 +1,9 @@
 // Lets the URL of a gallery page open the states that a user would reach by clicking. Comments that start with "&"
 // describe its query parameters.
-import type { ActionMethod } from "../src/api/actions";
+import type { ActionMethod } from "../src/api/client";
 import { ReconfigDialog } from "../src/features/ensemble";
 import { JobDialog } from "../src/features/jobs";
-import type { ZnodeActionId } from "../src/live/command";
-import type { Selection } from "../src/live/location";
-import type { ViewState } from "../src/live/view";
+import type { Selection, ViewState, ZnodeActionId } from "../src/live/view";
 import type { Services } from "../src/ui/services";
 
 /** The sample znode to act on if the URL names none. */

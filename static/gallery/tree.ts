@@ -4,8 +4,7 @@
 import { html, render } from "lit";
 import "../src/ui/styles/base.css";
 import "./tree.css";
-import type { Command } from "../src/live/command";
-import type { ViewState } from "../src/live/view";
+import type { Command, ViewState } from "../src/live/view";
 import { sprite } from "../src/ui/icons";
 import "../src/features/tree";
 import { Router } from "../src/app/router";

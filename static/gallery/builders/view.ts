@@ -1,8 +1,7 @@
 import { PathPermissions } from "../../src/live/permissions";
 import type { Diagram, Ensemble, Groups, Status, Summary, Timeline } from "../../src/live/protocol";
 import { TopicStore } from "../../src/live/store";
-import type { Selection } from "../../src/live/location";
-import type { ConnectionStatus, ViewState } from "../../src/live/view";
+import type { ConnectionStatus, Selection, ViewState } from "../../src/live/view";
 import { sampleRecording } from "../recording";
 import { listChanges } from "./changes";
 import { NOW } from "./clock";

@@ -1,10 +1,116 @@
-// The REST client. Each write has a CSRF token and a request ID, and is never retried.
-import { type ActionBody, type ActionMethod, actionUrl, type ClassroomAction, type ClassroomBody } from "./actions";
-import { clusterUrl } from "./urls";
-import { csrfToken } from "./csrf";
+// The REST client, and the types of its requests and outcomes, which are derived from the generated `Endpoints`.
+// Each write has a CSRF token and a request ID, and is never retried.
 import type { ErrorInfo } from "../live/protocol";
-import type { ActionResult } from "./endpoints";
-import type { ApiPath, Failure, HttpMethod, Outcome, RequestOf, ResponseOf } from "./types";
+import { csrfToken } from "./csrf";
+import type { ActionResult, Endpoints, ErrorResponse } from "./endpoints";
+import { clusterUrl } from "./urls";
+
+/**
+ * The largest znode value that fits into one request after base64 encoding.
+ *
+ * ZooKeeper's own limit, `jute.maxbuffer`, is about 1 MB by default and is checked when the value is sent.
+ */
+export const MAX_DATA_BYTES = 1_800_000;
+
+type HttpMethod = keyof Endpoints;
+export type ApiPath<Method extends HttpMethod> = keyof Endpoints[Method] & string;
+
+type UndefinedIfOptional<Field> = undefined extends Field ? undefined : never;
+
+/** Loosens a generated type for callers: arrays may be read-only, and optional fields may be `undefined`. */
+type Input<T> = T extends Blob
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Input<Item>[]
+    : T extends object
+      ? { [Key in keyof T]: Input<T[Key]> | UndefinedIfOptional<T[Key]> }
+      : T;
+
+/** An endpoint's path parameters (`params`), `query` and `body`. */
+export type RequestOf<Method extends HttpMethod, Path extends ApiPath<Method>> = Endpoints[Method][Path] extends {
+  request: infer T;
+}
+  ? Input<T>
+  : never;
+
+/**
+ * The JSON body of a POST endpoint, or `never` if it takes none. `Path extends unknown` makes TypeScript evaluate each
+ * member of a union of paths separately.
+ */
+type BodyOf<Path extends ApiPath<"POST">> = Path extends unknown
+  ? "body" extends keyof RequestOf<"POST", Path>
+    ? NonNullable<RequestOf<"POST", Path>["body"]>
+    : never
+  : never;
+
+type ResponseOf<Method extends HttpMethod, Path extends ApiPath<Method>> = Endpoints[Method][Path] extends {
+  response: infer T;
+}
+  ? T
+  : never;
+
+export type Outcome<Value = unknown> = Success<Value> | Failure;
+
+type Success<Value> = { ok: true; problem: null; value: Value };
+
+export interface Failure {
+  ok: false;
+  /**
+   * The code "unknown" means that the change may or may not have been applied. The API client always sets a problem.
+   * A dialog replaces it with null if it presents the failure in its own way, such as a conflict with another client.
+   */
+  problem: ErrorInfo | null;
+  /** The other fields of the error response. */
+  value: Omit<ErrorResponse, "problem">;
+}
+
+const ACTION_PATHS = {
+  "node.add": "/api/nodes",
+  "node.pause": "/api/nodes/{id}/{action}",
+  "node.resume": "/api/nodes/{id}/{action}",
+  "node.start": "/api/nodes/{id}/{action}",
+  "node.stop": "/api/nodes/{id}/{action}",
+  "node.kill": "/api/nodes/{id}/{action}",
+  "node.dismiss": "/api/nodes/{id}/{action}",
+  "server.add": "/api/servers",
+  "server.start": "/api/servers/{id}/{action}",
+  "server.pause": "/api/servers/{id}/{action}",
+  "server.resume": "/api/servers/{id}/{action}",
+  "server.stop": "/api/servers/{id}/{action}",
+  "server.kill": "/api/servers/{id}/{action}",
+  "server.wipe": "/api/servers/{id}/{action}",
+  "server.remove": "/api/servers/{id}/{action}",
+  "link.cut": "/api/links/{action}",
+  "link.slow": "/api/links/{action}",
+  "link.heal": "/api/links/{action}",
+  "lab.heal": "/api/lab/heal",
+  "ensemble.accept": "/api/ensemble/accept",
+  "ensemble.restart": "/api/ensemble/restart",
+  "scenario.run": "/api/scenarios/{name}/run",
+  "scenario.cancel": "/api/scenarios/{name}/cancel",
+  "scenario.reset": "/api/scenarios/{name}/reset",
+  "workload.start": "/api/workload",
+  "workload.stop": "/api/workload/stop",
+  "workload.clear": "/api/workload/clear",
+} as const satisfies Record<string, ApiPath<"POST">>;
+
+/** The name of an action. It is not an HTTP method: all actions use POST. */
+export type ActionMethod = keyof typeof ACTION_PATHS;
+
+export type ActionBody<Method extends ActionMethod = ActionMethod> = BodyOf<(typeof ACTION_PATHS)[Method]>;
+
+type StripClassroomPrefix<Path> = Path extends `/api/classroom/${infer Action}` ? Action : never;
+
+/** A path under /api/classroom/, such as "question/close". */
+export type ClassroomAction = StripClassroomPrefix<ApiPath<"POST">>;
+
+export type ClassroomBody<Action extends ClassroomAction = ClassroomAction> = BodyOf<`/api/classroom/${Action}`>;
+
+/** `actionUrl("node.kill", "node-3")` is '/api/nodes/node-3/kill'. */
+export function actionUrl(method: ActionMethod, id: string): string {
+  const [, verb = ""] = method.split(".");
+  return ACTION_PATHS[method].replace("{action}", verb).replace(/\{(id|name)\}/, encodeURIComponent(id));
+}
 
 /**
  * The web server waits up to 10 s for the bridge, which is the process that talks to ZooKeeper. This timeout must be
@@ -33,8 +139,6 @@ const NO_RESPONSE: ErrorInfo = {
   message: "No response from the server.",
   hint: "Nothing was changed. Try again.",
 };
-
-export type { Outcome };
 
 type Query = Record<string, string | number | boolean | undefined>;
 

@@ -1,4 +1,4 @@
-import { formatJson } from "../format/json";
+import { formatJson } from "../format/content";
 import type { Choice, Decoded } from "./endpoints";
 
 /**

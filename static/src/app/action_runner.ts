@@ -1,14 +1,23 @@
-import type { ActionMethod } from "../api/actions";
+import type { ActionMethod } from "../api/client";
 import type { ActionResult } from "../api/endpoints";
 import { reportOutcome } from "../api/outcomes";
-import { findAction, ADD_SERVER, HEAL_ALL, ROLLING_RESTART, dismissNodes } from "../features/overview";
+import { ADD_NODE, ADD_SERVER, dismissNodes, findAction, HEAL_ALL, ROLLING_RESTART } from "../features/overview";
 import type { ViewState } from "../live/view";
 import type { Services } from "../ui/services";
-import { ConfirmDialog } from "./confirm_dialog";
-import { type ActionRequest, getConfirmation } from "./confirmation";
-import { describeAction } from "./describe_action";
+import { type ActionRequest, ConfirmDialog, getConfirmation } from "./confirm_dialog";
 import type { PartitionRequest } from "./lab";
 import { lab } from "./lab_loader";
+
+/** Names an action in notifications: "Kill node-3", "Stop server 2", "Slow server 1 and the other servers". */
+export function describeAction(method: string, id: string): string {
+  const label = findAction(method)?.label ?? method;
+  if (!id || [ADD_NODE, ADD_SERVER, HEAL_ALL].some((action) => action.method === method)) return label;
+  // The ID of a link has the form "FROM>TO". The `lab` module is null unless the page shows the demo lab.
+  const [from = "", to = ""] = id.split(">");
+  if (method.startsWith("link.") && to && lab)
+    return `${label} ${lab.formatEndpoint(from)} and ${lab.formatPeer(from, to)}`;
+  return `${label} ${method.startsWith("server.") ? `server ${id}` : id}`;
+}
 
 /**
  * Runs an action: asks for confirmation, sends the request and reports the outcome.

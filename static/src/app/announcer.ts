@@ -4,7 +4,7 @@ import { isBurst } from "../features/events";
 import { toPlainText } from "../features/overview";
 import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
-import { ClockController } from "../ui/clock_controller";
+import { ClockController } from "../ui/clock";
 
 /** A sentence is announced once it has been stable for `SETTLE_DELAY_MS`, or after `MAX_DELAY_MS` at the latest. */
 export const SETTLE_DELAY_MS = 1_000;

@@ -1,11 +1,11 @@
 import { INCIDENT_PARAM } from "../features/health";
+import { hasApplicationList } from "../features/overview";
 import { ExpireDialog } from "../features/sessions";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
 import type { Hello } from "../live/protocol";
 import type { ServerClock } from "../live/server_clock";
-import type { Command } from "../live/command";
-import type { ViewState } from "../live/view";
+import type { Command, ViewState } from "../live/view";
 import { SPEEDS } from "../playback/player";
 import type { Recording } from "../playback/recording";
 import { TimeTravel } from "../playback/time_travel";
@@ -13,21 +13,55 @@ import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { ThemeSwitcher } from "../ui/theme";
 import { ActionRunner } from "./action_runner";
-import { closeDeletedGroup } from "./close_deleted_group";
-import { closeTopmost } from "./close_topmost";
-import { focusSearch } from "./focus_search";
-import { GroupSubscription } from "./group_subscription";
 import type { LabController } from "./lab";
 import { lab, loadLab } from "./lab_loader";
-import { DEFAULT_GROUP, Navigation } from "./navigation";
-import { openDialog } from "./open_dialog";
-import { renderOnTopicChanges } from "./render_on_topic_changes";
-import { reportLoadError } from "./report_load_error";
-import type { Router } from "./router";
-import type { Route } from "./route";
-import { showRouteTime } from "./route_time";
-import { buildViewState } from "./view_state";
-import { getZnodeTargets } from "./znode_targets";
+import { DEFAULT_GROUP, GroupSubscription, Navigation } from "./navigation";
+import { type Route, type Router, showRouteTime } from "./router";
+import { closeTopmost, focusSearch, openDialog, reportLoadError } from "./shell_commands";
+import { buildViewState, getZnodeTargets } from "./view_state";
+
+/**
+ * Closes the open group if it has been deleted, and notifies the user. A group is a znode whose children represent an
+ * application's processes.
+ */
+function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], getView: () => ViewState): void {
+  const { path, isDeleted } = navigation.group;
+  if (!isDeleted) return;
+  navigation.switchGroup(DEFAULT_GROUP);
+  // The overview now shows either the list of applications or the default group, which the UI calls the main group.
+  const hint = hasApplicationList(getView()) ? "" : "Showing the main group instead.";
+  toasts.add("done", `${path} no longer exists.`, hint);
+}
+
+/**
+ * Some values, such as the zxid, change with every transaction. Such minor changes are rendered after this delay, so
+ * that many of them share one render.
+ */
+const MINOR_CHANGE_DELAY_MS = 1_000;
+
+/** Subscribes to the topics (named values that the backend keeps up to date) that every page needs. */
+function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigation, render: () => void): void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const renderLater = (): void => {
+    timer ??= setTimeout(() => {
+      timer = undefined;
+      render();
+    }, MINOR_CHANGE_DELAY_MS);
+  };
+
+  // Only a change of the cluster's state is urgent. Other changes to the status are minor.
+  let previousState: string | undefined;
+  store.subscribe("status", (status) => {
+    if (status?.state === previousState) return renderLater();
+    previousState = status?.state;
+    if (status?.state === "live") toasts.dismissTransient();
+    render();
+  });
+  for (const topic of ["ensemble", "groups", "health", "workload"] as const) store.subscribe(topic, render);
+  store.subscribe("events", renderLater);
+  // The lab's summary changes constantly under load. Only the overview shows it.
+  store.subscribe("summary", () => (navigation.page === "overview" ? render() : renderLater()));
+}
 
 export interface AppOptions {
   services: Services;

@@ -1,4 +1,4 @@
-import { type TemplateResult, nothing, html } from "lit";
+import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { withQuery } from "../api/client";
 import { clusterUrl } from "../api/urls";
@@ -8,7 +8,7 @@ import { formatAge, formatPointInTime, formatTimeOfDay } from "../format/times";
 import { formatStaleLabel, getStaleSince } from "../live/staleness";
 import type { ConnectionStatus, ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
-import { ClockController } from "../ui/clock_controller";
+import { ClockController } from "../ui/clock";
 import { icon } from "../ui/icons";
 import { getConnectionClockIntervalMs, secondsUntilRetry } from "./connection_indicator";
 import { getLayout } from "./shell_layout";

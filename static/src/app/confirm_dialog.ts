@@ -1,11 +1,105 @@
+// Decides which actions need confirmation, and asks for it.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import type { ActionBody, ActionMethod } from "../api/client";
+import type { PartitionRequest } from "../features/lab";
+import {
+  describeNodeKill,
+  describeNodeStop,
+  findAction,
+  forecastQuorum,
+  getConfirmationParagraphs,
+  ROLLING_RESTART,
+} from "../features/overview";
 import { escapeInvisible } from "../format/names";
+import { truncateName } from "../format/truncated_names";
+import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
-import { form, messageDialog } from "../ui/form";
-import { formButtons } from "../ui/form_buttons";
+import { form, formButtons, messageDialog } from "../ui/form";
 import { icon } from "../ui/icons";
-import { type ActionRequest, getConfirmation } from "./confirmation";
+import { lab } from "./lab_loader";
+
+/** An action on a server, a node (a client process in the demo lab), a network link or the classroom. */
+export interface ActionRequest<Method = ActionMethod | "classroom.end"> {
+  method: Method;
+  /** The ID of the target, or "" if the action has none. */
+  id: string;
+  body?: ActionBody | undefined;
+  /** Explains why the action would lose the quorum. If set, it replaces the usual explanation. */
+  warning?: string;
+}
+
+interface Confirmation {
+  title: string;
+  paragraphs: string[];
+  buttonLabel: string;
+  losesQuorum: boolean;
+}
+
+/** Returns the texts of the dialog that asks the user to confirm an action, or null if its target no longer exists. */
+export function getConfirmation(request: ActionRequest, view: ViewState): Confirmation | null {
+  const { method, body, warning = "" } = request;
+  if (method === "classroom.end")
+    return buildConfirmation("End the class", [
+      "This closes the sessions of all phones. No phone can join until you allow joining again.",
+    ]);
+  const action = findAction(method);
+  if (!action) return null;
+  if (method === ROLLING_RESTART.method) return getRollingRestartConfirmation(warning, view);
+  // `lab` is the lazily loaded module of the demo lab, the only place where a network link can be cut.
+  if (method === "link.cut" && lab) {
+    return lab.getPartitionConfirmation(body as PartitionRequest, warning);
+  }
+  if (method.startsWith("server.")) return getServerConfirmation(action.label, request, view);
+  return getNodeConfirmation(action.label, request, view);
+}
+
+/** Describes stopping or killing a node. */
+function getNodeConfirmation(verb: string, { method, id }: ActionRequest, { diagram }: ViewState): Confirmation | null {
+  const node = diagram?.nodes[id];
+  if (!node || !diagram) return null;
+  const describeAction = method === "node.stop" ? describeNodeStop : describeNodeKill;
+  return buildConfirmation(`${verb} ${truncateName(node.name)}`, [describeAction(node, diagram)]);
+}
+
+function getServerConfirmation(
+  verb: string,
+  { method, id, warning }: ActionRequest,
+  { ensemble }: ViewState,
+): Confirmation | null {
+  const server = ensemble?.servers[id];
+  // `processes` lists the lab's server processes that are not members of the ensemble.
+  const isNonMemberProcess = !server && Boolean(ensemble?.processes?.[id]);
+  if (method === "server.remove" && isNonMemberProcess)
+    return buildConfirmation(`Remove server ${id}`, [
+      "It is not a member of the ensemble. Its process is stopped and its files are deleted.",
+    ]);
+  if (!server || !ensemble) return null;
+  const label = `${verb} server ${id}`;
+  if (warning) return buildConfirmation(label, [warning], { losesQuorum: true });
+  // The forecast is for an outage. It does not apply to a removal, which changes the size of the ensemble.
+  const losesQuorum = method !== "server.remove" && forecastQuorum(server, ensemble, method).lost;
+  return buildConfirmation(label, getConfirmationParagraphs(method, server, ensemble), { losesQuorum });
+}
+
+function getRollingRestartConfirmation(warning: string, view: ViewState): Confirmation {
+  const title = "Start a rolling restart?";
+  if (warning) return { title, paragraphs: [warning], buttonLabel: "Start anyway", losesQuorum: true };
+  const isDemoLab = Boolean(view.status?.lab);
+  const paragraphs = [
+    "Servers restart one at a time, the leader last. Each restart waits until the previous server has rejoined.",
+    "When the leader restarts, writes fail until a new leader is elected.",
+    isDemoLab
+      ? "Clients reconnect to another server and keep their sessions."
+      : "Zooscope does not restart the servers. It shows which one you can restart next.",
+  ];
+  return { title, paragraphs, buttonLabel: "Start", losesQuorum: false };
+}
+
+/** `label` names the action, as in "Kill server 1". It becomes both the title and the button's text. */
+function buildConfirmation(label: string, paragraphs: string[], { losesQuorum = false } = {}): Confirmation {
+  return { title: `${label}?`, paragraphs, buttonLabel: losesQuorum ? `${label} anyway` : label, losesQuorum };
+}
 
 /** Asks the user to confirm an action. While the dialog is open, its text is updated as the cluster's state changes. */
 @customElement("zs-confirm-dialog")

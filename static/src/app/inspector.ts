@@ -8,17 +8,16 @@ import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";
 import { hasApplicationList, showsApplicationPage } from "../features/overview";
 import { escapeInvisible } from "../format/names";
-import { renderTruncatedName } from "../format/render_truncated";
+import { renderTruncatedName } from "../format/truncated_names";
 import { nameOf } from "../format/paths";
 import { formatTimeOfDay } from "../format/times";
 import { AppComponent } from "../ui/app_component";
 import { icon } from "../ui/icons";
-import type { Selection } from "../live/location";
-import type { ViewState } from "../live/view";
+import type { Selection, ViewState } from "../live/view";
 import "../features/znodes";
 import "../features/ensemble";
 import { renderClusterSummary } from "./cluster_summary";
-import { type InspectorTabs, NO_TABS } from "./inspector_tabs";
+import { type InspectorTabs, NO_TABS } from "./navigation";
 
 /**
  * The right column, which shows the details of the selected server, znode or node (a client process). Without a

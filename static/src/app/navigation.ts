@@ -1,10 +1,85 @@
+// Tracks the open page, the selection, the inspector's tabs and the group that is shown.
 import { hasApplicationList } from "../features/overview";
-import type { PageName, Selection } from "../live/location";
-import type { ViewState } from "../live/view";
+import type { TopicStore } from "../live/store";
+import type { TopicKey } from "../live/topics";
+import type { PageName, Selection, ViewState } from "../live/view";
 import { BREAKPOINTS } from "../ui/breakpoints";
-import type { GroupSubscription } from "./group_subscription";
-import { NO_TABS, type InspectorTabs, updateTabs } from "./inspector_tabs";
-import type { Route } from "./route";
+import type { Route } from "./router";
+
+/**
+ * The two tabs of the inspector, which is the side panel with the details of the selection. Each tab keeps the last
+ * selected item of its kind, so that a znode and its owner are both one click away.
+ */
+export interface InspectorTabs {
+  /** An item from the diagram: a node (client process) or a server. */
+  diagram: Extract<Selection, { kind: "node" | "server" }> | null;
+  znode: Extract<Selection, { kind: "znode" }> | null;
+}
+
+export const NO_TABS: InspectorTabs = { diagram: null, znode: null };
+
+/** Records a selection. Clearing the selection closes both tabs. */
+export function updateTabs(tabs: InspectorTabs, selection: Selection): InspectorTabs {
+  if (!selection) return NO_TABS;
+  return selection.kind === "znode" ? { ...tabs, znode: selection } : { ...tabs, diagram: selection };
+}
+
+type GroupTopic = "diagram" | "timeline";
+
+/**
+ * Subscribes to the data for the diagram and the timeline of one group. A group is a znode whose children form an
+ * election, a lock or a list of members.
+ */
+export class GroupSubscription {
+  /** The group's path, or "" for the group that the backend shows by default. */
+  path = "";
+  private isTimelineVisible = false;
+  private readonly unsubscribers = new Map<GroupTopic, () => void>();
+
+  constructor(
+    private readonly store: TopicStore,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Whether the group has been deleted, as happens at the end of a demo scenario. */
+  get isDeleted(): boolean {
+    const { groups = {}, omitted_count = 0 } = this.store.latest("groups") ?? {};
+    if (!this.path || groups[this.path]) return false;
+    // A group that is missing from a truncated, empty or outdated list may still exist.
+    if (omitted_count > 0 || !Object.keys(groups).length) return false;
+    return this.store.isFresh("groups") && this.store.latest("status")?.state === "live";
+  }
+
+  value<Name extends GroupTopic>(name: Name) {
+    return this.store.value(this.topicKey(name));
+  }
+
+  switchTo(path: string): void {
+    this.path = path;
+    this.resubscribe("timeline");
+    this.resubscribe("diagram");
+  }
+
+  /**
+   * Starts or ends the timeline subscription. The timeline lists every write, which is expensive on a busy cluster, so
+   * it is loaded only while it is visible.
+   */
+  setTimelineVisible(isVisible: boolean): void {
+    if (isVisible === this.isTimelineVisible) return;
+    this.isTimelineVisible = isVisible;
+    this.resubscribe("timeline");
+  }
+
+  private resubscribe(name: GroupTopic): void {
+    this.unsubscribers.get(name)?.();
+    if (name === "timeline" && !this.isTimelineVisible) this.unsubscribers.delete(name);
+    else this.unsubscribers.set(name, this.store.subscribe(this.topicKey(name), this.onChange));
+  }
+
+  private topicKey<Name extends GroupTopic>(name: Name): TopicKey<Name> {
+    return this.path ? `${name}?group=${encodeURIComponent(this.path)}` : name;
+  }
+}
 
 /** Presentation mode is kept in session storage, so that it survives a reload but does not affect other tabs. */
 const PRESENTATION_STORAGE_KEY = "zooscope.presentation";

@@ -2,12 +2,11 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { getHealthBadge } from "../features/health";
 import { overviewHooks } from "../features/overview";
-import type { PageName } from "../live/location";
-import type { ViewState } from "../live/view";
+import type { PageName, ViewState } from "../live/view";
 import { icon } from "../ui/icons";
-import { onPlainClick } from "../ui/on_plain_click";
+import { onPlainClick } from "../ui/links";
 import { getAvailablePages, type Page } from "./pages";
-import { formatRoute } from "./route";
+import { formatRoute } from "./router";
 import "./tab_bar.css";
 
 /** The number of labels that fit a phone's width, apart from "More". */

@@ -1,10 +1,9 @@
 import { html } from "lit";
 import { loadServersPage } from "../features/ensemble";
 import { loadHealthPage } from "../features/health";
-import { lab } from "./lab_loader";
 import { loadSessionsPage } from "../features/sessions";
-import type { PageName } from "../live/location";
-import type { ViewState } from "../live/view";
+import type { PageName, ViewState } from "../live/view";
+import { lab } from "./lab_loader";
 
 export interface Page {
   name: PageName;

@@ -1,13 +1,12 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { fetchInviteUrl, participantUrl } from "../api/invite_url";
 import { clusterUrl } from "../api/urls";
 import { escapeInvisible } from "../format/names";
 import { copyToClipboard } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
 import { closeButton, note, problemNote } from "../ui/form";
-import { localUrlWarning, qr } from "../ui/qr";
+import { fetchInviteUrl, localUrlWarning, participantUrl, qr } from "../ui/invite";
 
 const PHONE_INSTRUCTIONS =
   "Scan this code, or open the URL below it. Your phone gets a name and becomes a node with its own session.";

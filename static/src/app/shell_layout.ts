@@ -1,7 +1,6 @@
 // Decides which panels surround the current page: the inspector, the znode tree, the banner and the time bar.
 import { hasApplicationList, showsApplicationPage } from "../features/overview";
-import type { PageName } from "../live/location";
-import type { ViewState } from "../live/view";
+import type { PageName, ViewState } from "../live/view";
 
 /**
  * A layout has the name of its page, except that the overview page has three:

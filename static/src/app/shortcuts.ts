@@ -1,11 +1,14 @@
-// The keyboard shortcuts: the command that each key runs, and how the shortcuts dialog lists it.
-import { getSummaryPosition, getNextEntryId, hasApplicationList } from "../features/overview";
-import type { Command, ZnodeActionId } from "../live/command";
-import type { ViewState } from "../live/view";
+// The keyboard shortcuts: the command that each key runs, and the dialog that lists them.
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { getNextEntryId, getSummaryPosition, hasApplicationList } from "../features/overview";
+import type { Command, ViewState, ZnodeActionId } from "../live/view";
+import { Dialog } from "../ui/dialog";
+import { messageDialog } from "../ui/form";
 import { lab } from "./lab_loader";
 import { getAvailablePages } from "./pages";
 
-export interface Shortcut {
+interface Shortcut {
   /** The key labels in the shortcuts dialog. */
   keys: readonly string[];
   description: string;
@@ -15,7 +18,7 @@ export interface Shortcut {
   getCommand?: (key: string, view: ViewState) => Command | null;
 }
 
-export interface ShortcutSection {
+interface ShortcutSection {
   title: string;
   shortcuts: readonly Shortcut[];
 }
@@ -129,4 +132,30 @@ function resetScenario(view: ViewState): Command | null {
 
 function znodeAction(action: ZnodeActionId): (view: ViewState) => Command | null {
   return (view) => (view.availableZnodeActions.includes(action) ? { type: "znode-action", action } : null);
+}
+
+/** Lists the keyboard shortcuts that are available to the user. */
+@customElement("zs-shortcuts-dialog")
+export class ShortcutsDialog extends Dialog {
+  readonly kind = "keys";
+
+  protected override render(): TemplateResult {
+    // The first section has the global shortcuts, and fills the left column. The other sections share the right column.
+    const [global, ...contextual] = getShortcutSections(this.view).map(renderSection);
+    const columns = html`<div class="shortcut-columns">
+      <section>${global}</section>
+      ${contextual.length ? html`<section>${contextual}</section>` : nothing}
+    </div>`;
+    return messageDialog("Keyboard shortcuts", columns, this.close);
+  }
+}
+
+function renderSection({ title, shortcuts }: ShortcutSection): TemplateResult {
+  const rows = shortcuts.map(
+    ({ keys, description }) =>
+      html`<dt>${keys.map((key) => html`<kbd>${key}</kbd>`)}</dt>
+        <dd>${description}</dd>`,
+  );
+  return html`${title ? html`<h3 class="shortcut-heading">${title}</h3>` : nothing}
+    <dl class="shortcut-list">${rows}</dl>`;
 }

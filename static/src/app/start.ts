@@ -9,7 +9,7 @@ import { App } from "./app";
 import { listenForShortcuts } from "./keyboard";
 import { Router } from "./router";
 import { Shell } from "./shell";
-import { oncePerFrame } from "../ui/once_per_frame";
+import { oncePerFrame } from "../ui/topic_controller";
 import { ThemeSwitcher } from "../ui/theme";
 import { createServices, provideServices } from "./services";
 import type { ViewState } from "../live/view";

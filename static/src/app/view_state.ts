@@ -1,11 +1,10 @@
 import { getSummaryAt, withGroupSummary } from "../features/overview";
-import { statusFromTopic } from "../live/cluster_status";
+import { type ActionTarget, currentTargets } from "../features/znodes";
+import { STATE_LABELS, statusFromTopic } from "../live/cluster_status";
 import type { ConnectionMonitor } from "../live/connection_monitor";
-import { listClusters } from "../live/list_clusters";
-import type { Diagram, Summary, Timeline } from "../live/protocol";
+import type { Diagram, Heartbeat, Hello, Summary, Timeline } from "../live/protocol";
 import type { TopicStore } from "../live/store";
-import type { Command, ZnodeActionId } from "../live/command";
-import type { ViewState } from "../live/view";
+import type { ClusterSummary, Command, ViewState, ZnodeActionId } from "../live/view";
 import type { Recording } from "../playback/recording";
 import type { TimeTravel } from "../playback/time_travel";
 import type { ClockReading } from "../ui/clock";
@@ -13,7 +12,24 @@ import type { Services } from "../ui/services";
 import type { LabController } from "./lab";
 import { lab as labModule } from "./lab_loader";
 import type { Navigation } from "./navigation";
-import { getZnodeTargets } from "./znode_targets";
+
+const CLUSTER_STATE_LABELS = { ...STATE_LABELS, critical: "CRITICAL" } as const;
+
+/** Lists all clusters with their states. The list is empty if there is only one cluster. */
+export function listClusters(hello: Hello | null, heartbeat: Heartbeat | null): ClusterSummary[] {
+  return (hello?.clusters ?? []).map(({ name, title, label }) => ({
+    name,
+    title,
+    label: label ?? "",
+    state: CLUSTER_STATE_LABELS[heartbeat?.states?.[name] ?? "connecting"],
+    isCurrent: name === hello?.name,
+  }));
+}
+
+/** Returns the znodes that an action applies to: those that are checked in the tree, or else the selected one. */
+export function getZnodeTargets({ store, znodeSelection }: Services, { selection }: Navigation): ActionTarget[] {
+  return currentTargets({ selection, store }, znodeSelection);
+}
 
 /** The parts of `App` that contribute to the view state. */
 interface AppState {

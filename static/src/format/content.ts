@@ -1,5 +1,44 @@
+// Prepares a znode's data for display: detects its format, indents JSON, and splits and searches lines.
 import { fromBase64 } from "./bytes";
-import { formatJson } from "./json";
+import { splitEscapedRuns, type TextRun } from "./names";
+
+// Without these limits, the indentation of deeply nested JSON could exhaust the memory.
+const MAX_DEPTH = 200;
+const MAX_OUTPUT_LENGTH = 16_000_000;
+
+/** Matches one JSON token: a string, a punctuation character, or a literal such as a number. */
+const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
+
+/**
+ * Pretty-prints a JSON object or array. Returns null for any other text, or if the result would exceed the limits.
+ *
+ * Unlike `JSON.stringify`, it keeps every string and number exactly as written, so large integers lose no precision.
+ */
+export function formatJson(text: string): string | null {
+  if (!/^\s*[[{]/.test(text)) return null;
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  let output = "";
+  let depth = 0;
+  let previous = "";
+  for (const token of text.match(TOKEN) ?? []) {
+    const isClosing = token === "}" || token === "]";
+    const followsOpening = previous === "{" || previous === "[";
+    if (isClosing) depth -= 1;
+    // Break the line after an opening bracket and before a closing one, except between the two in "{}" or "[]".
+    const isEmptyPair = followsOpening && isClosing;
+    const startsLine = previous === "," || ((followsOpening || isClosing) && !isEmptyPair);
+    if (startsLine) output += `\n${"  ".repeat(depth)}`;
+    if (token === "{" || token === "[") depth += 1;
+    if (depth > MAX_DEPTH || output.length > MAX_OUTPUT_LENGTH) return null;
+    output += token === ":" ? ": " : token;
+    previous = token;
+  }
+  return output;
+}
 
 export type DataFormat = "json" | "text" | "hex";
 
@@ -49,4 +88,68 @@ function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
     }
   }
   return null;
+}
+
+/** A piece of a line that is styled as a unit. `isMatch` is true if the piece is part of the search match. */
+export type LineRun = TextRun & { isMatch?: boolean };
+
+/** A search result in a znode's data, with its surrounding text. */
+export interface SearchMatch {
+  before: string;
+  match: string;
+  after: string;
+}
+
+type TextRange = readonly [start: number, end: number];
+
+const PRINTABLE_ASCII = /^[\t -~]*$/;
+
+/**
+ * Splits text into lines, and each line into runs. Invisible characters other than spaces and tabs are escaped. The
+ * runs within `matchRange` are marked with `isMatch`.
+ */
+export function splitLines(text: string, matchRange: TextRange | null = null): LineRun[][] {
+  if (!matchRange) return toLines(text);
+  const [start, end] = matchRange;
+  const lines = toLines(text.slice(0, start));
+  appendLines(lines, toLines(text.slice(start, end)).map(markAsMatch));
+  appendLines(lines, toLines(text.slice(end)));
+  return lines;
+}
+
+function toLines(text: string): LineRun[][] {
+  return text.split(/\r\n|\n/).map(escapeLine);
+}
+
+function markAsMatch(line: LineRun[]): LineRun[] {
+  return line.map((run) => ({ ...run, isMatch: true }));
+}
+
+/** The first of the added lines continues the last existing line. */
+function appendLines(lines: LineRun[][], [firstLine = [], ...otherLines]: LineRun[][]): void {
+  lines.at(-1)?.push(...firstLine);
+  lines.push(...otherLines);
+}
+
+/** Locates a search match in a text. Whitespace is ignored, because the text may have been pretty-printed. */
+export function findMatch({ before, match, after }: SearchMatch, text: string): TextRange | null {
+  const pattern = toPattern(match);
+  if (!pattern) return null;
+  const lookbehind = `(?<=${toPattern(before)}\\s*)`;
+  const lookahead = `(?=\\s*${toPattern(after)})`;
+  const result = new RegExp(lookbehind + pattern + lookahead).exec(text);
+  return result && [result.index, result.index + result[0].length];
+}
+
+/** Builds a regular expression that matches the text with any whitespace between its characters. */
+function toPattern(text: string): string {
+  const escape = (character: string): string => character.replace(/[\\^$.*+?()[\]{}|]/, "\\$&");
+  return Array.from(text.replace(/\s+/g, ""), escape).join("\\s*");
+}
+
+function escapeLine(line: string): TextRun[] {
+  if (PRINTABLE_ASCII.test(line)) return [{ text: line, isEscaped: false }];
+  // `splitEscapedRuns` would escape tabs and repeated spaces, so pass it only the text between them.
+  const parts = line.split(/([\t ]+)/).filter(Boolean);
+  return parts.flatMap((part) => (/^[\t ]+$/.test(part) ? [{ text: part, isEscaped: false }] : splitEscapedRuns(part)));
 }

@@ -1,23 +1,92 @@
-// The browser's copy of the topics to which it subscribes.
-//
-// A topic is a JSON value that the server keeps up to date over a WebSocket. The server first sends a "snapshot" frame
-// with the whole value, and then "delta" frames with merge patches.
-import { changesOnlyGauges } from "./gauge_fields";
-import type { Delta, ErrorInfo, Snapshot, ErrorFrame } from "./protocol";
-import {
-  callListeners,
-  createEntry,
-  displayedValue,
-  type Listener,
-  notifyOfLatestValue,
-  pinLatestValue,
-  type TopicEntry,
-} from "./topic_entry";
+// The browser's copy of the topics to which it subscribes. The server first sends a "snapshot" frame with the whole
+// value, and then "delta" frames with merge patches.
+import { applyPatch, isObject, type JsonObject } from "./merge_patch";
+import type { Delta, ErrorFrame, ErrorInfo, Snapshot } from "./protocol";
 import type { TopicKey, TopicValue } from "./topics";
-import { type JsonObject, isObject, applyPatch } from "./merge_patch";
+
+/** Measurements that change constantly. */
+const GAUGE_FIELDS = new Set(["last_seen_at", "latency", "cpu", "memory", "free"]);
+
+/** Returns whether a JSON merge patch only sets gauges to new numbers, at any depth. */
+function changesOnlyGauges(patch: JsonObject): boolean {
+  return Object.entries(patch).every(([key, change]) =>
+    isObject(change) ? changesOnlyGauges(change) : typeof change === "number" && GAUGE_FIELDS.has(key),
+  );
+}
+
+type Listener = (value: unknown) => void;
+
+interface TopicEntry {
+  /** The latest value from the server. */
+  latest: JsonObject | null;
+  /**
+   * While the page is paused or shows an earlier time, the store is frozen, and this is displayed instead of `latest`.
+   * It is undefined in the live view, and in a frozen store until the topic has something to display.
+   */
+  pinned: { value: JsonObject | null; problem: ErrorInfo | null } | undefined;
+  /** The version of `latest`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
+  epoch: number;
+  seq: number;
+  /** While a snapshot is pending, the value is outdated and deltas are ignored. */
+  awaitingSnapshot: boolean;
+  /** The error that the server has reported since the last snapshot, if any. */
+  problem: ErrorInfo | null;
+  /** Listeners that receive the displayed value. */
+  listeners: Set<Listener>;
+  /** Listeners that receive the latest value even while the store is frozen. */
+  liveListeners: Set<Listener>;
+}
+
+function createEntry(): TopicEntry {
+  return {
+    latest: null,
+    pinned: undefined,
+    epoch: 0,
+    seq: 0,
+    awaitingSnapshot: true,
+    problem: null,
+    listeners: new Set(),
+    liveListeners: new Set(),
+  };
+}
+
+function displayedValue(entry: TopicEntry): JsonObject | null {
+  return entry.pinned ? entry.pinned.value : entry.latest;
+}
+
+function pinLatestValue(entry: TopicEntry): void {
+  entry.pinned = { value: entry.latest, problem: entry.problem };
+}
+
+/** Notifies the listeners that the server has sent a new value or an error. */
+function notifyOfLatestValue(entry: TopicEntry, store: { readonly frozen: boolean }): void {
+  callListeners(entry.liveListeners, entry.latest);
+  // Read `frozen` only now, because a live listener may have frozen or unfrozen the store.
+  if (!store.frozen) {
+    callListeners(entry.listeners, entry.latest);
+  } else if (!entry.pinned) {
+    // A frozen store normally ignores updates, but this topic has nothing to display yet. Keep its first value.
+    pinLatestValue(entry);
+    callListeners(entry.listeners, entry.latest);
+  }
+}
+
+/**
+ * Passes `value` to each listener.
+ *
+ * `isJump` means that the page has jumped to another time. Each listener then receives null first, so that it does not
+ * mistake the differences from the previous value for events.
+ */
+function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | null, isJump = false): void {
+  // Iterate over a copy, because a listener may subscribe or unsubscribe.
+  for (const listener of Array.from(listeners)) {
+    if (isJump && value) listener(null);
+    listener(value);
+  }
+}
 
 /** Receives a topic's value, or null if it has none. */
-export type TopicListener<Key extends TopicKey> = (value: TopicValue<Key> | null) => void;
+type TopicListener<Key extends TopicKey> = (value: TopicValue<Key> | null) => void;
 
 /** Read-only access to topics. */
 export interface TopicSource {
@@ -25,7 +94,7 @@ export interface TopicSource {
 }
 
 /** Access to the latest values of topics, regardless of time travel. */
-export interface LiveTopics extends TopicSource {
+interface LiveTopics extends TopicSource {
   value<Key extends TopicKey>(topic: Key): TopicValue<Key> | null;
 }
 
@@ -40,7 +109,7 @@ interface TimeChange {
   isJump: boolean;
 }
 
-export type SendRequest = (op: "subscribe" | "unsubscribe", topic: string) => void;
+type SendRequest = (op: "subscribe" | "unsubscribe", topic: string) => void;
 
 /** The delay before subscribing again after the server has ended a subscription because there were too many. */
 const RESUBSCRIBE_DELAY_MS = 30_000;

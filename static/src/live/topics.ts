@@ -1,8 +1,7 @@
-// The keys of topics and the types of their values. A topic is a value that the browser subscribes to and the backend
-// keeps up to date. The backend's counterpart to this file is zkbridge/protocol/topics.py.
+// The keys of topics and the types of their values. The backend's counterpart is zkbridge/protocol/topics.py.
 import type { TopicValues } from "./protocol";
 
-export type TopicName = keyof TopicValues;
+type TopicName = keyof TopicValues;
 
 /** A topic name with optional parameters, such as "status" or "znode?path=%2F". */
 export type TopicKey<Name extends TopicName = TopicName> = Name | `${Name}?${string}`;
@@ -14,7 +13,7 @@ export type TopicValue<Key extends TopicKey> = Key extends `${infer Name extends
 
 export type ChildOrder = "name" | "number" | "newest" | "size";
 
-export type SearchScope = "path" | "data";
+type SearchScope = "path" | "data";
 export type SearchMode = "substring" | "glob" | "regex";
 
 /** The page size of a list of children. */
@@ -49,4 +48,50 @@ export function encode(value: string): string {
     /[!'()*]/g,
     (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
   );
+}
+
+export const SESSION_ORDERS = [
+  "name",
+  "server",
+  "client",
+  "requests",
+  "watches",
+  "ephemeral_count",
+  "expires",
+  "timeout",
+  "newest",
+] as const;
+export type SessionOrder = (typeof SESSION_ORDERS)[number];
+
+/**
+ * The sessions to list: all, those that own ephemeral znodes, those that are members of a group such as an election, or
+ * those without a connection.
+ */
+export const SESSION_SUBSETS = ["all", "owning", "members", "unconnected"] as const;
+export type SessionSubset = (typeof SESSION_SUBSETS)[number];
+
+/** The number of rows that are shown at a time. */
+export const SESSIONS_PER_PAGE = 50;
+
+export interface SessionsQuery {
+  offset: number;
+  order: SessionOrder;
+  reverse: boolean;
+  filter: string;
+  show: SessionSubset;
+}
+
+/** Returns the key for one page of the session list. */
+export function sessionsTopic({ offset, order, reverse, filter, show }: SessionsQuery): TopicKey<"sessions"> {
+  let query = `offset=${offset}&limit=${SESSIONS_PER_PAGE}`;
+  if (order !== "name") query += `&order=${order}`;
+  if (reverse) query += "&reverse=yes";
+  if (filter) query += `&filter=${encode(filter)}`;
+  if (show !== "all") query += `&show=${show}`;
+  return `sessions?${query}`;
+}
+
+/** Returns the key for one session, with a preview of what expiring it would do. */
+export function sessionTopic(id: string): TopicKey<"session"> {
+  return `session?id=${encode(id)}`;
 }

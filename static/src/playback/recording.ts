@@ -1,9 +1,8 @@
-import type { ErrorInfo } from "../live/protocol";
-import { type ApiClient } from "../api/client";
+import type { ApiClient, Outcome } from "../api/client";
+import type { Overview, RecordedChange } from "../api/endpoints";
 import { ROOT } from "../format/paths";
 import type { JsonObject } from "../live/merge_patch";
-import type { Overview, RecordedChange } from "../api/endpoints";
-import type { Outcome } from "../api/types";
+import type { ErrorInfo } from "../live/protocol";
 import { Segment } from "./segment";
 
 /** A recorded change without its data. A "gap" means that changes between `from` and `at` were missed. */

@@ -6,11 +6,10 @@ import { formatBytes, pluralize } from "../format/numbers";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { saveFile } from "../ui/download";
-import { messageDialog, note } from "../ui/form";
+import { FormController, messageDialog, note } from "../ui/form";
 import { textField } from "../ui/form_fields";
-import { FormController } from "../ui/form_controller";
-import { formatExactTime } from "./point_in_time";
 import { parsePointInTime } from "./parse_point_in_time";
+import { formatExactTime } from "./point_in_time";
 import type { Recording } from "./recording";
 import type { TimeWindow } from "./time_scale";
 

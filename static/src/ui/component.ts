@@ -1,7 +1,11 @@
-import { LitElement, type PropertyValues, render } from "lit";
+import { html, LitElement, type PropertyValues, render } from "lit";
 import type { Observable } from "./observable";
-import { RENDER_FAILURE } from "./render_failure";
 import "./component.css";
+
+/** Replaces a panel or a component that has thrown an error while rendering. */
+export const RENDER_FAILURE = html`<p class="render-failure">
+  This panel failed to render. Reload the page if the error persists.
+</p>`;
 
 /**
  * Base class of all custom elements.

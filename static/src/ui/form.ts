@@ -1,11 +1,14 @@
-// Template functions for the common parts of dialogs: the heading, notes, the close button and the form element.
+// The common parts of dialogs (heading, notes, form element and buttons), and the controller that submits a form.
 import { html, nothing, type TemplateResult } from "lit";
 import { ref } from "lit/directives/ref.js";
-import type { ErrorInfo } from "../live/protocol";
-import { icon } from "./icons";
+import type { Outcome } from "../api/client";
+import { reportOutcome } from "../api/outcomes";
 import { escapeInvisible, renderZnodePath } from "../format/names";
-import { truncateName } from "../format/truncated_names";
 import { nameOf } from "../format/paths";
+import { truncateName } from "../format/truncated_names";
+import type { ErrorInfo } from "../live/protocol";
+import type { AppComponent } from "./app_component";
+import { icon } from "./icons";
 import "./form.css";
 
 const MAX_HEADING_PATH_LENGTH = 28;
@@ -70,4 +73,133 @@ export function form(content: TemplateResult, submit: () => void): TemplateResul
     if (event.key === "Enter" && !event.isComposing && event.target instanceof HTMLInputElement) handleSubmit(event);
   };
   return html`<form class="dialog-form" novalidate @submit=${handleSubmit} @keydown=${handleKeyDown}>${content}</form>`;
+}
+
+export interface SubmitButton {
+  label: string;
+  /** Whether the action deletes or overwrites something. */
+  destructive?: boolean;
+  /** The initially focused button in a form without text fields. Use "cancel" for irreversible changes. */
+  focus?: "submit" | "cancel";
+  /** A text such as "Counting…", which replaces the label while the form is not ready to be submitted. */
+  pendingLabel?: string;
+  /** An additional button that also requires a valid form. */
+  secondary?: { label: string; onClick: () => void };
+}
+
+interface FormButtonOptions extends SubmitButton {
+  /** Whether the form cannot be submitted, for example because its input is invalid. */
+  disabled?: boolean;
+  /** Whether the form has been submitted and is waiting for the response. */
+  busy?: boolean;
+  onCancel: () => void;
+}
+
+/** Renders the last row of a form: Cancel, the optional secondary button and the submit button. */
+export function formButtons({
+  label,
+  destructive = false,
+  focus,
+  pendingLabel = "",
+  secondary,
+  disabled = false,
+  busy = false,
+  onCancel,
+}: FormButtonOptions): TemplateResult {
+  const isPending = busy || pendingLabel !== "";
+  // A pending button stays enabled, because a disabled one cannot have the focus.
+  const isSubmitDisabled = disabled && !isPending;
+  const canSubmit = !disabled && !isPending;
+  // While Cancel has the focus, Enter cancels.
+  const keyHint = canSubmit && focus !== "cancel" ? html` <kbd>Enter</kbd>` : nothing;
+  return html`<div class="button-row">
+    <button type="button" class="btn-quiet" ?autofocus=${focus === "cancel"} @click=${onCancel}>
+      Cancel <kbd>Esc</kbd>
+    </button>
+    ${
+      secondary
+        ? html`<button type="button" class="btn-quiet" ?disabled=${!canSubmit} @click=${secondary.onClick}>
+            ${secondary.label}
+          </button>`
+        : nothing
+    }
+    <button
+      type="submit"
+      class=${destructive ? "btn-danger" : "btn-main"}
+      ?autofocus=${focus === "submit"}
+      ?disabled=${isSubmitDisabled}
+      aria-busy=${isPending}
+    >
+      ${busy ? "Working…" : pendingLabel || label}${keyHint}
+    </button>
+  </div>`;
+}
+
+interface FormOptions<Result> {
+  /** Names the action in notifications, such as "Delete /config". */
+  describe(): string;
+  isValid(): boolean;
+  send(): Promise<Outcome<Result>>;
+  onSuccess(result: Result): void;
+}
+
+/**
+ * The submission state of a dialog's form. The host component holds the values of the fields.
+ *
+ * Only one request runs at a time. An error is shown above the buttons until the next edit. If it is unknown whether a
+ * request took effect, a toast also says so.
+ */
+export class FormController<Result = unknown> {
+  isSubmitting = false;
+  problem: ErrorInfo | null = null;
+
+  constructor(
+    private readonly host: AppComponent,
+    private readonly options: FormOptions<Result>,
+  ) {
+    // An edit clears the error, but only once the field has stored its value: on "change" for choices, and on "input"
+    // for text. Clearing it earlier would render the form with the old value, which would undo the edit.
+    const clearProblem = ({ type, target }: Event): void => {
+      const isChoice = (target as Element).matches("select, [type=checkbox], [type=radio], [type=file]");
+      const isValueStored = isChoice ? type === "change" : type === "input";
+      if (this.problem && isValueStored) this.setProblem(null);
+    };
+    host.addEventListener("input", clearProblem);
+    host.addEventListener("change", clearProblem);
+  }
+
+  /** Renders the form: the fields, the error and the buttons. */
+  render(fields: unknown, button: SubmitButton): TemplateResult {
+    const buttons = formButtons({
+      ...button,
+      disabled: !this.options.isValid(),
+      busy: this.isSubmitting,
+      onCancel: this.host.services.dialogs.requestClose,
+    });
+    return form(html`${fields} ${problemNote(this.problem, scrollIntoView)} ${buttons}`, () => void this.submit());
+  }
+
+  /** Submits the form. Pass `send` to make a different request than the form's usual one. */
+  async submit(send: FormOptions<Result>["send"] = () => this.options.send()): Promise<void> {
+    if (this.isSubmitting || !this.options.isValid()) return;
+    const { toasts } = this.host.services;
+    const description = this.options.describe();
+    this.isSubmitting = true;
+    this.setProblem(null);
+    const outcome = await send();
+    this.isSubmitting = false;
+    this.setProblem(outcome.problem);
+    if (outcome.ok) this.options.onSuccess(outcome.value);
+    else if (outcome.problem?.code === "unknown") reportOutcome(toasts, description, outcome);
+  }
+
+  setProblem(problem: ErrorInfo | null): void {
+    this.problem = problem;
+    this.host.requestUpdate();
+  }
+}
+
+/** Waits for a frame, because the element is not yet in the document when its `ref` callback runs. */
+function scrollIntoView(element?: Element): void {
+  requestAnimationFrame(() => element?.scrollIntoView({ block: "nearest" }));
 }

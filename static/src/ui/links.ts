@@ -1,9 +1,22 @@
 import { html, type TemplateResult } from "lit";
 import { withQuery } from "../api/client";
 import { clusterUrl } from "../api/urls";
-import type { PageName } from "../live/location";
+import type { PageName } from "../live/view";
 import type { AppComponent } from "./app_component";
-import { onPlainClick } from "./on_plain_click";
+
+const PRIMARY_BUTTON = 0;
+
+/**
+ * Returns a click handler that calls `navigate` instead of following a link. A click with Ctrl, Meta or Shift, or with
+ * another mouse button, keeps its default action, such as opening a new tab.
+ */
+export function onPlainClick(navigate: () => void): (event: MouseEvent) => void {
+  return (event) => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== PRIMARY_BUTTON) return;
+    event.preventDefault();
+    navigate();
+  };
+}
 
 /** Where a link leads: another page, or the details of an application (`group` is its path) or of a server. */
 export type LinkTarget =

@@ -1,5 +1,5 @@
-import type { SearchMatch } from "../format/lines";
-import type { Command } from "../live/command";
+import type { SearchMatch } from "../format/content";
+import type { Command } from "../live/view";
 import { Observable } from "./observable";
 
 /** In milliseconds since the epoch. */

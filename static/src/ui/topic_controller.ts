@@ -1,8 +1,24 @@
+// The controllers with which components subscribe to topics.
 import type { ReactiveController } from "lit";
-import type { ErrorInfo } from "../live/protocol";
-import type { TopicKey, TopicValue } from "../live/topics";
+import type { ErrorInfo, Znode } from "../live/protocol";
+import { type TopicKey, type TopicValue, znodeTopic } from "../live/topics";
 import type { AppComponent } from "./app_component";
-import { oncePerFrame } from "./once_per_frame";
+
+/**
+ * Returns a function that schedules `callback` for the next animation frame, merging repeated calls. Browsers run no
+ * frames in a hidden page, so the callback then waits until the page is visible again.
+ */
+export function oncePerFrame(callback: () => void): () => void {
+  let isScheduled = false;
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    requestAnimationFrame(() => {
+      isScheduled = false;
+      callback();
+    });
+  };
+}
 
 interface TopicOptions<Key extends TopicKey> {
   /** Follow the latest value even while the page shows the past. Dialogs need this, as they change the live cluster. */
@@ -69,4 +85,50 @@ export class TopicController<Key extends TopicKey> implements ReactiveController
     this.options.onValue?.(value);
     this.scheduleUpdate();
   };
+}
+
+const DEBOUNCE_MS = 250;
+
+/** Follows the current state of a znode for a dialog, even while the page shows a past state (time travel). */
+export class ZnodeSubscription implements ReactiveController {
+  private readonly topic: TopicController<ReturnType<typeof znodeTopic>>;
+  private debouncedPath = "";
+  private pendingPath = "";
+  private timer: ReturnType<typeof setTimeout> | undefined;
+
+  /** `getPath` returns "" for no znode. Set `debounce` if the user types the path. */
+  constructor(
+    private readonly host: AppComponent,
+    private readonly getPath: () => string,
+    private readonly options: { debounce?: boolean } = {},
+  ) {
+    host.addController(this);
+    this.topic = new TopicController(host, () => this.getTopic(), { live: true });
+  }
+
+  /** Null until the state of the current path is known. */
+  get value(): Znode | null {
+    return this.topic.value;
+  }
+
+  get exists(): boolean | null {
+    return this.value?.exists ?? null;
+  }
+
+  hostUpdate(): void {
+    const path = this.getPath();
+    if (!this.options.debounce || path === this.pendingPath) return;
+    this.pendingPath = path;
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => {
+      this.debouncedPath = path;
+      this.host.requestUpdate();
+    }, DEBOUNCE_MS);
+  }
+
+  private getTopic() {
+    const path = this.getPath();
+    const isSettled = !this.options.debounce || path === this.debouncedPath;
+    return path && isSettled ? znodeTopic(path) : null;
+  }
 }

@@ -2,8 +2,7 @@
 //
 // A failed request has a `problem`. The problem code "unknown" means that a write may or may not have been applied.
 import { describe, expect, it } from "vitest";
-import { actionUrl } from "../../src/api/actions";
-import { withQuery } from "../../src/api/client";
+import { actionUrl, withQuery } from "../../src/api/client";
 import { saveCsrfToken } from "../../src/api/csrf";
 import { createClient, jsonResponse } from "./client_fixture";
 

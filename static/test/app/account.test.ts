@@ -1,8 +1,8 @@
 import { render } from "lit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { view } from "../../gallery/samples";
-import { renderAccountMenu } from "../../src/app/account_menu";
 import { saveCsrfToken } from "../../src/api/csrf";
+import { renderAccountMenu } from "../../src/app/topbar";
 import type { ViewState } from "../../src/live/view";
 
 function renderMenu(overrides: Partial<ViewState>): HTMLElement {

@@ -1,6 +1,6 @@
 // Tests that `App` asks for confirmation before it simulates a network partition that would lose the quorum.
 import { expect, it } from "vitest";
-import { getConfirmation } from "../../src/app/confirmation";
+import { getConfirmation } from "../../src/app/confirm_dialog";
 import { waitFor } from "../support/clock";
 import { startApp } from "./app_fixture";
 import { confirmPendingDialog } from "./confirm_pending_dialog";

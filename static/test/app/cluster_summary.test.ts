@@ -5,8 +5,7 @@ import { expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
 import { renderClusterSummary } from "../../src/app/cluster_summary";
 import type { Group } from "../../src/live/protocol";
-import type { Command } from "../../src/live/command";
-import type { ViewState } from "../../src/live/view";
+import type { Command, ViewState } from "../../src/live/view";
 
 const root = document.body.appendChild(document.createElement("div"));
 

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ApiClient } from "../../src/api/client";
 import { clusterUrl, otherClusterUrl, stripClusterBasePath } from "../../src/api/urls";
-import { formatRoute, parseRoute } from "../../src/app/route";
+import { formatRoute, parseRoute } from "../../src/app/router";
 
 /** Sets the attributes in which the server passes the URL prefixes of the site and the current cluster to the page. */
 function setPrefixes({ site, cluster }: { site: string; cluster: string }): void {

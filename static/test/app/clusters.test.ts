@@ -2,11 +2,11 @@
 import { render } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
+import { renderClusterSwitcher } from "../../src/app/topbar";
+import { listClusters } from "../../src/app/view_state";
 import { QuestionDialog } from "../../src/features/classroom/question_dialog";
-import { mountDialog } from "../support/mount";
-import { listClusters } from "../../src/live/list_clusters";
-import { renderClusterSwitcher } from "../../src/app/cluster_switcher";
 import type { Heartbeat, Hello } from "../../src/live/protocol";
+import { mountDialog } from "../support/mount";
 
 /** The first frame of a WebSocket connection. It lists all clusters, and `name` is the current one. */
 const hello: Hello = {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { ShareDialog } from "../../src/app/share_dialog";
-import { ShortcutsDialog } from "../../src/app/shortcuts_dialog";
+import { ShortcutsDialog } from "../../src/app/shortcuts";
 import { mount, mountDialog } from "../support/mount";
 
 const loadInvite = () => Promise.resolve({ url: "", problem: null });

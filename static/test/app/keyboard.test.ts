@@ -1,5 +1,6 @@
-import { expect, it } from "vitest";
-import { isShortcutEvent } from "../../src/app/keyboard";
+// Space is the shortcut that pauses the page. These tests check when it does that, and when it presses a button.
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { isShortcutEvent, SpaceKeyInterceptor } from "../../src/app/keyboard";
 
 /** Presses a key on `target`, and returns whether that counts as a shortcut. */
 const press = (key: string, target: Element, eventOptions: KeyboardEventInit = {}) => {
@@ -28,4 +29,73 @@ it("does not treat typing, button presses or keys with modifiers as shortcuts", 
   expect(press("Escape", inDialog)).toBe(false);
   expect(press("Escape", document.body)).toBe(false);
   document.body.replaceChildren();
+});
+
+let pauseCount = 0;
+let buttonPressCount = 0;
+let button: HTMLButtonElement;
+let otherButton: HTMLButtonElement;
+
+beforeEach(() => {
+  pauseCount = buttonPressCount = 0;
+  document.body.innerHTML = `<button id="one">Add node</button><button id="two">Kill</button><input />`;
+  button = document.querySelector("#one")!;
+  otherButton = document.querySelector("#two")!;
+  // A browser presses the focused button on Space unless the event is canceled. Count those presses.
+  for (const element of [button, otherButton])
+    element.addEventListener("keydown", (event) => event.key === " " && !event.defaultPrevented && buttonPressCount++);
+});
+afterEach(() => document.body.replaceChildren());
+new SpaceKeyInterceptor(window, () => {
+  pauseCount += 1;
+  return true; // The key was handled.
+}).start();
+
+const pressSpace = (target: Element): KeyboardEvent => {
+  const down = new KeyboardEvent("keydown", { key: " ", bubbles: true, cancelable: true });
+  target.dispatchEvent(down);
+  target.dispatchEvent(new KeyboardEvent("keyup", { key: " ", bubbles: true, cancelable: true }));
+  return down;
+};
+/** Focuses an element with the mouse. In contrast, a bare `focus()` call stands for keyboard navigation. */
+const click = (target: HTMLElement): void => {
+  target.dispatchEvent(new PointerEvent("pointerdown", { bubbles: true }));
+  target.focus();
+};
+
+it("pauses after a click on a button instead of pressing it again", () => {
+  click(button);
+  expect(pressSpace(button).defaultPrevented).toBe(true);
+  expect({ pauseCount, buttonPressCount }).toEqual({ pauseCount: 1, buttonPressCount: 0 });
+});
+
+it("lets Space press a button that has keyboard focus", () => {
+  button.focus();
+  pressSpace(button);
+  expect({ pauseCount, buttonPressCount }).toEqual({ pauseCount: 0, buttonPressCount: 1 });
+});
+
+it("lets Space press a button once the keyboard has moved the focus after a click", () => {
+  click(button);
+  otherButton.focus();
+  pressSpace(otherButton);
+  button.focus();
+  pressSpace(button);
+  expect({ pauseCount, buttonPressCount }).toEqual({ pauseCount: 0, buttonPressCount: 2 });
+});
+
+it("pauses after a click on a navigation link", () => {
+  document.body.innerHTML = `<a href="/znodes">Tree</a>`;
+  const link = document.querySelector("a")!;
+  click(link);
+  pressSpace(link);
+  expect(pauseCount).toBe(1);
+});
+
+it("does not intercept Space on a tree row, which has its own use for the key", () => {
+  document.body.innerHTML = `<div role="treeitem" tabindex="0">/a</div>`;
+  const row = document.querySelector<HTMLElement>("div")!;
+  click(row);
+  expect(pressSpace(row).defaultPrevented).toBe(false);
+  expect(pauseCount).toBe(0);
 });

@@ -2,7 +2,7 @@ import { render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
 import { renderTabBar } from "../../src/app/page_links";
-import type { PageName } from "../../src/live/location";
+import type { PageName } from "../../src/live/view";
 
 const container = document.body.appendChild(document.createElement("div"));
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseRoute, formatRoute, type Route } from "../../src/app/route";
+import { formatRoute, parseRoute, type Route } from "../../src/app/router";
 
 const parse = (url: string) => parseRoute(new URL(url, "http://zoo.test"));
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ancestorsOf, isUnder, joinPath, nameOf, parentOf } from "../../src/format/paths";
+import { ancestorsOf, getPathError, isUnder, joinPath, nameOf, parentOf } from "../../src/format/paths";
 
 test("splits and joins paths", () => {
   expect(parentOf("/a/b")).toBe("/a");
@@ -12,3 +12,18 @@ test("splits and joins paths", () => {
   expect(isUnder("/ab", "/a")).toBe(false);
   expect(isUnder("/a/b", "/a")).toBe(true);
 });
+
+test.each(["/", "/a", "/a b/ü", "/..."])("accepts %j", (path) => expect(getPathError(path)).toBe(""));
+
+test.each([
+  ["", "Enter a path"],
+  ["a", "must start with"],
+  ["/a/", "must not end"],
+  ["/a//b", "'//'"],
+  ["/a/../b", "relative"],
+  ["/.", "relative"],
+  ["/a\u0000b", "\\u0000"],
+  ["/a\ue000", "\\uE000"],
+  // The limit is 16,000 characters after percent-encoding, which turns the slash into three characters.
+  [`/${"x".repeat(15_998)}`, "16,001 characters"],
+])("rejects %j", (path, message) => expect(getPathError(path)).toContain(message));

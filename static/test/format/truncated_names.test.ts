@@ -1,7 +1,6 @@
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
-import { renderTruncatedName, renderTruncatedSentence } from "../../src/format/render_truncated";
-import { truncateName } from "../../src/format/truncated_names";
+import { renderTruncatedName, renderTruncatedSentence, truncateName } from "../../src/format/truncated_names";
 
 const LONE_SURROGATE = /\p{Cs}/u;
 const root = document.createElement("div");

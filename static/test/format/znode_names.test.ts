@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { decodeName } from "../../src/format/decode_name";
-import { isInSubtree, subtreeRoots } from "../../src/format/paths";
-import { getNameError } from "../../src/format/name_error";
+import { decodeName } from "../../src/features/znodes/data_viewer";
+import { getNameError, isInSubtree, subtreeRoots } from "../../src/format/paths";
 
 test("subtreeRoots and isInSubtree compare whole segments", () => {
   expect(subtreeRoots(["/a", "/a/b", "/ab", "/c/d"])).toEqual(["/a", "/ab", "/c/d"]);

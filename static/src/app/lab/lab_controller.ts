@@ -1,14 +1,39 @@
-import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/actions";
+import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
 import type { Classroom, Scenarios } from "../../live/protocol";
-import type { Command } from "../../live/command";
+import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
 import { ConfirmDialog } from "../confirm_dialog";
 import type { Navigation } from "../navigation";
-import { formatRoute, parseRoute, type Route } from "../route";
-import { SharedPlayback } from "./shared_playback";
+import { formatRoute, parseRoute, type Route } from "../router";
+
+const MAX_DRIFT_MS = 700;
+
+/**
+ * The position in a recording that the lecturer has shared with the class. The students' pages play on from there by
+ * themselves, so the position is replaced only if the speed changes or they drift away from the lecturer.
+ */
+class SharedPlayback {
+  /** Playback was at the position `at` when the clock read `play.since`, and advances at `play.speed`. */
+  routeFields: Pick<Route, "at" | "play"> = {};
+
+  /** `position` is the point in time that the lecturer's page shows, and `now` is the time on the backend's clock. */
+  update(position: number, speed: number, now: number): void {
+    if (this.isInSyncWith(position, speed, now)) return;
+    this.routeFields = { at: position, play: { since: now, speed } };
+  }
+
+  private isInSyncWith(position: number, speed: number, now: number): boolean {
+    const { at: sharedPosition = 0, play } = this.routeFields;
+    if (!play || play.speed !== speed) return false;
+    // How long each side has played since the position was shared, in real time.
+    const lecturerPlayedMs = (position - sharedPosition) / speed;
+    const studentsPlayedMs = now - play.since;
+    return Math.abs(lecturerPlayedMs - studentsPlayedMs) <= MAX_DRIFT_MS;
+  }
+}
 
 /** Allows for error in the estimate of the backend's clock. */
 const CLOCK_TOLERANCE_MS = 500;
@@ -18,7 +43,7 @@ const DEFAULT_GROUP_PATH = "";
 
 const WORKLOAD_LABELS = { start: "Start the workload", stop: "Stop the workload", clear: "Delete the workload" };
 
-export interface LabControllerOptions {
+interface LabControllerOptions {
   services: Services;
   navigation: Navigation;
   timeTravel: TimeTravel;

@@ -1,13 +1,14 @@
-// Names and states of the applications that use ZooKeeper, such as Kafka.
-//
-// The protocol calls an application a `Group`. Zooscope recognizes applications by the pattern of their znodes, and
-// `layout` is the name of that pattern. `kind` is a category such as "election", or "" if no pattern was recognized.
+// Names and health of applications, such as Kafka. The protocol calls an application a `Group`. Its `layout` names the
+// pattern of its znodes, and its `kind` is a category such as "election", or "" if no pattern was recognized.
+import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
 import { formatTimeOfDay } from "../../format/times";
+import { renderTruncatedSentence } from "../../format/truncated_names";
 import type { Group, Member } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
+import "./application_status.css";
 
 const MAX_READABLE_NAME_LENGTH = 24;
 /** A sequence number has ten digits, but a negative one can have as few as nine. */
@@ -62,4 +63,47 @@ export function formatApplicationSummary(view: ViewState, groups: readonly Group
   const areAllHealthy = !isTruncated && recognized.length > 0 && recognized.every(({ state }) => state === "healthy");
   if (!areAllHealthy) return `${count}.`;
   return `${count}, ${recognized.length === 1 ? "" : "all "}healthy.`;
+}
+
+const STATE_ICONS: Record<ApplicationState, { symbolId: string; label: string }> = {
+  healthy: { symbolId: "s-ok", label: "Healthy" },
+  warning: { symbolId: "s-warn", label: "Warning" },
+  critical: { symbolId: "s-bad", label: "Critical" },
+  unknown: { symbolId: "s-unknown", label: "Unknown" },
+};
+
+/** Renders the state as an icon. The state is shown as unknown while there is no connection or no quorum. */
+export function renderStateIcon(view: ViewState, group: Pick<Group, "state">): TemplateResult {
+  const state = areStatesCurrent(view) ? getApplicationState(group) : "unknown";
+  const { symbolId, label } = STATE_ICONS[state];
+  return html`<svg class="state-icon" data-state=${state} role="img" aria-label=${label} data-tooltip=${label}>
+    <use href="#${symbolId}"></use>
+  </svg>`;
+}
+
+/** Renders the state as an icon and a word. */
+export function renderState(view: ViewState, group: Group): TemplateResult {
+  const state = areStatesCurrent(view) ? getApplicationState(group) : "unknown";
+  return html`<span class="application-state" data-state=${state}>
+    <span aria-hidden="true">${renderStateIcon(view, group)}</span>${STATE_ICONS[state].label}
+  </span>`;
+}
+
+/** Renders only the problems if the application is degraded, and the whole status message otherwise. */
+export function renderProblemsOrStatus(group: Group): TemplateResult {
+  if (group.state !== "warning" || !group.problems?.length) return renderStatusMessage(group);
+  return html`<b>${renderTruncatedSentence(group.problems.join(" "))}</b>`;
+}
+
+/** Renders the backend's description of the application, with the leader and the problems in bold. */
+export function renderStatusMessage(group: Group): TemplateResult {
+  const problems = group.problems?.join(" ") ?? "";
+  const description = renderTruncatedSentence(group.description ?? "");
+  // `subject` is the leader's name, which begins the sentence: "pg3" is followed by "is the primary."
+  const summaryHtml = group.subject
+    ? html`<b>${renderTruncatedSentence(group.subject)}</b> ${description}`
+    : description;
+  const problemsHtml = problems ? renderTruncatedSentence(problems) : nothing;
+  if (group.state === "critical") return html`<b class="is-critical">${summaryHtml} ${problemsHtml}</b>`;
+  return html`${summaryHtml} ${problems ? html`<b>${problemsHtml}</b>` : nothing}`;
 }

@@ -1,15 +1,25 @@
-// Builds the rows of the application list.
-//
-// Each application is a `Group` of znodes. Its `layout` names the way in which these znodes are arranged, such as
-// "Curator LeaderLatch". Many applications can have the same layout.
+// Builds, orders and renders the rows of the application list. Many applications can have the same layout.
+import { html, nothing, type TemplateResult } from "lit";
+import { clusterUrl } from "../../api/urls";
+import { escapeInvisible } from "../../format/names";
+import { formatCount } from "../../format/numbers";
+import { renderTruncatedName } from "../../format/truncated_names";
 import type { Group } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
+import { icon } from "../../ui/icons";
+import { onPlainClick } from "../../ui/links";
 import {
   type ApplicationState,
+  areStatesCurrent,
+  formatLayout,
   getApplicationName,
   getApplicationState,
   getMemberName,
   needsAttention,
+  renderProblemsOrStatus,
+  renderState,
 } from "./application";
+import { renderLeaderBar } from "./leader_history";
 
 /** If a layout has more than this many applications without problems, they collapse into a single row. */
 const MAX_ROWS_PER_LAYOUT = 12;
@@ -94,4 +104,112 @@ function getRank(group: Group): number {
   const stateRank = STATE_ORDER.indexOf(getApplicationState(group));
   const isLockWithoutProblems = group.kind === "lock" && !needsAttention(group);
   return isLockWithoutProblems ? stateCount + stateRank : stateRank;
+}
+
+const FREEZE_MS = 10_000;
+
+/** Keeps the rows of the application list in place after an interaction, so that the user does not click a wrong one. */
+export class RowOrder {
+  private lastInteractionAt = -Infinity;
+  private previousRows: readonly ApplicationRow[] = [];
+  private previousOptionsKey = "";
+
+  readonly freeze = (): void => {
+    this.lastInteractionAt = performance.now();
+  };
+
+  get isFrozen(): boolean {
+    return performance.now() - this.lastInteractionAt < FREEZE_MS;
+  }
+
+  /**
+   * Returns `rows` in their previous order while the order is frozen. `optionsKey` identifies the user's options, such
+   * as the filter. A change of those options applies the new order at once.
+   */
+  apply(rows: readonly ApplicationRow[], optionsKey: string): readonly ApplicationRow[] {
+    const keepsOrder = this.isFrozen && optionsKey === this.previousOptionsKey;
+    const orderedRows = keepsOrder ? keepRowOrder(rows, this.previousRows) : rows;
+    this.previousRows = orderedRows;
+    this.previousOptionsKey = optionsKey;
+    return orderedRows;
+  }
+}
+
+interface RowOptions {
+  /** The names of all applications. A long name is truncated so that the part that differs from these stays visible. */
+  allNames: readonly string[];
+  /** Whether past leaders are known. If so, a row has a leader bar, which shows who led the application when. */
+  hasLeaderHistory: boolean;
+  /** The number of hours that each leader bar covers. */
+  leaderBarHours: number;
+  onToggleLayout: (layout: string) => void;
+}
+
+/** Renders the rows of the list of applications. The protocol calls an application a `Group`. */
+export class RowRenderer {
+  constructor(
+    private readonly view: ViewState,
+    private readonly options: RowOptions,
+  ) {}
+
+  render(row: ApplicationRow, tabIndex: number): TemplateResult {
+    if (row.type === "application") return html`<li>${this.renderApplication(row.group, tabIndex)}</li>`;
+    if (row.type === "layout") return html`<li>${this.renderLayoutToggle(row, tabIndex)}</li>`;
+    return html`<li class="application-removed">${renderTruncatedName(row.name)} was removed.</li>`;
+  }
+
+  private renderApplication(group: Group, tabIndex: number): TemplateResult {
+    const { view } = this;
+    const { allNames, leaderBarHours } = this.options;
+    const { path, members, missing = [] } = group;
+    const leader = members.find((member) => member.path === group.leader);
+    // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
+    const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";
+    const history = view.groups?.leader_history?.[path] ?? [];
+    const hasLeaderBar = this.options.hasLeaderHistory && (history.length > 0 || Boolean(group.leader));
+    // A group has no `kind` if Zooscope does not recognize its znodes. Its row invites the user to declare what it is.
+    return html`<a
+      class="application-row"
+      data-state=${getApplicationState(group)}
+      href=${clusterUrl(`/?group=${encodeURIComponent(path)}`)}
+      tabindex=${tabIndex}
+      aria-current=${view.group === path ? "true" : nothing}
+      @click=${onPlainClick(() => this.view.dispatch({ type: "open-group", path }))}
+    >
+      ${renderState(view, group)}
+      <span class="application-name" data-tooltip=${escapeInvisible(path)}>
+        <b>${renderTruncatedName(getApplicationName(group), allNames)}</b> <small>${formatLayout(group)}</small>
+      </span>
+      <span class="application-leader ${leader ? "has-leader" : ""}" data-label="Leader"
+        ><span class="visually-hidden">Leader: </span>${leader ? renderTruncatedName(getMemberName(leader)) : "–"}</span
+      >
+      <span class="application-size" data-label="Members"
+        ><span class="visually-hidden">Members: </span>${formatCount(members.length)}${expectedCount}</span
+      >
+      <span class="application-message">
+        ${renderProblemsOrStatus(group)} ${group.kind ? nothing : html`<u>Declare application</u>`}
+      </span>
+      ${hasLeaderBar ? renderLeaderBar(history, view.now, leaderBarHours) : nothing}
+    </a>`;
+  }
+
+  /** Renders the row that expands or collapses applications of one layout (a type of application, such as Kafka). */
+  private renderLayoutToggle(row: Extract<ApplicationRow, { type: "layout" }>, tabIndex: number): TemplateResult {
+    const { name, groups, isExpanded } = row;
+    const toggle = () => this.options.onToggleLayout(name);
+    const memberCount = groups.reduce((sum, { members }) => sum + members.length, 0);
+    // While the connection is down, the states are outdated, so the row does not claim that they are healthy.
+    const areAllHealthy = areStatesCurrent(this.view) && groups.every((group) => group.state === "healthy");
+    return html`<button class="application-row" tabindex=${tabIndex} aria-expanded=${isExpanded} @click=${toggle}>
+      ${icon(isExpanded ? "i-down" : "i-right")}
+      <span class="application-name">
+        <b>${escapeInvisible(name) || "Unrecognized layouts"}</b> <small>${formatCount(groups.length)} instances</small>
+      </span>
+      <span class="application-leader"></span>
+      <span class="application-size" data-label="Members"
+        ><span class="visually-hidden">Members: </span>${formatCount(memberCount)}</span
+      >
+      <span class="application-message">${areAllHealthy ? "All are healthy." : nothing}</span>
+    </button>`;
+  }
 }

@@ -9,8 +9,8 @@ import { escapeInvisible } from "../../format/names";
 import { formatBytes, formatCount } from "../../format/numbers";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { onPlainClick } from "../../ui/on_plain_click";
-import { renderStateIcon } from "./application_status";
+import { onPlainClick } from "../../ui/links";
+import { renderStateIcon } from "./application";
 import "./row_table.css";
 
 export const STATUS_COLUMN: TableColumn = { id: "status", title: "Status" };

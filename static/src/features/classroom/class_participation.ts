@@ -1,6 +1,6 @@
 import type { ApiClient, Outcome } from "../../api/client";
-import { fetchInviteUrl } from "../../api/invite_url";
 import type { Participation } from "../../live/view";
+import { fetchInviteUrl } from "../../ui/invite";
 
 /**
  * The current user's part in the classroom, where students join an election from their phones and answer questions.

@@ -1,8 +1,7 @@
 // In the classroom, the lecturer can present their view of the dashboard, and students' browsers can follow it.
 import { html, nothing, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
-import type { Command } from "../../live/command";
-import type { ViewState } from "../../live/view";
+import type { Command, ViewState } from "../../live/view";
 import "./follow_bar.css";
 
 /**

@@ -1,7 +1,6 @@
-import type { Outcome } from "../../api/client";
+import type { ApiPath, Outcome } from "../../api/client";
 import type { PhoneResponse, VoteRequest } from "../../api/endpoints";
-import type { ApiPath } from "../../api/types";
-import type { Classroom, Phone, ErrorInfo } from "../../live/protocol";
+import type { Classroom, ErrorInfo, Phone } from "../../live/protocol";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;

@@ -1,8 +1,8 @@
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { Dialog } from "../../ui/dialog";
+import { FormController } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
-import { FormController } from "../../ui/form_controller";
 
 const OPTION_LETTERS = ["a", "b", "c", "d"];
 const OPTIONS_HINT = "Two options are enough. You mark the correct one after the vote.";

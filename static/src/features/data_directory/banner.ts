@@ -1,12 +1,48 @@
-import { html, nothing } from "lit";
+// Summarizes a data directory: a server's snapshots and transaction logs, viewed in place of a live cluster.
+import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { escapeInvisible } from "../../format/names";
 import { formatZxid, pluralize } from "../../format/numbers";
 import { formatTimestamp } from "../../format/times";
-import type { DataDirectory } from "../../live/protocol";
+import type { DataDirectory, ErrorInfo } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
-import { listProblems } from "./summary";
 import "./data_directory.css";
+
+/** Returns the error that stopped the loading, if any, followed by the damage and the gaps found in the files. */
+function listProblems({ status }: ViewState): ErrorInfo[] {
+  return [...(status?.problem ? [status.problem] : []), ...(status?.data_directory?.problems ?? [])];
+}
+
+/** Renders the directory's path, size and problems. On the overview, this replaces the summary of recent events. */
+export function renderDataDirectorySummary(
+  view: ViewState,
+  { path = "a data directory" }: DataDirectory,
+): TemplateResult {
+  const znodeCount = view.status?.znodes;
+  const problems = listProblems(view).map(
+    ({ message, hint }) =>
+      html`<li>
+        ${icon("i-warn")}
+        <p><b>${escapeInvisible(message)}</b> ${hint}</p>
+      </li>`,
+  );
+  return html`<div class="directory-summary">
+    <h2>${znodeCount ? `${pluralize(znodeCount, "znode")} in ` : nothing}${escapeInvisible(path)}</h2>
+    <p>
+      Read from snapshots and transaction logs, not from a server. Ages and time ranges count back from the last
+      transaction.
+    </p>
+    ${
+      problems.length
+        ? html`<ul aria-label="Problems">
+            ${problems}
+          </ul>`
+        : nothing
+    }
+  </div>`;
+}
 
 /**
  * The banner on every page when Zooscope shows a ZooKeeper data directory instead of a live cluster. It says how recent

@@ -1,2 +1,1 @@
-export { DataDirectoryBanner } from "./banner";
-export { renderDataDirectorySummary } from "./summary";
+export { DataDirectoryBanner, renderDataDirectorySummary } from "./banner";

@@ -13,10 +13,9 @@ import {
   lineNumbers,
 } from "@codemirror/view";
 import { editorTheme } from "./editor_theme";
-import { hexColumns } from "./hex_columns";
-import { languageSupport, newlineSeparator } from "./language_support";
-import type { Syntax, SyntaxIssue } from "./syntax";
-import { findSyntaxIssues } from "./syntax_issues";
+import { hexColumns } from "./hex";
+import { languageSupport, newlineSeparator, type Syntax, type SyntaxIssue } from "./syntax";
+import { findSyntaxIssues } from "./syntax_tools";
 
 const LINT_DELAY_MS = 350;
 

@@ -1,6 +1,6 @@
+import type { ReactiveControllerHost } from "lit";
 import { CodeEditor, type LocatedIssue } from "./code_editor";
-import { convertSyntax, type EditableValue } from "./editable_value";
-import type { OpenedValue } from "./open_value";
+import { convertSyntax, type EditableValue, type OpenedValue } from "./editable_value";
 import type { Syntax } from "./syntax";
 import type { TextLayout } from "./text_layout";
 
@@ -122,4 +122,11 @@ function hasSameContent(a: EditableValue, b: EditableValue): boolean {
     a.layout?.savesOnOneLine === b.layout?.savesOnOneLine &&
     a.layout?.originalLine === b.layout?.originalLine
   );
+}
+
+/** Renders the dialog and then focuses the code editor, which may be hidden until that render. */
+export async function renderAndFocus(host: ReactiveControllerHost, buffer: EditBuffer): Promise<void> {
+  host.requestUpdate();
+  await host.updateComplete;
+  buffer.codeEditor?.focus();
 }

@@ -2,9 +2,15 @@ import type { ApiClient, Outcome } from "../../api/client";
 import type { Changed } from "../../api/endpoints";
 import type { AclEntry } from "../../format/acl";
 import type { ErrorInfo, Znode } from "../../live/protocol";
-import { readForEditing } from "./read_for_editing";
-import { isLaterZxid, type VersionedData, wasRecreated } from "./versioned_data";
-import { parseWriteResult, recreateZnode, writeData } from "./write_requests";
+import {
+  isLaterZxid,
+  parseWriteResult,
+  readForEditing,
+  recreateZnode,
+  type VersionedData,
+  wasRecreated,
+  writeData,
+} from "./requests";
 
 /** The result of reading the znode. If it is "unreadable", `EditSession.problem` has the reason. */
 type FetchResult = VersionedData | "deleted" | "unreadable";

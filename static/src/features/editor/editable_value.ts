@@ -1,8 +1,21 @@
-// The text in the editor, and its conversion to bytes or to another syntax.
-import type { EncodingLayer } from "./encodings";
+// Converts between a znode's data and the text in the editor.
+import type { ApiClient } from "../../api/client";
+import { AUTO_DECODER, type DecodedData, parseDecodedData } from "../../api/decoded_data";
+import type { EncodeRequest } from "../../api/endpoints";
+import { fromBase64, toBase64 } from "../../format/bytes";
+import { capitalize } from "../../format/text";
+import { getPreferredDecoder } from "../../ui/decoder_preferences";
+import { type CharsetEncoder, describeEncodings, EncodeError, type EncodingLayer, removeEncodings } from "./encodings";
 import { formatHexLines, parseHexLines } from "./hex";
-import type { Syntax } from "./syntax";
-import { decodeText, encodeText, expandSingleLineJson, type TextLayout, toStoredText } from "./text_layout";
+import { type Syntax, SYNTAXES } from "./syntax";
+import {
+  decodeText,
+  encodeText,
+  expandSingleLineJson,
+  isPrintable,
+  type TextLayout,
+  toStoredText,
+} from "./text_layout";
 
 export interface EditableValue {
   text: string;
@@ -58,4 +71,109 @@ function toStoredForm(value: ValueText): TextLayout | null {
   const storedText = toStoredText(text, layout) ?? text;
   // The text is now in its stored form, so saving must not join it again.
   return { ...layout, text: storedText, savesOnOneLine: false, originalLine: "" };
+}
+
+export interface OpenedValue extends EditableValue {
+  /** If the editor cannot show the decoded form that the Data tab shows, this explains why. Otherwise it is "". */
+  notice: string;
+}
+
+/** The decoders that only format or classify text, so that the underlying text can be edited directly. */
+const TEXT_DECODERS = new Set(["json", "xml", "yaml", "properties", "text", "url", "number"]);
+
+/**
+ * Converts a znode's data to the most readable text that can be converted back to bytes.
+ *
+ * `decoded` lists the layers of the data from the outside in, such as base64, gzip and JSON. The last layer is the
+ * format of the content, and the others are encodings.
+ */
+export async function openValue(
+  data: Uint8Array,
+  decoded: DecodedData | null,
+  encodeCharset: CharsetEncoder,
+): Promise<OpenedValue> {
+  const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
+  const formatLayer = decoded?.layers.at(-1);
+  const content = await removeEncodings(data, encodingLayers, encodeCharset);
+  if (!content) {
+    // The editor could not apply one of the encodings again when saving.
+    const notice = encodedNotice(encodingLayers, "Zooscope cannot reproduce that encoding exactly");
+    return openAsPlainText(data, notice) ?? openAsHex(data, notice);
+  }
+
+  // The content of an encoded binary format is never edited as text, even if it happens to be printable.
+  const isEncodedBinaryFormat = encodingLayers.length > 0 && formatLayer && !TEXT_DECODERS.has(formatLayer.name);
+  const contentText = isEncodedBinaryFormat ? null : decodePrintableText(content.bytes);
+  if (!contentText) {
+    // The data may still be text in its encoded form, such as base64.
+    const encodedText = openAsPlainText(data, encodedNotice(encodingLayers, "Its content is binary"));
+    return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
+  }
+
+  const syntax = detectSyntax(formatLayer?.name, decoded?.language);
+  const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
+  const notice = readOnlyNotice(formatLayer, "the raw text");
+  return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
+}
+
+/** Opens the data as it is stored, without removing encodings. Returns null unless it is printable text. */
+function openAsPlainText(data: Uint8Array, notice: string): OpenedValue | null {
+  const layout = decodePrintableText(data);
+  return layout && { text: layout.text, syntax: "text", layout, encodings: [], notice };
+}
+
+function openAsHex(data: Uint8Array, notice: string): OpenedValue {
+  return { text: formatHexLines(data), syntax: "hex", layout: null, encodings: [], notice };
+}
+
+/** Returns the text with its line ending and byte order mark, or null unless `bytes` are printable UTF-8. */
+function decodePrintableText(bytes: Uint8Array): TextLayout | null {
+  const layout = decodeText(bytes);
+  return layout && isPrintable(layout) ? layout : null;
+}
+
+function detectSyntax(formatName: string | undefined, language: string | undefined): Syntax {
+  // `language` describes the decoded form, but a URL is edited in its original form.
+  if (formatName === "url") return "text";
+  return SYNTAXES.find((syntax) => syntax === language) ?? "text";
+}
+
+/**
+ * Explains that a format's decoded form cannot be edited. Returns "" for text formats and for "raw", the plain hex
+ * dump, because the editor shows those as the Data tab does.
+ */
+function readOnlyNotice(layer: DecodedData["layers"][number] | undefined, editedForm: string): string {
+  if (!layer || layer.name === "raw" || TEXT_DECODERS.has(layer.name)) return "";
+  return `${capitalize(layer.label)} is read-only in decoded form. You are editing ${editedForm}.`;
+}
+
+function encodedNotice(layers: DecodedData["layers"], reason: string): string {
+  if (!layers.length) return "";
+  return `The data is encoded as ${describeEncodings(layers)}. ${reason}, so you are editing the encoded data.`;
+}
+
+/** Opens data for editing, with the decoder that the user has chosen for `path`. */
+export async function loadValue(api: ApiClient, path: string, data: Uint8Array): Promise<OpenedValue> {
+  return openValue(data, await decode(api, path, data), (text, decoder) => encodeCharset(api, text, decoder));
+}
+
+/** Decodes `data` on the server. Returns null if the request fails or the chosen decoder does not match the data. */
+async function decode(api: ApiClient, path: string, data: Uint8Array): Promise<DecodedData | null> {
+  const decoder = getPreferredDecoder(path);
+  const { ok, value } = await api.request("POST", "/api/decode", {
+    body: { data: { encoding: "base64", value: toBase64(data) }, path, as: decoder },
+  });
+  const decoded = ok ? parseDecodedData(value) : null;
+  // If the chosen decoder does not match the data, the server responds with the "raw" decoder instead of an error.
+  const fellBackToRaw = decoded?.decoder === "raw" && decoder !== AUTO_DECODER && decoder !== "raw";
+  return fellBackToRaw ? null : decoded;
+}
+
+/** Converts text to bytes on the server, because browsers can encode only UTF-8. `decoder` identifies the charset. */
+async function encodeCharset(api: ApiClient, text: string, decoder: string): Promise<Uint8Array> {
+  const { ok, value, problem } = await api.request("POST", "/api/encode", {
+    body: { text, as: decoder as EncodeRequest["as"] },
+  });
+  if (!ok) throw new EncodeError(problem ? `${problem.message} ${problem.hint}` : "Zooscope did not respond.");
+  return fromBase64(value.data);
 }

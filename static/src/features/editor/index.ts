@@ -3,7 +3,7 @@ import { truncateName } from "../../format/truncated_names";
 import type { Services } from "../../ui/services";
 import { EditorDialog } from "./editor_dialog";
 
-export { renderSideBySideDiff } from "./side_by_side";
+export { renderSideBySideDiff } from "./diff_view";
 
 /**
  * Opens the editor. To revert the znode, pass an earlier value as `earlierData`.

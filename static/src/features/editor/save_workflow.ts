@@ -1,10 +1,9 @@
-import { type EditableValue, toContentBytes } from "./editable_value";
+import { renderAndFocus } from "./edit_buffer";
+import { type EditableValue, loadValue, toContentBytes } from "./editable_value";
 import type { EditorContext } from "./editor_context";
 import { applyEncodings, EncodeError } from "./encodings";
-import { loadValue } from "./load_value";
-import { renderAndFocus } from "./render_and_focus";
+import type { VersionedData } from "./requests";
 import { createReview, type Review } from "./review";
-import type { VersionedData } from "./versioned_data";
 
 /**
  * Saves the editor's text in two steps: `startReview` shows a diff, and `confirmSave` writes exactly what it showed.

@@ -1,6 +1,6 @@
 // Converts between UTF-8 bytes and editable text, so that the parts that were not edited keep their exact bytes.
-import { formatJson } from "../../format/json";
-import { compactJson } from "./compact_json";
+import { formatJson } from "../../format/content";
+import { compactJson } from "./json";
 
 const BOM = "\ufeff";
 

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
 import { overviewHooks } from "../overview";
 import { renderConfiguration } from "./configuration_table";

@@ -5,7 +5,7 @@ import { capitalize } from "../../format/text";
 import type { Ensemble, MissingMetrics, Server, ServerDetail } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
 import "../health";
 import {

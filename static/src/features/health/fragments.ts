@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { formatCount } from "../../format/numbers";
-import "../../ui/copy_button";
+import "../../ui/clipboard";
 
 interface SectionOptions {
   count?: number;

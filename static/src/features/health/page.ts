@@ -5,7 +5,7 @@ import { renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { Health } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import { overviewHooks } from "../overview";

@@ -8,7 +8,7 @@ import { formatPointInTime } from "../../format/times";
 import type { Measurement, Problem, Silence } from "../../live/protocol";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { openTarget, renderLink } from "../../ui/links";
 import { renderAcceptButton } from "../overview";
 import { renderSnippet } from "./fragments";

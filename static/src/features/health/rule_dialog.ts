@@ -5,9 +5,8 @@ import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { note } from "../../ui/form";
+import { FormController, note } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
-import { FormController } from "../../ui/form_controller";
 import "./rules.css";
 
 type RuleKind = AlertRule["kind"];

@@ -3,8 +3,8 @@ import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import type { Problem } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
+import { FormController } from "../../ui/form";
 import { selectField, textField } from "../../ui/form_fields";
-import { FormController } from "../../ui/form_controller";
 
 const HOUR_SECONDS = 3_600;
 const DAY_SECONDS = 24 * HOUR_SECONDS;

@@ -1,18 +1,108 @@
+// Renders recorded changes. Their undo buttons act on the live cluster, even while the page shows a past state.
 import { html, nothing, type TemplateResult } from "lit";
 import type { RecordedChange } from "../../api/endpoints";
 import { aclsEqual, OPEN_ACL } from "../../format/acl";
-import { splitLines } from "../../format/lines";
-import { MISSING_VALUE_MESSAGES } from "../../format/missing_value";
-import { renderTextRun, renderZnodePath } from "../../format/names";
-import { formatCount, pluralize } from "../../format/numbers";
-import { formatPointInTime } from "../../format/times";
+import { fromBase64 } from "../../format/bytes";
+import { splitLines } from "../../format/content";
+import { escapeInvisible, renderEscaped, renderTextRun, renderZnodePath } from "../../format/names";
+import { formatCount, formatZxid, pluralize } from "../../format/numbers";
+import { formatPointInTime, formatTimestamp } from "../../format/times";
+import { MISSING_VALUE_MESSAGES } from "../../format/znode_labels";
+import type { Znode } from "../../live/protocol";
+import { znodeTopic } from "../../live/topics";
+import type { ViewState } from "../../live/view";
+import { formatChangeTime, timeTravelLink } from "../../playback/point_in_time";
 import { aclList } from "../../ui/acl_list";
-import { renderChangeAuthor, UNKNOWN_AUTHOR } from "./change_author";
-import { renderChangeTime, renderChangeTimeRange } from "./change_time";
+import type { AppComponent } from "../../ui/app_component";
 import type { HistoryController } from "./history_controller";
-import { groupDeletions, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
-import type { DiffLine } from "./line_diff";
-import { type HistoryHost, renderRestoreButton, renderRevertButton } from "./undo_buttons";
+import { type DiffLine, groupDeletions, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
+
+export const UNKNOWN_AUTHOR = "The author is unknown.";
+
+/** Renders the user, process or session that made a change. Returns null if none is known. */
+export function renderChangeAuthor(
+  host: AppComponent,
+  { author, session, client }: RecordedChange,
+): TemplateResult | null {
+  const name = author ? html`<b>${renderEscaped(author)}</b>` : null;
+  // All users of Zooscope share its ZooKeeper session, so that session's ID is not worth showing.
+  const isZooscopeSession = session === host.view.status?.session;
+  if (name && isZooscopeSession) return html`${name}, via Zooscope`;
+  if (!session) return name;
+  const showSession = () => host.services.navigation.showSession({ id: session, showWrites: true });
+  // prettier-ignore
+  const link = html`<button type="button" class="link" data-tooltip="View session activity" @click=${showSession}
+    >session ${session}</button>`;
+  return html`${name ? html`${name}, ` : nothing}${link} from ${escapeInvisible(client) || "an unknown address"}`;
+}
+
+/** Renders the time of a change as a link that shows the page as it was at that time. */
+function renderChangeTime(view: ViewState, change: RecordedChange): TemplateResult {
+  const tooltip = `${formatTimestamp(change.at)}, zxid ${formatZxid(change.zxid)}`;
+  const link = timeTravelLink(view, change.at, formatChangeTime(change, view.serverNow), {
+    exact: true,
+    tooltip: `Time travel to ${tooltip}`,
+  });
+  // If `certain` is false, the zxid is only an upper bound, so it is omitted.
+  const zxid = showsZxids(view) && change.certain ? `zxid ${formatZxid(change.zxid)}, ` : nothing;
+  return html`<time datetime=${new Date(change.at).toISOString()} data-tooltip=${tooltip}>${zxid}${link}</time>`;
+}
+
+/** Renders "OLDEST to NEWEST", or one time if both look the same. */
+function renderChangeTimeRange(view: ViewState, oldest: RecordedChange, newest: RecordedChange): TemplateResult {
+  const { serverNow } = view;
+  const looksSame = !showsZxids(view) && formatChangeTime(oldest, serverNow) === formatChangeTime(newest, serverNow);
+  return html`${looksSame ? nothing : html`${renderChangeTime(view, oldest)} to `}${renderChangeTime(view, newest)}`;
+}
+
+/**
+ * Times include their zxid if Zooscope shows a ZooKeeper data directory instead of a live cluster, because the command
+ * `zooscope datadir recover` takes a zxid as its argument.
+ */
+function showsZxids(view: ViewState): boolean {
+  return Boolean(view.status?.data_directory);
+}
+
+/** A component that shows the history of one znode. */
+interface HistoryHost extends AppComponent {
+  path: string;
+  /** The last known state of the znode, which is kept after its deletion. */
+  znode: Znode | null;
+  /** When the page saw the znode being deleted, or null. */
+  deletedAtMs: number | null;
+}
+
+/** Renders a button that opens the editor with the value of an earlier write. */
+function renderRevertButton(host: HistoryHost, change: RecordedChange): TemplateResult | typeof nothing {
+  const { editor, permissions } = host.services;
+  const znode = getLiveZnode(host);
+  // The write's value must be available (no `missing_reason`), and it must not be the znode's latest write.
+  const isRevertible = isDataWrite(change) && !change.missing_reason && change.zxid !== znode?.stat?.mzxid;
+  // A standalone HTML export of the dashboard does not include the editor.
+  const hasEditor = editor.open !== null;
+  if (!isRevertible || !znode?.exists || !hasEditor || !permissions.paths.allows("znode.set", host.path))
+    return nothing;
+  return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
+}
+
+/** Renders a button that opens the restore dialog. Ephemeral znodes cannot be restored, so they get none. */
+export function renderRestoreButton(host: HistoryHost, deletion: RecordedChange): TemplateResult | typeof nothing {
+  const restore = host.services.znodeActions.getRestoreAction(host.path, deletion.id);
+  if (!restore || getLiveZnode(host)?.exists || host.znode?.kind === "ephemeral") return nothing;
+  return renderButton(host, "Restore", restore);
+}
+
+/** Returns the znode's current state. During playback, the host's `znode` is a past state, so the store is asked. */
+function getLiveZnode({ view, path, znode, deletedAtMs }: HistoryHost): Znode | null {
+  if (view.playback) return view.store.latest(znodeTopic(path));
+  return deletedAtMs === null ? znode : null;
+}
+
+function renderButton({ view }: HistoryHost, verb: string, onClick: () => void): TemplateResult {
+  return html`<button type="button" class="btn-quiet" ?disabled=${view.connection.stale} @click=${onClick}>
+    ${verb}${view.playback ? " on the live cluster" : ""}…
+  </button>`;
+}
 
 const COLLAPSED_LINE_COUNT = 12;
 

@@ -1,2 +1,1 @@
-import "./deletion_notice";
 import "./history_tab";

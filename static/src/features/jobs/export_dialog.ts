@@ -8,10 +8,9 @@ import { formatStaleLabel } from "../../live/staleness";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, note, pathHeading } from "../../ui/form";
 import { checkbox, type Choice, radioGroup } from "../../ui/form_fields";
-import { HiddenAclCheck } from "../../ui/hidden_acl_check";
 import { icon } from "../../ui/icons";
-import { SubtreeCounter } from "../../ui/subtree_counter";
-import { MAX_ZIP_ZNODES, OMITTED_FILE } from "./zip_limits";
+import { HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
+import { MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
 import "./jobs.css";
 
 const ACL_WARNING = "ACLs can contain password digests. Store the file securely.";

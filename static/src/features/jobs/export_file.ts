@@ -2,6 +2,16 @@
 import type { AclEntry } from "../../format/acl";
 import { isUnder, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 
+// The limits for zip downloads and uploads. They must match dashboard/jobs/zip_format.py, which enforces them.
+export const MAX_ZIP_ZNODES = 50_000;
+export const MAX_ZIP_EXPANDED_BYTES = 100_000_000;
+
+/**
+ * The name of a file in a downloaded zip that lists the omitted znodes. When the zip is uploaded again, those znodes
+ * are not deleted for being absent.
+ */
+export const OMITTED_FILE = ".zooscope-omitted.txt";
+
 /** Where and when an export was made, as far as its file says. */
 export interface ExportOrigin {
   /**
@@ -16,7 +26,7 @@ export interface ExportOrigin {
   exportedAtMs: number | null;
 }
 
-export interface ExportedZnode {
+interface ExportedZnode {
   text?: string;
   base64?: string;
   unreadable?: boolean;

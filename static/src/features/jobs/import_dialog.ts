@@ -1,15 +1,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { truncateName } from "../../format/truncated_names";
 import { formatPointInTime } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { fileField } from "../../ui/form_fields";
-import { DestinationField } from "./destination_field";
-import { DryRunForm } from "./dry_run_form";
+import { DestinationField, DryRunForm, WriteOptions } from "./dry_run_form";
 import { type ExportOrigin, readExportOrigin, suggestDestination } from "./export_file";
-import { WriteOptions } from "./write_options";
 
 /** Imports an export file. It always starts with a dry run. */
 @customElement("zs-import-dialog")

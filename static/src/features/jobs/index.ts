@@ -1,6 +1,5 @@
 // Jobs are long-running operations on a subtree, such as a copy or an import, that run in the background.
 import "./job_tray";
-import "./job_tray_button";
 
 export { BackupController } from "./backup_controller";
 export { DiffDialog } from "./diff_dialog";

@@ -9,10 +9,16 @@ import { truncateName } from "../../format/truncated_names";
 import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, messageDialog, pathHeading, problemNote } from "../../ui/form";
-import { renderCounterWarning } from "./counter_warning";
-import { renderJobProgress, renderJobStatus } from "./job_progress";
 import "./job_report";
-import { isRename, jobTitle, jobVerb, writtenRoot } from "./job_summary";
+import {
+  isRename,
+  jobTitle,
+  jobVerb,
+  renderCounterWarning,
+  renderJobProgress,
+  renderJobStatus,
+  writtenRoot,
+} from "./job_summary";
 
 /** A button that is offered once a job has ended. */
 export interface FollowUp {

@@ -1,3 +1,4 @@
+// The report of a job. Each difference in it says how one znode differs, or what the job does to it.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
@@ -5,15 +6,124 @@ import type { Difference, Job, Report } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
 import { renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
+import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
-import { resolveDifferencePath, resolvePath } from "./difference_path";
-import { buildDifferenceTree, type DifferenceRow } from "./difference_tree";
-import { DIFFERENCE_STATUSES, formatDifferenceDetails, formatDifferenceStatus } from "./differences";
+import { resolveDifferencePath, resolvePath } from "./comparison";
 import { isDryRun, isZipUpload, wasApplied } from "./job_summary";
 import "./value_diff";
-import type { WriteNotice } from "./overwrite_znode";
+import type { WriteNotice } from "./value_diff";
 import "./job_report.css";
+
+interface DifferenceRow {
+  /** Null for a row that only groups several differences under their parent. */
+  difference: Difference | null;
+  path: string;
+  depth: number;
+  /** The path relative to the parent row. */
+  name: string;
+}
+
+/**
+ * Arranges differences as a tree. They must be sorted by path segment, so that parents come first.
+ *
+ * For example, "a/x", "a/y" and "b/z" become a grouping row "a" with the rows "x" and "y" below it, and a row "b/z".
+ */
+export function buildDifferenceTree(differences: readonly Difference[]): DifferenceRow[] {
+  const rows: DifferenceRow[] = [];
+  // A stack with the paths of the last row and of the rows that it is nested in, outermost first.
+  const ancestors: string[] = [];
+  const addRow = (difference: Difference | null, path: string): void => {
+    const enclosingPath = ancestors.at(-1);
+    const name = enclosingPath ? path.slice(enclosingPath.length + "/".length) : path;
+    rows.push({ difference, path, depth: ancestors.length, name });
+    ancestors.push(path);
+  };
+  for (const [index, difference] of differences.entries()) {
+    const { path } = difference;
+    // Keep only the ancestors of this path. The new row is nested in the last of them.
+    while (ancestors.length && !isDescendant(path, ancestors.at(-1)!)) ancestors.pop();
+    const parent = getRelativeParent(path);
+    const isTopLevel = parent === "";
+    const hasParentRow = ancestors.at(-1) === parent;
+    const nextPath = differences[index + 1]?.path;
+    const needsGroupingRow =
+      !isTopLevel && !hasParentRow && nextPath !== undefined && isAtOrUnderSibling(nextPath, path);
+    if (needsGroupingRow) addRow(null, parent);
+    addRow(difference, path);
+  }
+  return rows;
+}
+
+/** If `path` is "a/x", this is true for "a/y" and "a/y/1", and false for "a/x/1" and "b". */
+function isAtOrUnderSibling(otherPath: string, path: string): boolean {
+  return isDescendant(otherPath, getRelativeParent(path)) && !isDescendant(otherPath, path);
+}
+
+/** Returns "a" for "a/b". The parent of "a" is the root of the subtree, whose relative path is "". */
+function getRelativeParent(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf("/")));
+}
+
+function isDescendant(path: string, ancestor: string): boolean {
+  return path !== ancestor && (ancestor === "" || path.startsWith(`${ancestor}/`));
+}
+
+/**
+ * The statuses that a difference can have, in display order. `appliedLabel` replaces `label` once the change has been
+ * made.
+ */
+const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; appliedLabel?: string }> = {
+  conflict: { sign: "!", label: "in conflict" },
+  "no-acl": { sign: "!", label: "with hidden ACL digests" },
+  refused: { sign: "!", label: "rejected" },
+  differs: { sign: "≠", label: "differ" },
+  unreadable: { sign: "?", label: "unreadable" },
+  "only-left": { sign: "−", label: "only on the left" },
+  "only-right": { sign: "+", label: "only on the right" },
+  create: { sign: "+", label: "to create", appliedLabel: "created" },
+  overwrite: { sign: "~", label: "to overwrite", appliedLabel: "overwritten" },
+  delete: { sign: "−", label: "to delete", appliedLabel: "deleted" },
+  changed: { sign: "~", label: "changed" },
+  created: { sign: "+", label: "created" },
+  deleted: { sign: "−", label: "deleted" },
+  moved: { sign: "→", label: "moved" },
+  keep: { sign: "=", label: "kept" },
+  skip: { sign: "·", label: "skipped" },
+  same: { sign: "=", label: "identical" },
+};
+
+/** Labels the entries of `Difference.differs`, which say what differs or why a znode was skipped. */
+const DETAIL_LABELS: Record<string, string> = {
+  data: "data",
+  acl: "ACL",
+  kind: "type",
+  unreadable: "unreadable",
+  secret: "password digest unknown",
+  withheld: "no permission to copy the digest",
+  digests: "password digest not compared",
+  written: "written, value not recorded",
+  ...MISSING_VALUE_LABELS,
+  // The reasons why a move skips a znode.
+  differs: "exists with different content",
+  ephemeral: "is ephemeral",
+  below: "parent was skipped",
+  changed: "changed in the meantime",
+  // The reasons why a filtered delete or an upload does not delete a znode.
+  children: "has children",
+  "dot-file": "dot file",
+  "unsafe-name": "not a valid file name",
+  omitted: "omitted from the download",
+};
+
+export function formatDifferenceStatus(status: string, isApplied: boolean): string {
+  const { label = status, appliedLabel = label } = DIFFERENCE_STATUSES[status] ?? {};
+  return isApplied ? appliedLabel : label;
+}
+
+function formatDifferenceDetails({ differs = [] }: Difference): string {
+  return differs.map((detail) => DETAIL_LABELS[detail] ?? detail).join(", ");
+}
 
 const INITIAL_ROW_COUNT = 100;
 const MAX_WRITE_NOTICES = 4;

@@ -1,6 +1,5 @@
-import type { ApiClient, Outcome } from "../../api/client";
+import type { ApiClient, ApiPath, Outcome, RequestOf } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
-import type { ApiPath, RequestOf } from "../../api/types";
 import type { ErrorInfo } from "../../live/protocol";
 import type { DialogManager } from "../../ui/dialog_manager";
 import { Observable } from "../../ui/observable";

@@ -1,7 +1,13 @@
-// Describes a background job, such as copying a subtree, based on its kind and parameters.
-import type { Job } from "../../api/endpoints";
-import { truncateName } from "../../format/truncated_names";
+// Describes a job: its title, its progress, and the warnings about its result.
+import { html, nothing, type TemplateResult } from "lit";
+import type { CounterReset, Job, Report } from "../../api/endpoints";
+import { escapeInvisible } from "../../format/names";
+import { formatCount } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
+import { truncateName } from "../../format/truncated_names";
+import { note } from "../../ui/form";
+import { styles } from "../../ui/styles_directive";
+import "./jobs.css";
 
 const VERBS: Record<string, string> = {
   "subtree.delete": "Delete",
@@ -61,4 +67,76 @@ export function writtenRoot(job: Job): string | null {
   if (job.kind === "subtree.import") return job.path;
   const { to } = job.parameters;
   return (job.kind === "subtree.copy" || job.kind === "subtree.move") && typeof to === "string" ? to : null;
+}
+
+const STATE_LABELS: Record<Job["state"], string> = {
+  running: "Running.",
+  done: "Done.",
+  failed: "Failed.",
+  canceled: "Stopped.",
+  unknown: "Outcome unknown.",
+};
+
+const INDETERMINATE_BAR_WIDTH = "30%";
+
+/**
+ * Renders a progress bar, which is indeterminate while the total is unknown. After the job has ended, the bar remains
+ * only to show how much of a known total was applied.
+ */
+export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
+  const processedCount = job.done;
+  const total = job.total ?? 0;
+  const hasTotal = total > 0;
+  const hasAppliedChanges = hasTotal && processedCount !== 0 && !isDryRun(job);
+  const showsBar = job.state === "running" || hasAppliedChanges;
+  if (!showsBar) return nothing;
+  const width = hasTotal ? `${(Math.min(1, processedCount / total) * 100).toFixed(2)}%` : INDETERMINATE_BAR_WIDTH;
+  return html`<div
+    class="job-bar"
+    role="progressbar"
+    aria-label=${jobTitle(job)}
+    aria-valuemin="0"
+    aria-valuemax=${hasTotal ? total : nothing}
+    aria-valuenow=${hasTotal ? processedCount : nothing}
+    data-state=${job.state}
+    data-has-total=${hasTotal}
+  >
+    <i style=${styles({ width })}></i>
+  </div>`;
+}
+
+/** Renders the job's state and message. With `announce`, screen readers read out each change. */
+export function renderJobStatus(job: Job, { announce = false } = {}): TemplateResult {
+  const label = job.state === "running" && job.canceling ? "Stopping…" : STATE_LABELS[job.state];
+  return html`<p class="job-status" aria-live=${announce ? "polite" : nothing} data-state=${job.state}>
+    <b>${label}</b> ${job.message}
+  </p>`;
+}
+
+/**
+ * Warns that a job, such as a copy, cannot preserve the counters with which some parent znodes number their sequential
+ * children.
+ *
+ * Pass `headline: false` if the warning follows the job's status message, which already says that counters are reset.
+ */
+export function renderCounterWarning(
+  report: Report | null | undefined,
+  { headline = true } = {},
+): TemplateResult | typeof nothing {
+  const { counter_resets: resets = [], counter_reset_count: total = 0 } = report ?? {};
+  if (!resets.length) return nothing;
+  const unlistedCount = total - resets.length;
+  const warningTone = "unknown";
+  return note(
+    warningTone,
+    html`${headline ? html`<b>Sequence counters are reset.</b> Queues and locks rely on them. ` : nothing}Before clients
+    use these parents, advance each counter by creating and deleting children.${resets.map(renderReset)}
+    ${unlistedCount > 0 ? html`<br />And ${formatCount(unlistedCount)} more.` : nothing}`,
+  );
+}
+
+/** Renders one parent. Its next child will get the number `next`, although numbers up to `highest` have been used. */
+function renderReset({ path, next, highest, breaks_order: breaksOrder }: CounterReset): TemplateResult {
+  return html`<br /><span class="mono">${escapeInvisible(path)}</span>: continues at ${formatCount(next)} instead of
+    ${formatCount(highest + 1)}${breaksOrder ? ", which breaks ordering" : ""}.`;
 }

@@ -1,16 +1,31 @@
+// The list of running and recently finished jobs, and the button that opens it.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Job } from "../../api/endpoints";
 import { formatExactTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { JobDialog } from "./job_dialog";
-import { renderJobProgress, renderJobStatus } from "./job_progress";
-import { jobTitle } from "./job_summary";
-import { EXPIRY_CHECK_INTERVAL_MS, recentJobs } from "./recent_jobs";
+import { isDryRun, isRestore, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
 import "./job_tray.css";
+
+/** How often a list of recent jobs drops those that have become too old. */
+const EXPIRY_CHECK_INTERVAL_MS = 60_000;
+const MAX_JOBS = 12;
+const MAX_AGE_MS = 24 * 3_600_000;
+
+/**
+ * Returns the jobs to list in the Jobs popover: those that are running or have ended within the last day. Dry runs of a
+ * restore are omitted, because the restore dialog starts them automatically.
+ */
+function recentJobs(jobs: readonly Job[], nowMs: number): Job[] {
+  return jobs
+    .filter((job) => !(isRestore(job) && isDryRun(job)))
+    .filter((job) => (job.ended_at ?? nowMs) > nowMs - MAX_AGE_MS)
+    .slice(0, MAX_JOBS);
+}
 
 /** The popover that lists the user's recent jobs. A job is a long operation on a subtree, such as a copy. */
 @customElement("zs-job-tray")
@@ -63,5 +78,35 @@ export class JobTray extends AppComponent {
   private renderEndTime({ ended_at: endedAtMs }: Job): TemplateResult | typeof nothing {
     if (!endedAtMs) return nothing;
     return html`<time data-tooltip="Finish time">${formatExactTime(endedAtMs, this.view.serverNow)}</time>`;
+  }
+}
+
+/**
+ * The button in the top bar that toggles the job tray, which lists long-running operations such as copying a subtree.
+ * The button is hidden while there are no recent jobs.
+ */
+@customElement("zs-job-tray-button")
+export class JobTrayButton extends AppComponent {
+  constructor() {
+    super();
+    this.observe(() => this.services.jobs);
+    // Render periodically, so that the button disappears once the last job is no longer recent.
+    new ClockController(this, () => EXPIRY_CHECK_INTERVAL_MS);
+  }
+
+  protected override render(): TemplateResult | typeof nothing {
+    const { jobs } = this.services;
+    if (!recentJobs(jobs.all, this.view.serverNow).length) return nothing;
+    const runningCount = jobs.running.length;
+    const label = `Jobs: ${runningCount || "none"} running`;
+    return html`<button
+      class="icon-btn tray-button"
+      aria-label=${label}
+      data-tooltip=${label}
+      aria-expanded=${jobs.isTrayOpen}
+      @click=${() => jobs.setTrayOpen(!jobs.isTrayOpen)}
+    >
+      ${icon("i-jobs")}${runningCount > 0 ? html`<b>${runningCount}</b>` : nothing}
+    </button>`;
   }
 }

@@ -3,20 +3,19 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { Difference, JobResponse, Report } from "../../api/endpoints";
-import { MISSING_VALUE_LABELS } from "../../format/missing_value";
 import { renderZnodePath } from "../../format/names";
-import { truncateName } from "../../format/truncated_names";
 import { pluralize } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
 import { formatList } from "../../format/text";
+import { truncateName } from "../../format/truncated_names";
+import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { note, pathHeading } from "../../ui/form";
-import { FormController } from "../../ui/form_controller";
-import { ZnodeSubscription } from "../../ui/znode_subscription";
-import { renderCounterWarning } from "./counter_warning";
+import { FormController, note, pathHeading } from "../../ui/form";
+import { ZnodeSubscription } from "../../ui/topic_controller";
+import { WriteOptions } from "./dry_run_form";
 import { JobDialog } from "./job_dialog";
-import { WriteOptions } from "./write_options";
+import { renderCounterWarning } from "./job_summary";
 
 /** The labels of the reasons for which a znode cannot be restored, by their code. */
 const SKIP_REASONS: Record<string, string> = {

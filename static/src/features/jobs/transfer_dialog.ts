@@ -3,18 +3,14 @@ import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { JobResponse } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { truncateName } from "../../format/truncated_names";
 import { formatCount } from "../../format/numbers";
-import { isInSubtree, nameOf, parentOf, ROOT, siblingPath } from "../../format/paths";
-import { getNameError } from "../../format/name_error";
+import { getNameError, isInSubtree, nameOf, parentOf, ROOT, siblingPath } from "../../format/paths";
+import { truncateName } from "../../format/truncated_names";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { confirmPathField, selectField } from "../../ui/form_fields";
-import { HiddenAclCheck } from "../../ui/hidden_acl_check";
-import { SubtreeCounter } from "../../ui/subtree_counter";
-import { DestinationField } from "./destination_field";
-import { DryRunForm } from "./dry_run_form";
-import { WriteOptions } from "./write_options";
+import { HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
+import { DestinationField, DryRunForm, WriteOptions } from "./dry_run_form";
 
 type TransferOperation = "copy" | "move" | "rename";
 

@@ -2,14 +2,13 @@ import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
-import { truncateName } from "../../format/truncated_names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
+import { truncateName } from "../../format/truncated_names";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { checkbox, type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
-import { DestinationField } from "./destination_field";
-import { DryRunForm } from "./dry_run_form";
-import { MAX_ZIP_EXPANDED_BYTES, MAX_ZIP_ZNODES, OMITTED_FILE } from "./zip_limits";
+import { DestinationField, DryRunForm } from "./dry_run_form";
+import { MAX_ZIP_EXPANDED_BYTES, MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
 import { createZip } from "./zip_writer";
 
 type UploadSource = "directory" | "zip";

@@ -1,7 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
-import type { ActionBody, ActionMethod } from "../../api/actions";
-import type { RunActionCommand } from "../../live/command";
-import type { ViewState } from "../../live/view";
+import type { ActionBody, ActionMethod } from "../../api/client";
+import type { RunActionCommand, ViewState } from "../../live/view";
 
 /** The `id` of an action that has no target, such as "Heal everything". */
 export const NO_TARGET = "";

@@ -3,7 +3,7 @@ import { customElement } from "lit/decorators.js";
 import { join } from "lit/directives/join.js";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { isScenarioActive } from "../classroom";
 import { describeFaultBriefly, formatFaultCountdown, getFaults } from "./faults";

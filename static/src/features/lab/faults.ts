@@ -3,7 +3,7 @@
 // A fault affects its `subject`, which is a node (a client process) or a server. A link fault affects the packets from
 // `subject` to `to`, and also those in the other direction if `both` is true. `undo` names the action that ends the
 // fault.
-import type { ActionMethod } from "../../api/actions";
+import type { ActionMethod } from "../../api/client";
 import type { ActionResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";

@@ -5,7 +5,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
 import { isScenarioActive } from "../classroom";
 import "../tracing";

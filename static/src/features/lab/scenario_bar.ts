@@ -7,7 +7,7 @@ import { escapeInvisible } from "../../format/names";
 import type { ScenarioRun } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { describeRun, getRecentRun, isRunActive } from "../classroom";
 import { HIGHLIGHT_LEAD_MS } from "../overview";

@@ -1,4 +1,4 @@
-import type { ActionMethod } from "../../api/actions";
+import type { ActionMethod } from "../../api/client";
 
 /** How serious an action is. A "cosmetic" action changes only what Zooscope displays. */
 export type ActionImpact = "cosmetic" | "reversible" | "destructive";

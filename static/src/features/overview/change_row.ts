@@ -1,8 +1,8 @@
 // One row in the table of znode changes.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatZxid } from "../../format/numbers";
-import { renderTruncatedName } from "../../format/render_truncated";
 import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
+import { renderTruncatedName } from "../../format/truncated_names";
 import type { Change } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";

@@ -6,7 +6,7 @@ import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { type Size, sized } from "../../ui/sized";
 import { getClockIntervalMs } from "./clock_interval";
 import { renderDiagramHeading } from "./diagram_heading";

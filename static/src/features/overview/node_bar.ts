@@ -4,7 +4,7 @@ import { escapeInvisible } from "../../format/names";
 import { truncateName } from "../../format/truncated_names";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { type Action, isAvailable, NODE_ACTIONS, SERVER_ACTIONS } from "./actions";
 import { getClockIntervalMs } from "./clock_interval";

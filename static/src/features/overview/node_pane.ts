@@ -1,29 +1,29 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { parseSequentialName } from "../../format/sequential_names";
-import { truncateName } from "../../format/truncated_names";
 import { formatCount } from "../../format/numbers";
+import { parseSequentialName } from "../../format/sequential_names";
 import { applyTypography } from "../../format/text";
 import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
 import type { Diagram, Node } from "../../live/protocol";
 import { isConnected } from "../../live/staleness";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { glyphId, icon } from "../../ui/icons";
 import "../health";
 import { renderExpireAction } from "../sessions";
 import { renderActionList } from "./action_list";
 import { type Action, NODE_ACTIONS } from "./actions";
 import { getClockIntervalMs } from "./clock_interval";
+import { explainTimeout } from "./explain_timeout";
 import { overviewHooks } from "./extensions";
 import { describeNodeAction } from "./node_consequences";
-import { explainTimeout } from "./explain_timeout";
 import { describeNode, formatNodeRole } from "./node_description";
-import type { SentencePart } from "./sentence_part";
-import { getSelfReport } from "./self_report";
 import { getWatchedNodes, hasUnknownWatches } from "./node_state";
+import { getSelfReport } from "./self_report";
+import type { SentencePart } from "./sentence_part";
 
 const MAX_LISTED_EPHEMERALS = 8;
 

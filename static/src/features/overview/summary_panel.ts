@@ -8,7 +8,7 @@ import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { renderAddNodeButton } from "./add_node_button";
 import { renderDismissButton } from "./dismiss_nodes";

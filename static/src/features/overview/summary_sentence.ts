@@ -4,10 +4,9 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";
-import { renderTruncatedName } from "../../format/render_truncated";
+import { renderTruncatedName } from "../../format/truncated_names";
 import type { Part } from "../../live/protocol";
-import type { Command } from "../../live/command";
-import type { ViewState } from "../../live/view";
+import type { Command, ViewState } from "../../live/view";
 import { isStepNumber, type SentenceToken, splitIntoPhrases } from "./sentence_phrases";
 
 /** A phrase up to this length stays on one line. Longer ones may wrap, because names can have any length. */

@@ -11,7 +11,7 @@ import { formatTimeOfDay } from "../../format/times";
 import type { Timeline, TimelineEvent } from "../../live/protocol";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { QueryParam } from "../../ui/query_param";
 import { sized } from "../../ui/sized";
 import "./change_table";

@@ -7,13 +7,13 @@ import { html, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { formatTimeOfDay } from "../../format/times";
 import type { Charts, Servers } from "../../live/protocol";
-import { sessionsTopic } from "../../live/session_topics";
+import { sessionsTopic } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import { TopicController } from "../../ui/topic_controller";
 import { areStatesCurrent } from "../applications";
 import { type ChartData, parseChartData } from "../ensemble";
-import { getQuorumTile } from "./quorum_tile";
 import { getDataSizeTile, getLatencyTile, getSessionsTile, getWritesTile, getZnodesTile } from "./metric_tiles";
+import { getQuorumTile } from "./quorum_tile";
 import { NO_VALUE, renderTile, type Tile } from "./tile";
 import { TREND_DURATION_MS } from "./trends";
 

@@ -2,7 +2,7 @@ import { html } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, formatDecimal } from "../../format/numbers";
 import type { Session, Status } from "../../live/protocol";
-import type { SessionOrder } from "../../live/session_topics";
+import type { SessionOrder } from "../../live/topics";
 import {
   type CellContext,
   ephemeralCountCell,

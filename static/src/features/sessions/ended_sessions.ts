@@ -9,8 +9,8 @@ import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
+import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
-import { IntervalController } from "../../ui/interval_controller";
 import { renderLink } from "../../ui/links";
 import { QueryParam } from "../../ui/query_param";
 import { formatInterval, renderEvents } from "../events";
@@ -122,7 +122,10 @@ function renderServer({ server, server_role: role }: EndedSession): unknown {
 function renderEnsembleState({ has_quorum: hasQuorum, leader, events = [] }: EndedSession): unknown {
   const state = hasQuorum === undefined ? UNKNOWN : hasQuorum ? "Had a quorum" : html`<b>Had no quorum</b>`;
   // The ensemble may have recovered before the session ended, so the events matter more than its state at the end.
-  return withNote(state, events.length ? `after ${pluralize(events.length, "ensemble event")}` : leader && `led by ${formatServer(leader)}`);
+  return withNote(
+    state,
+    events.length ? `after ${pluralize(events.length, "ensemble event")}` : leader && `led by ${formatServer(leader)}`,
+  );
 }
 
 function withNote(value: unknown, note: string | 0 | undefined): TemplateResult {

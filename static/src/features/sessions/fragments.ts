@@ -1,8 +1,7 @@
 // Small pieces of markup that the tabs of the sessions page share.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
-import type { Selection } from "../../live/location";
-import type { ViewState } from "../../live/view";
+import type { Selection, ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 
 /** A button that shows a node, server or znode in the inspector. */

@@ -1,11 +1,11 @@
 import {
   SESSION_ORDERS,
-  SESSIONS_PER_PAGE,
   SESSION_SUBSETS,
   type SessionOrder,
+  SESSIONS_PER_PAGE,
   type SessionsQuery,
   type SessionSubset,
-} from "../../live/session_topics";
+} from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import { QueryParam } from "../../ui/query_param";
 

@@ -1,13 +1,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import type { Sessions } from "../../live/protocol";
-import { SESSION_SUBSETS, type SessionOrder, type SessionSubset } from "../../live/session_topics";
+import { SESSION_SUBSETS, type SessionOrder, type SessionSubset } from "../../live/topics";
 import type { AppComponent } from "../../ui/app_component";
+import "../../ui/filter_field";
 import { icon } from "../../ui/icons";
 import type { WatchQuery } from "../znodes";
 import { getSessionColumns } from "./columns";
 import { formatAge } from "./labels";
-import "../../ui/filter_field";
 import type { SessionListParams } from "./list_params";
 
 const SUBSET_LABELS: Record<SessionSubset, string> = {

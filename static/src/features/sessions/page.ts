@@ -2,7 +2,7 @@ import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import "../tracing";

@@ -1,14 +1,14 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount } from "../../format/numbers";
 import type { ErrorInfo, Sessions } from "../../live/protocol";
-import { SESSIONS_PER_PAGE, sessionsTopic, type SessionOrder, type SessionSubset } from "../../live/session_topics";
+import { type SessionOrder, SESSIONS_PER_PAGE, sessionsTopic, type SessionSubset } from "../../live/topics";
 import type { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import { renderMissingDataNotice } from "./fragments";
+import type { SessionListParams } from "./list_params";
 import { buildSessionRows, type SessionRow } from "./session_rows";
 import { renderSessionsTable } from "./sessions_table";
-import type { SessionListParams } from "./list_params";
 
 const EMPTY_MESSAGES: Record<SessionSubset, string> = {
   all: "No sessions found.",

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
 import { repeat } from "lit/directives/repeat.js";
-import type { SessionOrder, SessionsQuery } from "../../live/session_topics";
+import type { SessionOrder, SessionsQuery } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import type { CellContext } from "./cells";
 import { getSessionColumns, type SessionColumn } from "./columns";

@@ -9,7 +9,7 @@ import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { renderInspectLink, renderMutedNote } from "./fragments";
 import { formatActivityState, formatClientAddress } from "./labels";

@@ -8,7 +8,7 @@ import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/tim
 import type { ClientStep, TracedClient } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import "./traced_clients.css";

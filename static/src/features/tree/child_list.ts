@@ -5,10 +5,72 @@
 import { pluralize } from "../../format/numbers";
 import type { Children, Row } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
-import type { ChildSource, PlacedTombstone } from "./layout";
-import { getPageOffset } from "./page_offsets";
-import { TombstoneCollector } from "./tombstone_collector";
+import type { ChildSource, PlacedTombstone, Tombstone } from "./layout";
 import { placeTombstones } from "./tombstone_placement";
+
+/** Pages overlap by half, so any range of up to this many children lies within a single page. */
+const PAGE_STRIDE = CHILD_ROWS / 2;
+
+/** Returns the offset of the page that is centered on the children from `from` up to, but not including, `to`. */
+export function getPageOffset(from: number, to: number): number {
+  const centerIndex = (from + to) / 2;
+  const idealOffset = centerIndex - CHILD_ROWS / 2;
+  // Pages start only at multiples of the stride.
+  return Math.max(0, Math.round(idealOffset / PAGE_STRIDE) * PAGE_STRIDE);
+}
+
+/** Returns the offsets of the pages that cover a range of children. */
+export function getPageOffsets(from: number, to: number): number[] {
+  // The first page covers the start of the range. Any further pages follow it without overlap.
+  const firstOffset = getPageOffset(from, Math.min(to, from + PAGE_STRIDE));
+  const offsets = [firstOffset];
+  for (let offset = firstOffset + CHILD_ROWS; offset < to; offset += CHILD_ROWS) offsets.push(offset);
+  return offsets;
+}
+
+const MAX_REMEMBERED_DELETIONS = 50;
+
+/**
+ * Lists the tombstones under one parent in the tree. A tombstone is the row of a deleted child.
+ *
+ * A child has a tombstone while the backend lists it as recently deleted. After that, it keeps a faded one for as long
+ * as the summary of events on the overview page mentions it.
+ */
+class TombstoneCollector {
+  /** Past deletions by name, oldest first. They supply a faded tombstone's kind and owner. */
+  private readonly rememberedDeletions = new Map<string, Tombstone>();
+
+  /**
+   * Returns the possible tombstones. The summary also mentions children that still exist, which the caller must drop.
+   *
+   * @param recentlyDeleted The backend's list of deleted children, by name.
+   * @param mentionTimes The time of the event for each child that the summary mentions, by name.
+   */
+  collect(
+    recentlyDeleted: Readonly<Record<string, Tombstone>>,
+    mentionTimes: ReadonlyMap<string, number>,
+  ): Tombstone[] {
+    const tombstones = Object.values(recentlyDeleted);
+    for (const tombstone of tombstones.slice(-MAX_REMEMBERED_DELETIONS)) {
+      this.rememberedDeletions.set(tombstone.name, tombstone);
+    }
+    for (const [name, eventTime] of mentionTimes) {
+      if (Object.hasOwn(recentlyDeleted, name)) continue;
+      // The kind stays null if the deletion is not remembered.
+      const remembered = this.rememberedDeletions.get(name);
+      tombstones.push({ kind: null, ...remembered, name, at: eventTime, isFaded: true });
+    }
+    this.forgetOldestDeletions();
+    return tombstones;
+  }
+
+  private forgetOldestDeletions(): void {
+    for (const name of this.rememberedDeletions.keys()) {
+      if (this.rememberedDeletions.size <= MAX_REMEMBERED_DELETIONS) break;
+      this.rememberedDeletions.delete(name);
+    }
+  }
+}
 
 /** One subscribed page of a parent's children. `value` is null until the page has loaded. */
 export interface ChildPage {

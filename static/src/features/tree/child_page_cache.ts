@@ -1,7 +1,6 @@
 import type { TopicSource } from "../../live/store";
 import { type ChildOrder, childrenTopic } from "../../live/topics";
-import { ChildList, type ChildPage } from "./child_list";
-import { getPageOffsets } from "./page_offsets";
+import { ChildList, type ChildPage, getPageOffsets } from "./child_list";
 import type { ChildRange } from "./layout";
 
 /** A page stays subscribed for this long after it leaves the viewport, because users often scroll back. */

@@ -1,19 +1,65 @@
-// Navigates the znode tree to a path.
-//
-// The tree loads children in pages, so it cannot scroll to a znode until it knows the znode's index among its siblings.
-// All data comes from topics, which are values that the browser subscribes to, such as a znode or a page of children.
+// Navigates the tree to a path. The tree loads children in pages, so it cannot scroll to a znode until it knows the
+// znode's index among its siblings.
 import { escapeInvisible } from "../../format/names";
-import { getPathError } from "../../format/path_error";
-import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
+import { ancestorsOf, getPathError, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Children } from "../../live/protocol";
 import type { TopicSource } from "../../live/store";
-import { CHILD_ROWS, childrenTopic, znodeTopic } from "../../live/topics";
+import { CHILD_ROWS, childrenTopic, type TopicKey, type TopicValue, znodeTopic } from "../../live/topics";
 import { Observable } from "../../ui/observable";
 import type { ChildQuery } from "./child_page_cache";
-import { TopicWaiter } from "./topic_waiter";
+
+const DEFAULT_TIMEOUT_MS = 5_000;
+
+interface WaitOptions<Value> {
+  /** Keeps waiting until a value satisfies this condition. By default, the first value is accepted. */
+  until?: (value: Value) => boolean;
+  /** How long to wait, or null to wait indefinitely. */
+  timeoutMs?: number | null;
+}
+
+/** Reads topics through promises. A topic is a value that the browser subscribes to, such as a znode. */
+class TopicWaiter {
+  private pendingWaitCount = 0;
+
+  constructor(private readonly topics: TopicSource) {}
+
+  get isWaiting(): boolean {
+    return this.pendingWaitCount > 0;
+  }
+
+  /** Resolves to the first matching value of a topic, or to null on an error, a timeout or cancellation. */
+  waitFor<Key extends TopicKey>(
+    topic: Key,
+    signal: AbortSignal,
+    { until = () => true, timeoutMs = DEFAULT_TIMEOUT_MS }: WaitOptions<TopicValue<Key>> = {},
+  ): Promise<TopicValue<Key> | null> {
+    return new Promise<TopicValue<Key> | null>((resolve) => {
+      if (signal.aborted) return resolve(null);
+      let unsubscribe: (() => void) | null = null;
+      let isSettled = false;
+      const settle = (value: TopicValue<Key> | null): void => {
+        if (isSettled) return;
+        isSettled = true;
+        this.pendingWaitCount -= 1;
+        clearTimeout(timer);
+        unsubscribe?.();
+        resolve(value);
+      };
+      const timer = timeoutMs === null ? undefined : setTimeout(() => settle(null), timeoutMs);
+      this.pendingWaitCount += 1;
+      signal.addEventListener("abort", () => settle(null));
+      unsubscribe = this.topics.subscribe(topic, (value) => {
+        // The value is null if the subscription has failed.
+        if (value === null || until(value)) settle(value);
+      });
+      // The listener runs synchronously if the value is already known.
+      if (isSettled) unsubscribe();
+    });
+  }
+}
 
 /** The methods of `VirtualTree` that a lookup needs. */
-export interface NavigableTree {
+interface NavigableTree {
   isVisible(path: string): boolean;
   toggle(path: string, options: { expand: boolean }): void;
   getChildQuery(path: string): ChildQuery;

@@ -1,6 +1,6 @@
 import type { TreeLine } from "./layout";
 import { type RowContext, RowElement } from "./row_element";
-import { ROW_HEIGHT_PX } from "./scroll_scale";
+import { ROW_HEIGHT_PX } from "./viewport";
 
 export type NumberedLine = readonly [lineNumber: number, line: TreeLine];
 

@@ -4,14 +4,19 @@ import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { AppComponent } from "../../ui/app_component";
-import { ClockController } from "../../ui/clock_controller";
+import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import type { PathFinder } from "./path_finder";
-import { keepFocus, renderSearchHit, splitExcerpt } from "./search_hit";
-import { renderFieldButtons, renderModeButtons } from "./search_option_buttons";
-import { FIELD_LABELS, searchStatus } from "./search_status";
-import type { SearchHit, ZnodeSearch } from "./znode_search";
-import { DeletedZnodeSearch } from "./deleted_znode_search";
+import {
+  FIELD_LABELS,
+  keepFocus,
+  renderFieldButtons,
+  renderModeButtons,
+  renderSearchHit,
+  searchStatus,
+  splitExcerpt,
+} from "./search_parts";
+import { DeletedZnodeSearch, type SearchHit, type ZnodeSearch } from "./znode_search";
 import "./search.css";
 
 /** The number of hits (search results) by which each key moves the highlight. */

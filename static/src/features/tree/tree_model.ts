@@ -1,12 +1,106 @@
-import { joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
+// The state from which the tree is laid out: the expanded paths, the queries for their children, and the loaded pages.
+import { ancestorsOf, isUnder, isValidPath, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { Row } from "../../live/protocol";
+import type { ChildOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
-import type { Services } from "../../ui/services";
+import type { QueryParams, Services } from "../../ui/services";
 import { ChildPageCache, type ChildQuery } from "./child_page_cache";
-import { ChildQueries } from "./child_queries";
-import { ExpandedPaths } from "./expanded_paths";
 import { TreeLayout } from "./layout";
-import { getSummaryChildren, type ViewHighlights } from "./view_highlights";
+import { getSummaryChildren, type ViewHighlights } from "./row_context";
+
+/**
+ * Automatic expansion only gives a new tree something to show. It stops once this many paths have been toggled,
+ * whether automatically or by the user.
+ */
+const MAX_TOGGLES_FOR_AUTO_EXPANSION = 4;
+/** The demo lab's classroom election is not expanded automatically. It has its own page and can be very large. */
+const CLASSROOM_PATH = "/class";
+
+/** Tracks which znodes of the tree are expanded. */
+class ExpandedPaths {
+  readonly paths = new Set([ROOT]);
+  /**
+   * The paths that the user has expanded or collapsed, and the applications that were expanded automatically. A path
+   * that was opened only to reveal something under it does not count, because that was not a choice about the path.
+   */
+  private readonly toggledPaths = new Set<string>();
+
+  expand(path: string): void {
+    this.paths.add(path);
+    this.toggledPaths.add(path);
+  }
+
+  /** Collapses a znode and its descendants. */
+  collapse(path: string): void {
+    for (const other of this.paths) {
+      if (other === path || isUnder(other, path)) this.paths.delete(other);
+    }
+    this.toggledPaths.add(path);
+  }
+
+  /** Reveals a znode. This does not count as a toggle. */
+  expandAncestors(path: string): void {
+    for (const ancestor of ancestorsOf(path)) this.paths.add(ancestor);
+  }
+
+  /** Reveals a znode's children. This does not count as a toggle. */
+  expandWithAncestors(path: string): void {
+    this.expandAncestors(path);
+    this.paths.add(path);
+  }
+
+  /** Expands the znodes of applications (`groups`), such as elections and locks, unless they were toggled before. */
+  expandNewApplications({ groups, status }: ViewState): void {
+    const applicationPaths = Object.values(groups?.groups ?? {}).map(({ path }) => path);
+    for (const path of applicationPaths.sort()) {
+      if (this.toggledPaths.size >= MAX_TOGGLES_FOR_AUTO_EXPANSION) return;
+      if (this.toggledPaths.has(path) || (path === CLASSROOM_PATH && status?.lab)) continue;
+      this.toggledPaths.add(path);
+      this.expandWithAncestors(path);
+    }
+  }
+}
+
+const ORDERS: readonly ChildOrder[] = ["name", "number", "newest", "size"];
+
+/**
+ * Remembers how the user has sorted and filtered the children of each znode in the tree. The URL holds only the most
+ * recent choice.
+ */
+class ChildQueries {
+  /** The path of the parent whose sort order and filter are in the URL. */
+  parentInUrl: string | null = null;
+  private readonly queries = new Map<string, Partial<ChildQuery>>();
+
+  constructor(private readonly params: QueryParams) {
+    const path = params.getParam("children");
+    if (path && isValidPath(path)) {
+      const order = ORDERS.find((candidate) => candidate === params.getParam("children-sort"));
+      this.queries.set(path, { ...(order && { order }), filter: params.getParam("children-filter") ?? "" });
+      this.parentInUrl = path;
+    }
+    // Navigating to another page clears the URL's parameters. The tree keeps its state, so write them again.
+    params.subscribe(() => this.saveToUrl());
+  }
+
+  get(path: string): Partial<ChildQuery> | undefined {
+    return this.queries.get(path);
+  }
+
+  update(path: string, changes: Partial<ChildQuery>): void {
+    this.queries.set(path, { ...this.queries.get(path), ...changes });
+    this.parentInUrl = path;
+    this.saveToUrl();
+  }
+
+  private saveToUrl(): void {
+    if (!this.parentInUrl) return;
+    const { order, filter } = this.queries.get(this.parentInUrl)!;
+    this.params.setParam("children", order || filter ? this.parentInUrl : null);
+    this.params.setParam("children-sort", order ?? null);
+    this.params.setParam("children-filter", filter || null);
+  }
+}
 
 /** The content of the znode tree: the expanded znodes and their children, flattened into a list of lines. */
 export class TreeModel {

@@ -1,12 +1,163 @@
-import { LayoutScheduler } from "./layout_scheduler";
-import { getPrefetchRanges } from "./prefetch_ranges";
-import { PrefetchScheduler } from "./prefetch_scheduler";
-import type { RowContext } from "./row_element";
-import type { NumberedLine } from "./row_list";
-import { ROW_HEIGHT_PX } from "./scroll_scale";
-import { TreeDom } from "./tree_dom";
+// Draws the visible part of the tree, and decides when it must be laid out again.
+import { render } from "lit";
+import { repeat } from "lit/directives/repeat.js";
+import type { TreeLayout } from "./layout";
+import { getPrefetchRanges, PrefetchScheduler } from "./prefetch";
+import { getRowId, type RowContext } from "./row_element";
+import { type NumberedLine, RowList } from "./row_list";
 import type { TreeModel } from "./tree_model";
-import type { Viewport } from "./viewport";
+import { ROW_HEIGHT_PX, type Viewport } from "./viewport";
+
+/** Nobody can read a row that is moving, so data changes are applied less often during scrolling. */
+const SCROLLING_UPDATE_INTERVAL_MS = 250;
+/** During fast scrolling, changes are applied even less often, because applying them can repaint every row. */
+const FAST_SCROLLING_UPDATE_INTERVAL_MS = 1_000;
+
+/**
+ * Decides when the znode tree rebuilds its layout, which is the mapping from line numbers to znodes.
+ *
+ * The tree reads `isDue` whenever it renders. If that is true, it rebuilds the layout and calls `markBuilt`.
+ */
+class LayoutScheduler {
+  /** Whether any rendered row is still waiting for its data. Rebuilds are then not throttled. */
+  hasPlaceholders = false;
+  /**
+   * The layout is "stale" after a data change, which can wait while the user scrolls. It is "invalid" after a user
+   * action, which the next render must show.
+   */
+  private state: "current" | "stale" | "invalid" = "invalid";
+  private builtAt = -Infinity;
+  private isFrameRequested = false;
+
+  constructor(
+    private readonly scrollSpeed: Pick<PrefetchScheduler, "isScrolling" | "isFast">,
+    private readonly tree: { canRender(): boolean; render(): void },
+  ) {}
+
+  /** Whether to rebuild the layout now. */
+  get isDue(): boolean {
+    if (this.state === "current") return false;
+    if (this.state === "invalid") return true;
+    const now = performance.now();
+    const intervalMs = this.scrollSpeed.isFast(now) ? FAST_SCROLLING_UPDATE_INTERVAL_MS : SCROLLING_UPDATE_INTERVAL_MS;
+    const isThrottled = this.scrollSpeed.isScrolling(now) && now - this.builtAt < intervalMs;
+    return this.hasPlaceholders || !isThrottled;
+  }
+
+  /** Makes the next render rebuild the layout, even during scrolling. */
+  invalidate(): void {
+    this.state = "invalid";
+  }
+
+  markBuilt(): void {
+    this.state = "current";
+    this.builtAt = performance.now();
+  }
+
+  /** Marks the layout as stale, and renders the tree in the first animation frame in which `isDue` is true. */
+  schedule(): void {
+    if (this.state === "current") this.state = "stale";
+    if (this.isFrameRequested || !this.tree.canRender()) return;
+    this.isFrameRequested = true;
+    requestAnimationFrame(this.renderIfDue);
+  }
+
+  private readonly renderIfDue = (): void => {
+    if (this.isDue) {
+      this.isFrameRequested = false;
+      this.tree.render();
+    } else if (this.state === "stale" && this.tree.canRender()) {
+      // The rebuild is throttled, so try again in the next frame.
+      requestAnimationFrame(this.renderIfDue);
+    } else {
+      // Another render has already rebuilt the layout, or the tree has been removed from the page.
+      this.isFrameRequested = false;
+    }
+  };
+}
+
+/** The number of lines that are rendered beyond each edge of the viewport. */
+const OVERSCAN_LINES = 12;
+/**
+ * Scrolling triggers a render when fewer rendered lines than this remain beyond an edge. The value is close to
+ * `OVERSCAN_LINES`, so that each render adds only about five rows. Adding ten would take most of an animation frame.
+ */
+const MIN_OVERSCAN_LINES = 8;
+/**
+ * The height of the rows' container is rounded down to a multiple of this, because every resize lays out all rows
+ * again. The last few rows overflow the container.
+ *
+ * The step must be shorter than the viewport, so that a part of the container is always visible. Otherwise, the browser
+ * would scroll to the container when it receives the focus.
+ */
+const CONTAINER_STEP_PX = 8 * ROW_HEIGHT_PX;
+
+/** Writes the lines of the flattened znode tree to the DOM. Only the lines near the viewport get a row element. */
+class TreeDom {
+  /** Whether any rendered row is still waiting for its data. */
+  hasPlaceholders = false;
+  /** The content of the scroll container. Its height gives the scroll bar its range. */
+  private readonly canvas: HTMLElement;
+  private readonly rows: RowList;
+  /** Holds the toolbars that sort and filter the children of a znode. */
+  private readonly toolbars: HTMLElement;
+  /** The lines that exist in the DOM. `to` is exclusive. */
+  private renderedRange = { from: 0, to: 0 };
+
+  constructor(
+    readonly scroller: HTMLElement,
+    private readonly viewport: Viewport,
+    private readonly renderToolbar: (line: NumberedLine) => unknown,
+  ) {
+    const find = (selector: string): HTMLElement => scroller.querySelector(selector)!;
+    this.canvas = find(".tree-canvas");
+    this.rows = new RowList(find("[role=tree]"));
+    this.toolbars = find(".tree-toolbars");
+  }
+
+  get treeElement(): HTMLElement {
+    return this.rows.container;
+  }
+
+  /** Whether the viewport has come close to either end of the rendered rows. */
+  get needsMoreRows(): boolean {
+    const { from, to } = this.viewport.getLineRange(MIN_OVERSCAN_LINES);
+    return from < this.renderedRange.from || to > this.renderedRange.to;
+  }
+
+  render(layout: TreeLayout, context: RowContext): void {
+    this.renderedRange = this.viewport.getLineRange(OVERSCAN_LINES);
+    const { from, to } = this.renderedRange;
+    const lines: NumberedLine[] = [];
+    for (let lineNumber = from; lineNumber < to; lineNumber += 1) lines.push([lineNumber, layout.at(lineNumber)!]);
+    this.hasPlaceholders = lines.some(([, line]) => line.kind === "znode" && !line.row);
+
+    // Browsers limit an element's height, so the canvas can be shorter than a huge list. `shift` is then the distance
+    // from a line's position in the list to its position on the canvas.
+    const { canvasHeight, shift } = this.viewport;
+    this.setHeight(canvasHeight);
+    this.rows.render(lines, context, shift);
+    this.setActiveDescendant(context.activeLine);
+    const toolbarLines = lines.filter(([, line]) => line.kind === "toolbar");
+    render(
+      repeat(toolbarLines, ([, line]) => line.parent, this.renderToolbar),
+      this.toolbars,
+    );
+  }
+
+  private setHeight(canvasHeight: number): void {
+    this.canvas.style.height = `${canvasHeight}px`;
+    const roundedHeight = canvasHeight - (canvasHeight % CONTAINER_STEP_PX);
+    this.rows.container.style.height = `${roundedHeight > 0 ? roundedHeight : canvasHeight}px`;
+  }
+
+  private setActiveDescendant(activeLine: number): void {
+    const { from, to } = this.renderedRange;
+    const activeId = activeLine >= from && activeLine < to ? getRowId(activeLine) : "";
+    if (this.treeElement.getAttribute("aria-activedescendant") !== activeId)
+      this.treeElement.setAttribute("aria-activedescendant", activeId);
+  }
+}
 
 const TICK_INTERVAL_MS = 1_000;
 /**

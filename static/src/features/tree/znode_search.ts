@@ -1,13 +1,54 @@
-// Searches the names and data of all znodes.
-//
-// The search runs in the bridge, which is the backend process that caches the ZooKeeper tree. The browser subscribes to
-// one topic (a value that the bridge keeps up to date) for matching names, and to another for matching data.
+// Searches the names and data of all znodes, and the history of deleted ones. The search runs in the bridge, with one
+// topic for matching names and another for matching data.
+import { Task, TaskStatus } from "@lit/task";
+import { html, nothing, type ReactiveControllerHost, type TemplateResult } from "lit";
+import type { ApiClient } from "../../api/client";
+import type { RecordedChange } from "../../api/endpoints";
+import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount } from "../../format/numbers";
-import type { Hit, ErrorInfo, Search } from "../../live/protocol";
+import { isUnder, ROOT } from "../../format/paths";
+import { formatTimeAgo } from "../../format/times";
+import type { ErrorInfo, Hit, Search } from "../../live/protocol";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
+import type { ViewState } from "../../live/view";
+import { formatChangeTime } from "../../playback/point_in_time";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
-import { fetchFullDataSearch, type FullDataSearch } from "./full_data_search";
+
+const TIMEOUT_MS = 40_000;
+
+/**
+ * The state of a one-time search that reads complete values from ZooKeeper. The regular search can miss matches,
+ * because the backend caches only the start of each value.
+ */
+interface FullDataSearch {
+  isLoading: boolean;
+  hits: readonly (Hit & { matched_in: "name" | "data" })[];
+  /** The number of znodes that were not read in time, or whose last known value is incomplete. */
+  partialCount: number;
+  /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
+  isStale?: boolean;
+  problem: ErrorInfo | null;
+}
+
+/** Searches the complete values. It keeps only the hits in data, because the regular search finds those in names. */
+async function fetchFullDataSearch(
+  api: ApiClient,
+  text: string,
+  mode: SearchMode,
+  limit: number,
+): Promise<FullDataSearch> {
+  const query = { q: text, mode, limit, full_data: true };
+  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS });
+  if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, problem };
+  return {
+    isLoading: false,
+    hits: value.hits.filter((hit) => hit.matched_in === "data"),
+    partialCount: value.partial_count,
+    isStale: typeof value.stale_since === "number",
+    problem,
+  };
+}
 
 declare module "../../ui/services" {
   interface Services {
@@ -214,4 +255,97 @@ function getQueryProblem(text: string): ErrorInfo | null {
   if (length <= MAX_QUERY_LENGTH) return null;
   const message = `The query has ${formatCount(length)} characters. The limit is ${formatCount(MAX_QUERY_LENGTH)}.`;
   return { code: "bad-query", message };
+}
+
+const MAX_LOADED_DELETIONS = 500;
+const MAX_LISTED_DELETIONS = 5;
+
+interface DeletionResult {
+  deletions: RecordedChange[];
+  problem: ErrorInfo | null;
+}
+
+interface DeletedZnodeSearchOptions {
+  /** Returns the text to search for, or "" to skip the search. */
+  getQuery(): string;
+  /** Returns how many searches the user has started. When it changes, the search runs again, even for the same text. */
+  getRunCount(): number;
+  getApi(): Services["api"];
+}
+
+/** Searches the recorded history for deleted znodes, and renders them below the results from the live tree. */
+export class DeletedZnodeSearch {
+  private readonly task: Task<readonly [string, number], DeletionResult>;
+
+  constructor(
+    host: ReactiveControllerHost,
+    private readonly options: DeletedZnodeSearchOptions,
+  ) {
+    this.task = new Task(host, {
+      args: () => [options.getQuery(), options.getRunCount()] as const,
+      task: ([text], { signal }) => this.load(text, signal),
+    });
+  }
+
+  get hasResults(): boolean {
+    return Boolean(this.task.value?.deletions.length);
+  }
+
+  /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
+  private async load(text: string, signal: AbortSignal): Promise<DeletionResult> {
+    if (!text) return { deletions: [], problem: null };
+    const { ok, value, problem } = await this.options.getApi().request("GET", "/api/history", {
+      query: {
+        path: ROOT,
+        recursive: true,
+        kind: "deleted",
+        q: text,
+        latest: true,
+        limit: MAX_LOADED_DELETIONS,
+        data: false,
+      },
+      signal,
+    });
+    const deletions: RecordedChange[] = [];
+    const newestFirst = ok ? value.toReversed() : [];
+    for (const change of newestFirst) {
+      const isCovered = deletions.some(({ path }) => path === change.path || isUnder(change.path, path));
+      if (!isCovered) deletions.push(change);
+    }
+    return { deletions, problem };
+  }
+
+  /** Omits the paths in `liveHits`, which have been created again and are already listed. */
+  render(view: ViewState, liveHits: readonly SearchHit[]): unknown {
+    if (!this.options.getQuery()) return nothing;
+    if (this.task.status === TaskStatus.PENDING) return html`<p class="search-history">Searching deleted znodes…</p>`;
+    const { deletions = [], problem } = this.task.value ?? {};
+    // "no-recording" means that the history is disabled, which is not an error.
+    if (problem && problem.code !== "no-recording") {
+      const message = `Could not search deleted znodes. ${escapeInvisible(problem.message)}`;
+      return html`<p class="search-history failed">${message}</p>`;
+    }
+    const listed = deletions
+      .filter(({ path }) => !liveHits.some((hit) => hit.path === path))
+      .slice(0, MAX_LISTED_DELETIONS);
+    if (!listed.length) return nothing;
+    return html`<h2 class="hit-heading">Deleted</h2>
+      <ul class="search-deleted" aria-label="Deleted znodes">
+        ${listed.map((deletion) => this.renderDeletion(view, deletion))}
+      </ul>`;
+  }
+
+  private renderDeletion(view: ViewState, deletion: RecordedChange): TemplateResult {
+    const { path, at, author } = deletion;
+    const now = view.serverNow;
+    // `from` is set if the exact time is unknown. The deletion then happened between `from` and `at`.
+    const time = deletion.from ? formatChangeTime(deletion, now) : formatTimeAgo(Math.max(0, now - at));
+    const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
+    return html`<li>
+      <button type="button" @click=${select}>
+        <bdi>${renderEscaped(path)}</bdi>
+        <small>deleted ${time}${author ? html`, by ${renderEscaped(author)}` : nothing}</small>
+      </button>
+    </li>`;
+  }
 }

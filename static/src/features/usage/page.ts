@@ -1,22 +1,121 @@
+// The Usage page, whose table has one row for each subtree. `exists` is false for a deleted subtree.
+//
+// Growth and writes come from the recorded history, and cover the time from `usage.since` to `usage.at`. `since` is
+// absent if there is no history.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { SubtreeUsage, Usage } from "../../api/endpoints";
-import { renderZnodePath } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatBytes, formatCount, formatRate, pluralize } from "../../format/numbers";
-import { formatDuration, formatPointInTime } from "../../format/times";
 import { ROOT } from "../../format/paths";
+import { formatDuration, formatPointInTime } from "../../format/times";
 import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
-import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { AppComponent } from "../../ui/app_component";
+import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
-import { styles } from "../../ui/styles_directive";
-import { IntervalController } from "../../ui/interval_controller";
 import { QueryParam } from "../../ui/query_param";
-import { COLUMNS, SORTABLE_COLUMNS, type SortableColumn } from "./columns";
+import { styles } from "../../ui/styles_directive";
+import { timeRangeButtons } from "../../ui/time_range_buttons";
 import "./page.css";
+
+interface Column {
+  id: string;
+  heading: string;
+  renderCell(subtree: SubtreeUsage, usage: Usage): unknown;
+}
+
+interface SortableColumn extends Column {
+  sortLabel: string;
+  needsHistory: boolean;
+  getValue(subtree: SubtreeUsage): number;
+}
+
+/** A znode with at least this many children, none of which was ever deleted, gets a hint that it may be leaking. */
+const MIN_CHILDREN_FOR_LEAK_HINT = 100;
+const NO_VALUE = "—";
+
+const SORTABLE_COLUMNS: readonly SortableColumn[] = [
+  {
+    id: "size",
+    heading: "Snapshot size",
+    sortLabel: "Largest",
+    needsHistory: false,
+    getValue: ({ bytes = 0 }) => bytes,
+    renderCell({ exists, bytes = 0, znodes = 0 }, { root }) {
+      if (exists === false) return html`<small>deleted</small>`;
+      return valueWithDetail(formatBytes(bytes), `${formatPercent(bytes, root.bytes)}, ${pluralize(znodes, "znode")}`);
+    },
+  },
+  {
+    id: "children",
+    heading: "Children",
+    sortLabel: "Most children",
+    needsHistory: false,
+    getValue: ({ children = 0 }) => children,
+    renderCell({ exists, children = 0, children_created }) {
+      if (exists === false) return NO_VALUE;
+      // `children_created` counts the children that were ever created.
+      const mayLeak = children >= MIN_CHILDREN_FOR_LEAK_HINT && children_created === children;
+      return valueWithDetail(formatCount(children), mayLeak ? "none ever deleted" : "");
+    },
+  },
+  {
+    id: "growth",
+    heading: "Growth",
+    sortLabel: "Growing",
+    needsHistory: true,
+    getValue: ({ growth_bytes = 0 }) => growth_bytes,
+    renderCell({ writes, growth_bytes = 0, created = 0, deleted = 0 }, { since }) {
+      if (writes === undefined || since === undefined) return NO_VALUE;
+      const detail =
+        created > 0 || deleted > 0 ? `${formatCount(created)} created, ${formatCount(deleted)} deleted` : "";
+      return valueWithDetail(formatGrowth(growth_bytes), detail);
+    },
+  },
+  {
+    id: "writes",
+    heading: "Writes",
+    sortLabel: "Most writes",
+    needsHistory: true,
+    getValue: ({ writes = 0 }) => writes,
+    renderCell({ writes }, { since, at }) {
+      if (writes === undefined || since === undefined) return NO_VALUE;
+      return valueWithDetail(formatCount(writes), writes > 0 ? formatRate(writes, at - since) : "");
+    },
+  },
+];
+
+const COLUMNS: readonly Column[] = [
+  ...SORTABLE_COLUMNS,
+  { id: "writer", heading: "Top writer", renderCell: renderTopWriter },
+];
+
+function renderTopWriter({ writers = [], writes = 0 }: SubtreeUsage): unknown {
+  const [top] = writers;
+  if (!top || writes === 0) return NO_VALUE;
+  const clientName = top.name || top.client;
+  const name = top.session ? escapeInvisible(clientName || `session ${top.session}`) : "unknown";
+  const tooltip = top.session ? `Session ${top.session}` : "The writing session was not recorded";
+  const share = writers.length > 1 ? html`<small>${formatPercent(top.writes, writes)} of writes</small>` : nothing;
+  return html`<span tabindex="0" data-tooltip=${tooltip}>${name}</span>${share}`;
+}
+
+function valueWithDetail(value: string, detail: string): unknown {
+  return html`<b>${value}</b>${detail ? html`<small>${detail}</small>` : nothing}`;
+}
+
+function formatPercent(part: number, total = 0): string {
+  const percent = total > 0 ? (part * 100) / total : 0;
+  return percent !== 0 && percent < 1 ? "<1%" : `${Math.round(percent)}%`;
+}
+
+function formatGrowth(bytes: number): string {
+  if (bytes === 0) return "0";
+  return bytes > 0 ? `+${formatBytes(bytes)}` : `−${formatBytes(-bytes)}`;
+}
 
 const INITIAL_ROW_COUNT = 30;
 const REFRESH_INTERVAL_MS = 60_000;

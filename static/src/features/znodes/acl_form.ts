@@ -11,8 +11,15 @@ import { escapeInvisible } from "../../format/names";
 import { note } from "../../ui/form";
 import { checkbox } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
-import { type AclDraft, BUILT_IN_SCHEMES, type DraftAclEntry, getAclError, getAclEntryError } from "./acl_draft";
-import { findLockouts, type ZooscopeIdentities } from "./lockouts";
+import {
+  type AclDraft,
+  BUILT_IN_SCHEMES,
+  type DraftAclEntry,
+  findLockouts,
+  getAclEntryError,
+  getAclError,
+  type ZooscopeIdentities,
+} from "./acl";
 import "./acl.css";
 
 interface AclFormOptions {

@@ -1,11 +1,11 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { formatTimeOfDay } from "../../format/times";
-import type { ZnodeActionId } from "../../live/command";
+import type { ZnodeActionId } from "../../live/view";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
 import { note, problemNote } from "../../ui/form";
-import type { ZnodeAcl } from "./acl_api";
+import type { ZnodeAcl } from "./acl";
 import type { ActionTarget } from "./actions";
 import "./acl.css";
 

@@ -1,10 +1,14 @@
+// The controls that offer the actions on znodes: the menu, and the bars of buttons.
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, query } from "lit/decorators.js";
+import { customElement, property, query } from "lit/decorators.js";
+import { isInSubtree, ROOT, SYSTEM_PATH } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
+import { formatPrefixes, type PathPermissions } from "../../live/permissions";
+import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { icon, severityMeter } from "../../ui/icons";
-import { ACTION_GROUPS } from "./actions";
-import type { ActionMenuItem, ActionMenuState } from "./znode_actions";
+import { glyph, icon, severityMeter } from "../../ui/icons";
+import { ACTION_GROUPS, type ActionTarget, getZnodeAction } from "./actions";
+import type { ActionMenuItem, ActionMenuState, ZnodeActions } from "./znode_actions";
 import "../../ui/menu.css";
 
 const VIEWPORT_MARGIN_PX = 8;
@@ -123,4 +127,85 @@ function keepInViewport(position: number, size: number, viewportSize: number): n
 function findNextByInitial(buttons: readonly HTMLElement[], index: number, initial: string): HTMLElement | undefined {
   const candidates = [...buttons.slice(index + 1), ...buttons.slice(0, index + 1)];
   return candidates.find((button) => button.textContent.trim().toLowerCase().startsWith(initial.toLowerCase()));
+}
+
+/** The buttons below a znode's name: "Create child" and the action menu. */
+@customElement("zs-znode-action-bar")
+export class ZnodeActionBar extends AppComponent {
+  @property({ attribute: false }) target!: ActionTarget;
+
+  constructor() {
+    super();
+    this.observe(() => this.services.permissions);
+    this.observe(() => this.services.znodeActions);
+  }
+
+  protected override render(): TemplateResult | typeof nothing {
+    const { target } = this;
+    const { znodeActions, permissions } = this.services;
+    const restriction = describeRestriction(permissions.paths, target.path);
+    const restrictionNote = restriction
+      ? html`<p class="action-restriction">${icon("i-info")}${restriction}</p>`
+      : nothing;
+    if (!znodeActions.hasWriteActions(target.path)) return restrictionNote;
+    const openMenu = (event: Event): void =>
+      znodeActions.openMenuBelow(event.currentTarget as HTMLElement, [target], this.view);
+    return html`<div class="action-bar">
+      ${this.renderCreateButton()}
+      <button
+        type="button"
+        class="btn-quiet"
+        aria-haspopup="menu"
+        aria-expanded=${znodeActions.menu !== null}
+        @click=${openMenu}
+      >
+        ${icon("i-more")}Actions
+      </button>
+      ${restrictionNote}
+    </div>`;
+  }
+
+  private renderCreateButton(): TemplateResult | typeof nothing {
+    const { target } = this;
+    const { znodeActions } = this.services;
+    if (!znodeActions.isAvailable("create", target.path)) return nothing;
+    if (getZnodeAction("create").getDisabledReason(target)) return nothing;
+    const create = (): void => znodeActions.run("create", [target], this.view);
+    return html`<button type="button" class="btn-quiet" ?disabled=${this.view.connection.stale} @click=${create}>
+      ${icon("i-plus")}Create child…
+    </button>`;
+  }
+}
+
+/** Explains why this znode cannot be changed. Returns "" if the user can change it, or cannot change any znode. */
+function describeRestriction(permissions: PathPermissions, path: string): string {
+  if (permissions.isBlockedOnlyByProtection(path)) {
+    return isInSubtree(SYSTEM_PATH, path)
+      ? "ZooKeeper manages these znodes. They are read-only here."
+      : "This path is protected by the Zooscope configuration.";
+  }
+  const prefixes = permissions.writablePrefixes;
+  if (!prefixes.length || prefixes.some((prefix) => isInSubtree(prefix, path))) return "";
+  return `You can change znodes only ${formatPrefixes(prefixes)}.`;
+}
+
+/** The root always has a child, /zookeeper. Its exact child count does not affect any action. */
+const ROOT_TARGET: ActionTarget = { path: ROOT, children: 1, ephemeral: false, unreadable: false };
+
+/** Offers the action menu for the root znode, which has no row in the tree. */
+export function rootBar(view: ViewState, znodeActions: ZnodeActions): TemplateResult | typeof nothing {
+  if (!znodeActions.hasWriteActions(ROOT)) return nothing;
+  return html`<div class="root-bar">
+    ${glyph("persistent")}<span>/</span>
+    <button
+      type="button"
+      class="icon-btn"
+      aria-haspopup="menu"
+      aria-label="Actions for the root znode"
+      data-tooltip="Actions for the root znode"
+      @click=${(event: Event) => znodeActions.openMenuBelow(event.currentTarget as HTMLElement, [ROOT_TARGET], view)}
+    >
+      ${icon("i-more")}
+    </button>
+  </div>`;
 }

@@ -2,7 +2,7 @@
 import { pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
 import type { PathPermissions } from "../../live/permissions";
-import type { ZnodeActionId } from "../../live/command";
+import type { ZnodeActionId } from "../../live/view";
 
 /** The sections of the action menu, from harmless to destructive. */
 export const ACTION_GROUPS = [

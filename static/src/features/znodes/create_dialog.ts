@@ -3,22 +3,34 @@ import { customElement, state } from "lit/decorators.js";
 import type { Changed, CreateRequest } from "../../api/endpoints";
 import { OPEN_ACL } from "../../format/acl";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { getNameError, joinPath, nameOf, ROOT } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
-import { formatZnodeKind } from "../../format/znode_kind";
-import { joinPath, nameOf, ROOT } from "../../format/paths";
-import { getNameError } from "../../format/name_error";
+import { formatZnodeKind } from "../../format/znode_labels";
+import type { Stat } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { note, pathHeading } from "../../ui/form";
+import { FormController, note, pathHeading } from "../../ui/form";
 import { checkbox, radioGroup, textField } from "../../ui/form_fields";
-import { FormController } from "../../ui/form_controller";
 import { glyph } from "../../ui/icons";
-import { ZnodeSubscription } from "../../ui/znode_subscription";
-import { type AclDraft, READ_ONLY_ACL, toDraftEntry, toRequestEntry, getAclError } from "./acl_draft";
+import { ZnodeSubscription } from "../../ui/topic_controller";
+import { type AclDraft, getAclError, READ_ONLY_ACL, toDraftEntry, toRequestEntry } from "./acl";
 import { renderAclForm } from "./acl_form";
-import { renderDataField } from "./data_field";
-import { DataInput } from "./data_input";
+import { DataInput, renderDataField } from "./data_field";
 import { parseDuration } from "./parse_duration";
-import { predictSequentialName } from "./sequential_name";
+
+const MAX_SEQUENCE_NUMBER = 2 ** 31 - 1;
+
+/**
+ * Predicts the name of the next sequential child, or returns null if that is impossible. The prediction is wrong if
+ * another client creates a child first.
+ */
+export function predictSequentialName(prefix: string, parentStat: Stat | null | undefined): string | null {
+  if (!parentStat) return null;
+  // The sequence number is the number of children ever created. Clients see cversion = created + deleted, and
+  // children = created - deleted, so the sum of the two is twice that number.
+  const next = ((parentStat.cversion ?? 0) + (parentStat.children ?? 0)) / 2;
+  if (!Number.isInteger(next) || next < 0 || next > MAX_SEQUENCE_NUMBER) return null;
+  return prefix + String(next).padStart(10, "0");
+}
 
 type CreateMode = "persistent" | "ephemeral" | "container" | "ttl";
 type AclPreset = "open" | "read-only" | "custom";

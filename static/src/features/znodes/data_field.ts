@@ -1,8 +1,113 @@
+// The field for the data of a new znode, which is typed or read from a file.
 import { html, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
+import { MAX_DATA_BYTES } from "../../api/client";
+import { toBase64 } from "../../format/bytes";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
-import { DataInput, type InputFormat, readInputFile } from "./data_input";
+import { formatCount, pluralize } from "../../format/numbers";
+
+export type InputFormat = "text" | "json" | "hex" | "base64" | "file";
+
+interface InputFile {
+  name: string;
+  size: number;
+  base64: string;
+}
+
+/** The data that the user has entered for a new znode. Instances are immutable, so a value is validated only once. */
+export class DataInput {
+  /** The size of the data in bytes. */
+  readonly size: number;
+  /** Why the data is invalid, or "" if it is valid. */
+  readonly error: string;
+
+  constructor(
+    readonly format: InputFormat = "text",
+    readonly text = "",
+    readonly file: InputFile | null = null,
+  ) {
+    this.size = this.measure();
+    this.error = this.getSyntaxError() || getSizeError(this.size);
+  }
+
+  /** The data for the request. JSON is sent as text, because parsing it would round large numbers. */
+  get requestData(): { encoding: "text" | "hex" | "base64"; value: string } {
+    const { format, text, file } = this;
+    if (format === "file") return { encoding: "base64", value: file?.base64 ?? "" };
+    if (format === "hex" || format === "base64") return { encoding: format, value: stripWhitespace(text) };
+    return { encoding: "text", value: text };
+  }
+
+  private measure(): number {
+    switch (this.format) {
+      case "file":
+        return this.file?.size ?? 0;
+      case "hex":
+        return Math.floor(stripWhitespace(this.text).length / 2);
+      case "base64":
+        // Four base64 characters encode three bytes.
+        return Math.floor((stripWhitespace(this.text).replace(/=+$/, "").length * 3) / 4);
+      default:
+        return new TextEncoder().encode(this.text).length;
+    }
+  }
+
+  private getSyntaxError(): string {
+    switch (this.format) {
+      case "json":
+        return getJsonError(this.text);
+      case "hex":
+        return getHexError(this.text);
+      case "base64":
+        return getBase64Error(this.text);
+      case "file":
+        return this.file ? "" : "Choose a file.";
+      case "text":
+        // With the `u` flag, \p{Cs} matches only surrogates that are not part of a pair.
+        if (!/\p{Cs}/u.test(this.text)) return "";
+        return "The text contains an unpaired surrogate, which cannot be encoded as UTF-8.";
+    }
+  }
+}
+
+/** Reads a file. If it is too large to send, only its name and size are returned, and `base64` is "". */
+export async function readInputFile(file: File): Promise<InputFile> {
+  const base64 = file.size > MAX_DATA_BYTES ? "" : toBase64(new Uint8Array(await file.arrayBuffer()));
+  return { name: file.name, size: file.size, base64 };
+}
+
+function getSizeError(size: number): string {
+  if (size <= MAX_DATA_BYTES) return "";
+  const limit = `The limit here is ${formatCount(MAX_DATA_BYTES)} bytes.`;
+  return `The data is ${pluralize(size, "byte")}. ${limit} Use an import for larger values.`;
+}
+
+function getJsonError(text: string): string {
+  if (text.trim() === "") return "Enter a JSON value, such as {}.";
+  try {
+    JSON.parse(text);
+    return "";
+  } catch (error) {
+    return `This is not valid JSON: ${(error as Error).message}.`;
+  }
+}
+
+function getHexError(text: string): string {
+  const invalid = /[^0-9a-f\s]/i.exec(text);
+  if (invalid) return `'${invalid[0]}' is not a hex digit (position ${invalid.index + 1}).`;
+  return stripWhitespace(text).length % 2 !== 0 ? "A hex digit is missing. Each byte has two." : "";
+}
+
+function getBase64Error(text: string): string {
+  const invalid = /[^0-9a-z+/=\s]/i.exec(text);
+  if (invalid) return `'${invalid[0]}' is not allowed in base64 (position ${invalid.index + 1}).`;
+  const digits = stripWhitespace(text);
+  return digits.length % 4 === 0 && /^[^=]*={0,2}$/.test(digits) ? "" : "The base64 text is incomplete.";
+}
+
+function stripWhitespace(text: string): string {
+  return text.replace(/\s+/g, "");
+}
 
 const FORMATS: readonly InputFormat[] = ["text", "json", "hex", "base64", "file"];
 const PLACEHOLDERS = { text: "", json: `{"key": "value"}`, hex: "de ad be ef", base64: "aGVsbG8=", file: "" };

@@ -1,19 +1,137 @@
+// The dialogs that delete one znode, with or without its descendants.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
+import type { Job, JobResponse } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
-import { formatZnodeKind } from "../../format/znode_kind";
-import { formatBytes, pluralize } from "../../format/numbers";
+import { formatZnodeKind } from "../../format/znode_labels";
 import type { Znode } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { messageDialog, note, pathHeading } from "../../ui/form";
-import { FormController } from "../../ui/form_controller";
-import { HiddenAclCheck } from "../../ui/hidden_acl_check";
-import { findNodeName } from "../../ui/subtree_summary";
-import { ZnodeSubscription } from "../../ui/znode_subscription";
-import { BackupController } from "../jobs";
-import { RecursiveDeleteDialog } from "./recursive_delete_dialog";
-import { compareRevisions, getRevision, type ZnodeRevision } from "./znode_revision";
+import { FormController, messageDialog, note, pathHeading } from "../../ui/form";
+import { confirmPathField, textField } from "../../ui/form_fields";
+import { findNodeName, HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
+import { ZnodeSubscription } from "../../ui/topic_controller";
+import { BackupController, type FollowUp, JobDialog } from "../jobs";
+
+/** Identifies one value of one znode. The version alone is ambiguous, because a re-created znode starts at 0 again. */
+interface ZnodeRevision {
+  version: number;
+  /** The transaction that created the znode. */
+  czxid: string;
+  /** The transaction that last modified its data. */
+  mzxid: string;
+}
+
+/** Returns null if the znode has not loaded or does not exist. */
+function getRevision(znode: Znode | null): ZnodeRevision | null {
+  if (!znode?.exists) return null;
+  const { version = 0, czxid = "", mzxid = "" } = znode.stat ?? {};
+  return { version, czxid, mzxid };
+}
+
+/** Returns what happened to a znode between two revisions. If either is missing, no change is reported. */
+function compareRevisions(before: ZnodeRevision | null, after: ZnodeRevision | null): "same" | "changed" | "recreated" {
+  if (!before || !after) return "same";
+  if (before.czxid !== after.czxid) return "recreated";
+  return before.mzxid === after.mzxid && before.version === after.version ? "same" : "changed";
+}
+
+/** Starts a job that deletes a subtree, after counting its znodes and having the user type its path. */
+@customElement("zs-recursive-delete-dialog")
+export class RecursiveDeleteDialog extends Dialog {
+  readonly kind = "delete-recursively";
+
+  @state() private confirmation = "";
+  @state() private limitText = "";
+
+  /** Recounts the znodes periodically until the user starts typing, so that the confirmed count does not change. */
+  private readonly counter = new SubtreeCounter(this, () => [this.path], {
+    shouldRefresh: () => this.confirmation === "",
+  });
+  private readonly hiddenAcls = new HiddenAclCheck(this, () => [this.path]);
+  private readonly backup = new BackupController(this, () => [this.path]);
+  private readonly form = new FormController<JobResponse>(this, {
+    describe: () => `Delete ${truncateName(this.path)}`,
+    isValid: () => this.isValid,
+    send: () => this.send(),
+    onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
+  });
+
+  constructor(private readonly path: string) {
+    super();
+  }
+
+  /** The number of znodes in the subtree. It is 0 until they have been counted, or if the subtree does not exist. */
+  private get znodeCount(): number {
+    return this.counter.total?.znodes ?? 0;
+  }
+
+  /**
+   * The amount by which the default limit exceeds the count: 10%, but at least 10. It allows for znodes that are
+   * created while the job runs.
+   */
+  private get headroom(): number {
+    return Math.max(10, Math.ceil(this.znodeCount / 10));
+  }
+
+  /** The maximum number of znodes to delete, or null if the input is invalid. */
+  private get limit(): number | null {
+    const digits = this.limitText.replace(/[\s,]/g, "");
+    if (digits === "") return this.znodeCount + this.headroom;
+    return /^\d{1,9}$/.test(digits) && Number(digits) > 0 ? Number(digits) : null;
+  }
+
+  private get isValid(): boolean {
+    const { limit, znodeCount } = this;
+    const isWithinLimit = znodeCount > 0 && limit !== null && znodeCount <= limit;
+    return isWithinLimit && this.confirmation === this.path && !this.backup.isRunning;
+  }
+
+  protected override render(): TemplateResult {
+    const { path, limit, znodeCount, headroom } = this;
+    const size = pluralize(znodeCount, "znode");
+    const setConfirmation = (text: string): void => {
+      this.confirmation = text;
+    };
+    const limitField = textField({
+      label: "Maximum znodes to delete",
+      value: this.limitText,
+      mono: false,
+      error: limit === null ? "Enter a number." : "",
+      placeholder: formatCount(znodeCount + headroom),
+      hint: `Znodes created during the job are also deleted. The default allows for ${formatCount(headroom)} of them.`,
+      onInput: (text) => (this.limitText = text),
+    });
+    const exceedsLimit = limit !== null && znodeCount > limit;
+    return this.form.render(
+      html`${pathHeading("Delete", path, " recursively?")} ${this.counter.render()} ${this.hiddenAcls.render()}
+        ${this.backup.render()}
+        <p>Deletes in batches, children first. You can stop the job at any time.</p>
+        ${confirmPathField("To confirm, type the path", path, this.confirmation, setConfirmation, { autofocus: true })}
+        ${limitField} ${exceedsLimit ? note("problem", `The subtree exceeds this limit: it has ${size}.`) : nothing}`,
+      {
+        label: znodeCount > 0 ? `Delete ${size}` : "Delete",
+        destructive: true,
+        pendingLabel: this.backup.pendingLabel,
+      },
+    );
+  }
+
+  private async send() {
+    const body = { path: this.path, confirm: this.confirmation, znodes: this.znodeCount, max_znodes: this.limit };
+    const outcome = await this.services.jobs.start("/api/jobs/delete", { body });
+    // The request may have been rejected because the count is out of date.
+    if (!outcome.ok) void this.counter.refresh();
+    return outcome;
+  }
+
+  /** Returns the buttons that the job's dialog offers as next steps. */
+  private readonly getFollowUps = (job: Job): FollowUp[] => {
+    const restore = this.services.znodeActions.getRestoreAction(this.path);
+    return restore && job.state === "done" ? [{ label: "Restore…", variant: "quiet", onClick: restore }] : [];
+  };
+}
 
 /**
  * Deletes a znode that has no children. The deletion fails if the znode differs from the one that the dialog displays.

@@ -1,13 +1,16 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
-import type { SearchMatch } from "../../format/lines";
+import type { SearchMatch } from "../../format/content";
 import { escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
-import { parseSequentialName } from "../../format/sequential_names";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
+import { parseSequentialName } from "../../format/sequential_names";
+import { formatTimestamp } from "../../format/times";
 import type { Znode } from "../../live/protocol";
 import { znodeTopic } from "../../live/topics";
+import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
+import "../../ui/clipboard";
 import { glyph } from "../../ui/icons";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
@@ -15,20 +18,77 @@ import { TopicController } from "../../ui/topic_controller";
 import "../health";
 import "../history";
 import "./acl_tab";
+import "./action_menu";
 import type { ActionTarget } from "./actions";
-import "./action_bar";
-import "../../ui/copy_button";
 import "./data_tab";
-import { renderOwnerLine } from "./owner_line";
-import { renderStatTab } from "./stat_tab";
-import { toActionTarget } from "./targets";
-import "./znode_watchers";
+import { toActionTarget } from "./selection";
+import "./watches";
 import "./znode.css";
 import "./znode_data.css";
 import "./text_button.css";
 import "./stat_tab.css";
 import "./action_bar.css";
 import "./diff_key.css";
+
+/** Names the owner of an ephemeral znode, with links to its client in the diagram and to its session. */
+function renderOwnerLine(
+  view: ViewState,
+  znode: Znode,
+  isDeleted: boolean,
+  showSession: (sessionId: string) => void,
+): TemplateResult | typeof nothing {
+  // Only an ephemeral znode has a session ID as its owner. For other kinds, the field is 0, a container flag or a TTL.
+  const sessionId = (znode.kind === "ephemeral" && znode.stat?.owner) || "";
+  const name = znode.owner_name;
+  const prefix = isDeleted ? "Was owned by" : "Owned by";
+  const handleClick = (): void => showSession(sessionId);
+  const sessionLink = html`<button type="button" class="link" @click=${handleClick}>session ${sessionId}</button>`;
+  if (!name) return sessionId ? html`<p class="znode-owner">${prefix} ${sessionLink}</p>` : nothing;
+
+  const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
+  const leader = znode.is_leader && !isDeleted ? html`${crown}the leader` : nothing;
+  const session = sessionId ? html`<span>in ${sessionLink}</span>` : nothing;
+  return html`<p class="znode-owner">${prefix} ${renderOwnerName(view, name)}${leader}${session}</p>`;
+}
+
+function renderOwnerName(view: ViewState, name: string): TemplateResult {
+  const node = Object.values(view.diagram?.nodes ?? {}).find((candidate) => candidate.name === name);
+  if (!node) return html`<b>${escapeInvisible(name)}</b>`;
+  const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id: node.id } });
+  return html`<button type="button" class="link" @click=${select}>${escapeInvisible(name)}</button>`;
+}
+
+/**
+ * These fields are hidden for a deleted znode. Its children had to be deleted first, so the fields' last values
+ * describe that cleanup and not the znode's normal state.
+ */
+const CHILD_FIELDS: ReadonlySet<string> = new Set(["numChildren", "cversion", "pzxid"]);
+
+/** Later times are treated as invalid. */
+const MAX_TIMESTAMP_MS = Date.UTC(9999, 0);
+
+/** Lists the fields of a znode's Stat with their explanations. */
+function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
+  const fields = (znode.stat_fields ?? []).filter(({ field }) => !(isDeleted && CHILD_FIELDS.has(field)));
+  const rows = fields.map(
+    ({ field, value, description }) =>
+      html`<div>
+        <dt>${field}</dt>
+        <dd>${renderEscaped(formatTimeField(znode, field) ?? value)}</dd>
+        ${description ? html`<dd class="znode-stat-description">${renderEscaped(description)}</dd>` : nothing}
+      </div>`,
+  );
+  return html`<dl class="znode-stat">${rows}</dl>`;
+}
+
+/**
+ * Formats ctime or mtime in the user's time zone, to replace the UTC text in `stat_fields`. Returns undefined for other
+ * fields, and for unset or invalid times.
+ */
+function formatTimeField(znode: Znode, field: string): string | undefined {
+  const timeMs = field === "ctime" || field === "mtime" ? znode.stat?.[field] : undefined;
+  return timeMs && timeMs > 0 && timeMs < MAX_TIMESTAMP_MS ? formatTimestamp(timeMs, 3) : undefined;
+}
 
 const TABS = ["data", "stat", "acl", "history"] as const;
 

@@ -6,16 +6,16 @@ import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import type { QueryParam } from "../../ui/query_param";
 import {
+  formatWatchSummary,
   renderEmptyMessage,
   renderFailedServers,
-  formatWatchSummary,
   renderOmittedCount,
   renderQueryProblem,
   renderWatchedPath,
   renderWatcherName,
   renderWatchNotes,
-} from "./watch_parts";
-import type { WatchQuery } from "./watch_query";
+  type WatchQuery,
+} from "./watches";
 
 /** Longer lists are cut off. The user can find the remaining rows with the filter. */
 const MAX_ROWS = 200;

@@ -1,24 +1,66 @@
 import { pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
-import type { ZnodeActionId } from "../../live/command";
-import type { ViewState } from "../../live/view";
+import { formatZnodeKind } from "../../format/znode_labels";
+import type { Znode } from "../../live/protocol";
+import type { ViewState, ZnodeActionId } from "../../live/view";
 import { copyToClipboard } from "../../ui/clipboard";
 import type { Dialog } from "../../ui/dialog";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
 import { DiffDialog, ExportDialog, ImportDialog, loadUploadDialog, RestoreDialog, TransferDialog } from "../jobs";
-import { AclDialog } from "./acl_dialog";
+import { InspectedAcl } from "./acl";
+import { AclDialog, BulkAclDialog } from "./acl_dialog";
 import { type ActionTarget, getZnodeAction, permittedActions, type ZnodeAction } from "./actions";
-import { BulkAclDialog } from "./bulk_acl_dialog";
 import { BulkDeleteDialog } from "./bulk_delete_dialog";
 import { CreateDialog } from "./create_dialog";
-import type { DecoderCatalog } from "./decoder_catalog";
-import { DeleteDialog } from "./delete_dialog";
+import type { DecoderCatalog } from "./decoders";
+import { DeleteDialog, RecursiveDeleteDialog } from "./delete_dialog";
 import { IdentityDialog, NO_CREDENTIALS } from "./identity_dialog";
-import { InspectedAcl } from "./inspected_acl";
-import { RecursiveDeleteDialog } from "./recursive_delete_dialog";
 import type { ZnodeSelection } from "./selection";
-import { ZnodeKinds } from "./znode_kinds";
+
+type ZnodeKind = NonNullable<Znode["kind"]>;
+
+interface KindDescription {
+  kind: ZnodeKind;
+  /** The kind as it is displayed, such as "ephemeral sequential". */
+  label: string;
+  /** Explains why the kind is unknown, or is "" if the kind is known. */
+  explanation: string;
+}
+
+/**
+ * Describes the kind of a znode, such as persistent or container.
+ *
+ * ZooKeeper does not tell clients whether a znode is a container or has a TTL (ZOOKEEPER-3583). The kind can therefore
+ * be "unknown", unless Zooscope receives the servers' transactions. As a fallback, this class remembers the kinds of
+ * the znodes that the user has created in this browser tab.
+ */
+export class ZnodeKinds {
+  private readonly createdZnodes = new Map<string, { kind: ZnodeKind; czxid: string }>();
+
+  recordCreation(path: string, kind: ZnodeKind): void {
+    this.createdZnodes.set(path, { kind, czxid: "" });
+  }
+
+  describe(znode: Znode): KindDescription {
+    const kind = this.resolve(znode);
+    const label = formatZnodeKind(kind, znode.sequential);
+    if (kind !== "unknown") return { kind, label, explanation: "" };
+    // Containers cannot be sequential.
+    const candidates = znode.sequential ? "persistent or TTL" : "persistent, container or TTL";
+    const explanation = `It is a ${candidates} znode. ZooKeeper does not expose the type to clients.`;
+    return { kind, label: znode.sequential ? label : "not ephemeral", explanation };
+  }
+
+  private resolve({ path, kind = "persistent", stat }: Znode): ZnodeKind {
+    const created = this.createdZnodes.get(path);
+    if (kind !== "unknown" || !created || !stat) return kind;
+    // The czxid is unknown at creation, so remember the first one that is seen. A different czxid later means that the
+    // znode was re-created, possibly with another kind.
+    created.czxid ||= stat.czxid;
+    return created.czxid === stat.czxid ? created.kind : kind;
+  }
+}
 
 declare module "../../ui/services" {
   interface Services {

@@ -3,7 +3,7 @@ import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
 import "../../../src/features/applications";
-import { getLeaderBarHours } from "../../../src/features/applications/leader_bar";
+import { getLeaderBarHours } from "../../../src/features/applications/leader_history";
 import { hasApplicationList } from "../../../src/features/overview";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";

@@ -3,7 +3,7 @@ import { html } from "lit";
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import "../../../src/features/applications";
-import { buildDeclaration } from "../../../src/features/applications/declaration_help";
+import { buildDeclaration } from "../../../src/features/applications/application_pane";
 import type { Group, Leadership } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 

@@ -3,11 +3,11 @@
 import { render } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, view as sampleView } from "../../../gallery/samples";
-import type { ViewState } from "../../../src/live/view";
+import { getConfirmation } from "../../../src/app/confirm_dialog";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";
-import { getConfirmation } from "../../../src/app/confirmation";
-import { renderToText } from "../../support/render_to_text";
 import type { Classroom, Question } from "../../../src/live/protocol";
+import type { ViewState } from "../../../src/live/view";
+import { renderToText } from "../../support/render_to_text";
 
 const LECTURER_PERMISSIONS = new Set(["scenario.run"]);
 const STUDENT_PERMISSIONS = new Set<string>();

@@ -2,7 +2,7 @@
 // value, and `data` holds the bytes to save. Line numbers start at 1.
 import { describe, expect, test } from "vitest";
 import type { DecodedData } from "../../../src/api/decoded_data";
-import type { VersionedData } from "../../../src/features/editor/versioned_data";
+import type { VersionedData } from "../../../src/features/editor/requests";
 import { createReview, type Review } from "../../../src/features/editor/review";
 import { decodedAs, open as openInEditor, utf8 } from "./value_fixtures";
 

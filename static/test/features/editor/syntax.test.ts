@@ -1,10 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { compactJson } from "../../../src/features/editor/compact_json";
 import { countHexBytes, formatHexLines, hexLineToAscii, parseHexLines } from "../../../src/features/editor/hex";
-import { findPropertiesIssues } from "../../../src/features/editor/syntax_issues";
-import { findJsonIssue } from "../../../src/features/editor/json_issue";
-import { formatYaml, findYamlIssues } from "../../../src/features/editor/yaml";
-import { formatJson } from "../../../src/format/json";
+import { compactJson, findJsonIssue } from "../../../src/features/editor/json";
+import { findPropertiesIssues } from "../../../src/features/editor/syntax_tools";
+import { findYamlIssues, formatYaml } from "../../../src/features/editor/yaml";
+import { formatJson } from "../../../src/format/content";
 import { random as createRandom } from "../tree/random";
 
 /** Removes the "▶" that marks the position of an error, and returns the text with that position. */

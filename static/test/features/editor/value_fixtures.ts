@@ -1,5 +1,5 @@
 import type { DecodedData } from "../../../src/api/decoded_data";
-import { openValue } from "../../../src/features/editor/open_value";
+import { openValue } from "../../../src/features/editor/editable_value";
 
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -1,6 +1,8 @@
 // `change(n)` builds the nth recorded change of PATH, which is /app/config. The tab lists the newest change first.
 import { html } from "lit";
 import { expect, it } from "vitest";
+import "../../../src/features/history";
+import { OperatorPage, respond } from "../jobs/support";
 import { change, mountHistory, PATH } from "./history_fixture";
 
 it("lists each change with its author and a button to revert to it", async () => {
@@ -94,4 +96,12 @@ it("links to the history of the session that made a change", async () => {
   await page.click("session 0x7");
   expect(page.commands).toContainEqual({ type: "navigate", page: "sessions" });
   expect(page.services.navigation.takeSessionRequest()).toEqual({ id: "0x7", showWrites: true });
+});
+
+it("names the author in the deletion notice", async () => {
+  const page = await OperatorPage.create(respond("/api/history", [change(9, { kind: "deleted", author: "anna" })]));
+  // Any `recording` object indicates that the history is enabled.
+  await page.setView({ recording: {} as NonNullable<typeof page.view.recording> });
+  await page.render(html`<zs-deletion-notice .path=${PATH} .deletedAtMs=${1}></zs-deletion-notice>`);
+  expect(page.text(".znode-deleted")).toMatch(/^Deleted .* by anna\. Showing its last value\. Restore…$/);
 });

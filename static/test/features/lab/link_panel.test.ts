@@ -2,7 +2,7 @@
 // server, a node (a client process) or "ensemble", which stands for all servers.
 import { html } from "lit";
 import { expect, it } from "vitest";
-import { describeAction } from "../../../src/app/describe_action";
+import { describeAction } from "../../../src/app/action_runner";
 import { loadLab } from "../../../src/app/lab_loader";
 import { type Fixture, mount } from "../../support/mount";
 

@@ -2,8 +2,8 @@
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { ensemble, sample, server } from "../../../gallery/samples";
+import { getConfirmation } from "../../../src/app/confirm_dialog";
 import { renderMembership } from "../../../src/features/lab/membership";
-import { getConfirmation } from "../../../src/app/confirmation";
 import type { ViewState } from "../../../src/live/view";
 
 describe("the lab's server list", () => {

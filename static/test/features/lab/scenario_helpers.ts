@@ -4,8 +4,7 @@ import { NOW, sample } from "../../../gallery/samples";
 import { renderScenarioList } from "../../../src/features/lab/scenario_list";
 import type { Scenarios } from "../../../src/live/protocol";
 import { TopicStore } from "../../../src/live/store";
-import type { Command } from "../../../src/live/command";
-import type { ViewState } from "../../../src/live/view";
+import type { Command, ViewState } from "../../../src/live/view";
 import { type Fixture, mount } from "../../support/mount";
 
 const OPERATOR_PERMISSIONS = new Set(["scenario.run", "lab.heal"]);

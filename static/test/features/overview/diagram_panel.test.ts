@@ -1,11 +1,10 @@
 // Tests the overview's diagram of nodes (client processes) and servers.
 import { describe, expect, it } from "vitest";
-import { rankCandidates } from "../../../gallery/builders/rank_candidates";
 import { NOW } from "../../../gallery/builders/clock";
+import { rankCandidates } from "../../../gallery/builders/rank_candidates";
 import { buildDiagram, node, sample, SAMPLES } from "../../../gallery/samples";
-import type { Command } from "../../../src/live/command";
 import type { Node } from "../../../src/live/protocol";
-import type { ViewState } from "../../../src/live/view";
+import type { Command, ViewState } from "../../../src/live/view";
 import { mountDiagram } from "./mount_diagram";
 
 // `node(0)` builds node-1, and `node(1)` builds node-2.

@@ -3,8 +3,7 @@ import { render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";
 import { getDismissibleNodeIds, renderDismissButton } from "../../../src/features/overview/dismiss_nodes";
-import type { Command } from "../../../src/live/command";
-import type { ViewState } from "../../../src/live/view";
+import type { Command, ViewState } from "../../../src/live/view";
 
 // A "dead" node has lost its session. If it offers "resume", its process is only paused and has not exited.
 const exited = node(0, { id: "node-1", state: "dead", actions: ["dismiss"] });

@@ -3,8 +3,7 @@ import { render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";
 import { renderNodeBar } from "../../../src/features/overview/node_bar";
-import type { Command } from "../../../src/live/command";
-import type { ViewState } from "../../../src/live/view";
+import type { Command, ViewState } from "../../../src/live/view";
 
 const ACTION_BUTTON = ".btn-line";
 const CLOSE_BUTTON = ".icon-btn";

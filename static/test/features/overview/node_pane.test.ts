@@ -2,7 +2,7 @@ import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
 import { renderNodePane } from "../../../src/features/overview/node_pane";
-import type { Command } from "../../../src/live/command";
+import type { Command } from "../../../src/live/view";
 
 it("lets the user close the pane of a node (a client process) that has been removed", () => {
   const commands: Command[] = [];

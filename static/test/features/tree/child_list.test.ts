@@ -1,9 +1,32 @@
+// A znode's children are loaded in pages of `CHILD_ROWS` (200). A page can start at any multiple of 100, its offset.
+// The functions under test take the start and the exclusive end of a range of children.
 // A znode's children are loaded in overlapping pages: 0 to 199, 100 to 299 and so on. The primary page is the one
 // whose center is nearest to the visible rows, and initially the first.
 import { expect, test } from "vitest";
+import { ChildList, getPageOffset, getPageOffsets } from "../../../src/features/tree/child_list";
 import type { Children, DeletedChild } from "../../../src/live/protocol";
-import { ChildList } from "../../../src/features/tree/child_list";
-import { CHILD_ROWS as PAGE_SIZE } from "../../../src/live/topics";
+import { CHILD_ROWS, CHILD_ROWS as PAGE_SIZE } from "../../../src/live/topics";
+
+test("any 100 children fit in the page that is centered on them", () => {
+  for (let from = 0; from < 1200; from += 1) {
+    for (const count of [1, 25, 60, 100]) {
+      const [offset, ...others] = getPageOffsets(from, from + count);
+      expect(others).toEqual([]);
+      expect(offset).toBeLessThanOrEqual(from);
+      expect(offset! + CHILD_ROWS).toBeGreaterThanOrEqual(from + count);
+    }
+  }
+});
+
+test("a short range gets the page whose center is nearest", () => {
+  expect(getPageOffset(0, 25)).toBe(0);
+  // The page from 100 to 300 has its center at 200.
+  expect(getPageOffset(190, 215)).toBe(100);
+});
+
+test("a long range gets consecutive pages that do not overlap", () => {
+  expect(getPageOffsets(50, 650)).toEqual([0, 200, 400, 600]);
+});
 
 /** Returns "n000000", "n000001" and so on, with `extraNames` sorted in. */
 const createNames = (count: number, extraNames: string[] = []): string[] =>

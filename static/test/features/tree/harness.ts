@@ -1,12 +1,11 @@
 import { html, render } from "lit";
 import { vi } from "vitest";
-import { FakeTree } from "../../../gallery/fake_tree";
 import { FakeApi } from "../../../gallery/fake_api";
+import { FakeTree } from "../../../gallery/fake_tree";
 import { sample } from "../../../gallery/samples";
 import { Router } from "../../../src/app/router";
 import { createServices, provideServices } from "../../../src/app/services";
-import type { Command } from "../../../src/live/command";
-import type { ViewState } from "../../../src/live/view";
+import type { Command, ViewState } from "../../../src/live/view";
 import type { Services } from "../../../src/ui/services";
 
 const STEP_MS = 50;

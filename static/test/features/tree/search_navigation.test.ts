@@ -1,6 +1,6 @@
 // Tests going to a znode from the search field of the tree panel.
 import { expect, test } from "vitest";
-import { ROW_HEIGHT_PX } from "../../../src/features/tree/scroll_scale";
+import { ROW_HEIGHT_PX } from "../../../src/features/tree/viewport";
 import { searchTopic } from "../../../src/live/topics";
 import { mountTree, numberedPaths } from "./search_harness";
 

@@ -1,10 +1,30 @@
+// The "canvas" is the content of the tree's scroll container. If the list is too tall for an element, the canvas is
+// shorter than the list, and `ScrollScale` converts between the scroll offset and the position in the list.
 // The viewport tracks two positions: `top` in the list of lines, and `scrollTop` of the element that scrolls. When
 // lines are added or removed above the viewport, only `top` changes. The difference between the two is the "drift".
 import { expect, test } from "vitest";
 import { type ChildSource, TreeLayout } from "../../../src/features/tree/layout";
-import { ROW_HEIGHT_PX } from "../../../src/features/tree/scroll_scale";
-import { Viewport } from "../../../src/features/tree/viewport";
+import { ROW_HEIGHT_PX, ScrollScale, Viewport } from "../../../src/features/tree/viewport";
 import { ROOT } from "../../../src/format/paths";
+
+const VIEWPORT_HEIGHT = 600;
+
+test("a short list is not scaled", () => {
+  const rowCount = 100;
+  const scale = new ScrollScale(rowCount, VIEWPORT_HEIGHT);
+  expect(scale.canvasHeight).toBe(rowCount * ROW_HEIGHT_PX);
+  expect(scale.toListTop(123)).toBe(123);
+});
+
+test("a list that is too tall for an element scrolls to its last line", () => {
+  const rowCount = 1_000_000;
+  const scale = new ScrollScale(rowCount, VIEWPORT_HEIGHT);
+  // Firefox limits the height of an element to about 17.8 million pixels.
+  expect(scale.canvasHeight).toBeLessThan(17_000_000);
+  const maxScrollTop = scale.canvasHeight - VIEWPORT_HEIGHT;
+  expect(scale.toListTop(maxScrollTop)).toBeCloseTo(rowCount * ROW_HEIGHT_PX - VIEWPORT_HEIGHT, 3);
+  expect(scale.toListTop(scale.toScrollTop(987_654))).toBeCloseTo(987_654, 3);
+});
 
 /** The children of the root, one per line. Tests edit this list and then call `applyChanges`. */
 let names: string[];

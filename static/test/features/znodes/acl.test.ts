@@ -1,8 +1,13 @@
 // The API masks the password hash in a digest ID, as in "bob:•••". `OPEN_ACL` gives anyone all permissions.
 // `READ_ONLY_ACL` has two entries: anyone can read, and Zooscope's own identity has all permissions.
 import { describe, expect, it } from "vitest";
-import { READ_ONLY_ACL, toDraftEntry, toRequestEntry, getAclEntryError } from "../../../src/features/znodes/acl_draft";
-import { findLockouts } from "../../../src/features/znodes/lockouts";
+import {
+  findLockouts,
+  getAclEntryError,
+  READ_ONLY_ACL,
+  toDraftEntry,
+  toRequestEntry,
+} from "../../../src/features/znodes/acl";
 import { aclsEqual, describeIdentity, describePermissions, isMaskedDigest, OPEN_ACL } from "../../../src/format/acl";
 
 describe("ACLs", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
-import { currentTargets } from "../../../src/features/znodes/targets";
+import { currentTargets } from "../../../src/features/znodes/selection";
 import { acceptDeletions, openBulkDelete, reportSubtree, selected, writeRequests } from "./bulk_delete_support";
 import { mountAsOperator, OK, problem } from "./fixture";
 

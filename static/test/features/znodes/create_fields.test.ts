@@ -1,8 +1,8 @@
 import { describe, expect, it, test } from "vitest";
-import { MAX_DATA_BYTES } from "../../../src/api/limits";
-import { DataInput, type InputFormat, readInputFile } from "../../../src/features/znodes/data_input";
+import { MAX_DATA_BYTES } from "../../../src/api/client";
+import { predictSequentialName } from "../../../src/features/znodes/create_dialog";
+import { DataInput, type InputFormat, readInputFile } from "../../../src/features/znodes/data_field";
 import { parseDuration } from "../../../src/features/znodes/parse_duration";
-import { predictSequentialName } from "../../../src/features/znodes/sequential_name";
 import type { Stat } from "../../../src/live/protocol";
 
 /** Returns the stat of a parent after this many of its children have been created and deleted. */

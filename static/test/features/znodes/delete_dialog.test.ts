@@ -1,8 +1,10 @@
 // In `page.fakeTree`, `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
 // changes that the dialog is notified of. `page.writes` lists the requests other than GET.
-import { describe, expect, it, vi } from "vitest";
-import { mountAsOperator, OK } from "./fixture";
-import { advanceClock } from "../../support/clock";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import type { RequestHandler } from "../../../gallery/fake_api";
+import { advanceClock, waitFor } from "../../support/clock";
+import { openBulkDelete, reportSubtree, selected } from "./bulk_delete_support";
+import { mountAsOperator, OK, problem, subtreeCount, target } from "./fixture";
 
 describe("DeleteDialog", () => {
   const acceptDelete = ({ method }: { method: string }) => (method === "DELETE" ? OK : undefined);
@@ -88,5 +90,157 @@ describe("DeleteDialog", () => {
     page.fakeTree.remove("/app");
     await page.settle();
     expect(page.text()).toContain("/app no longer exists.");
+  });
+});
+
+// The handler `subtreeCount` reports a subtree of 431 znodes, 3 of them ephemeral, with 66.8 KiB of data.
+
+/** Slightly longer than the 2 s after which the dialog counts the znodes again. */
+const RECOUNT_WAIT_MS = 2_200;
+
+describe("RecursiveDeleteDialog", () => {
+  const runningJob = {
+    id: "j1",
+    kind: "subtree.delete",
+    path: "/app",
+    user: "ann",
+    state: "running",
+    done: 0,
+    total: 431,
+    message: "",
+    problem: null,
+    parameters: {},
+    report: null,
+    canceling: false,
+  };
+
+  const acceptDeletion: RequestHandler = ({ pathname }) =>
+    pathname === "/api/jobs/delete" ? [202, { job: runningJob }] : undefined;
+
+  it("shows the size of the subtree and the owners of its ephemeral znodes", async () => {
+    const page = await mountAsOperator(subtreeCount);
+    // This session belongs to a client in the sample view, so the dialog can show the client's name, "node-N".
+    const session = Object.values(page.view.diagram?.nodes ?? {}).find((node) => node.session)?.session ?? "";
+    page.server.handlers.unshift(({ pathname }) =>
+      pathname === "/api/subtree"
+        ? { ...subtreeCount({ pathname }), sessions: { [session]: 2, "0xbeef": 1 } }
+        : undefined,
+    );
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    expect(page.text()).toMatch(/431 znodes with 66.8 KiB of data\. 3 are ephemeral, owned by these sessions:/);
+    expect(page.text()).toMatch(/these sessions: node-\d 2 znodes ?session 0xbeef 1 znode/);
+  });
+
+  it("requires the path as confirmation, and reports a mismatch only if the input is not a prefix of it", async () => {
+    const page = await mountAsOperator(subtreeCount);
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    expect(page.button("Delete 431 znodes").disabled).toBe(true);
+    await page.type("To confirm, type the path", "/ap");
+    expect(page.fieldErrors).toEqual([]);
+    await page.type("To confirm, type the path", "/apple");
+    expect(page.fieldErrors).toEqual(["The path does not match."]);
+  });
+
+  it("starts the deletion only if the subtree is within the limit", async () => {
+    const page = await mountAsOperator(subtreeCount, acceptDeletion);
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.type("To confirm, type the path", "/app");
+    await page.type("Maximum znodes to delete", "400");
+    expect(page.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
+    await page.click("Delete 431 znodes");
+    expect(page.writes).toEqual([]);
+    await page.type("Maximum znodes to delete", "");
+    await page.click("Delete 431 znodes");
+    expect(page.server.requests.find(({ method }) => method === "POST")?.body).toEqual({
+      path: "/app",
+      confirm: "/app",
+      znodes: 431,
+      max_znodes: 475, // An empty field means the count plus 10%, rounded up.
+    });
+    expect(page.dialog?.kind).toBe("job");
+  });
+
+  it("accepts Enter right after the path is typed, before a render has enabled the button", async () => {
+    const page = await mountAsOperator(subtreeCount, acceptDeletion);
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    const field = page.control("To confirm, type the path");
+    field.value = "/app";
+    field.dispatchEvent(new Event("input", { bubbles: true }));
+    expect(page.button("Delete 431 znodes").disabled).toBe(true);
+    field.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true }));
+    await page.settle();
+    expect(page.dialog?.kind).toBe("job");
+  });
+
+  it("refreshes the count until the user starts to confirm, and sends no requests after closing", async () => {
+    let znodes = 431;
+    const page = await mountAsOperator(({ pathname }) =>
+      pathname === "/api/subtree" ? { ...subtreeCount({ pathname }), znodes } : undefined,
+    );
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    znodes = 900;
+    await page.settle(RECOUNT_WAIT_MS);
+    expect(page.text()).toContain("900 znodes");
+    await page.type("To confirm, type the path", "/app");
+    znodes = 1_000;
+    await page.settle(RECOUNT_WAIT_MS);
+    expect(page.button("Delete 900 znodes").disabled).toBe(false);
+    page.services.dialogs.close();
+    page.server.requests.length = 0;
+    await page.settle(RECOUNT_WAIT_MS);
+    expect(page.server.requests).toEqual([]);
+  });
+
+  it("shows the server's error and keeps the input", async () => {
+    const page = await mountAsOperator(subtreeCount, ({ method }) =>
+      method === "POST" ? [409, problem("too-many", "The subtree now has 900 znodes.")] : undefined,
+    );
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.type("To confirm, type the path", "/app");
+    await page.click("Delete 431 znodes");
+    expect(page.text('[role="alert"]')).toContain("The subtree now has 900 znodes.");
+    expect(page.control("To confirm, type the path").value).toBe("/app");
+  });
+});
+
+describe("backup before deletion", () => {
+  // A complete export ends with a summary line that has `end: true`. This export consists of that line only.
+  const serveExport: RequestHandler = ({ pathname }) =>
+    pathname === "/api/export" ? { end: true, znodes: 9, omitted_count: 1 } : undefined;
+
+  // happy-dom would navigate to the download, and other test files share the document.
+  beforeEach(() => void vi.spyOn(HTMLAnchorElement.prototype, "click").mockImplementation(() => {}));
+  afterEach(() => void vi.restoreAllMocks());
+
+  it("saves the export and summarizes it", async () => {
+    const page = await mountAsOperator(subtreeCount, serveExport);
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.click("Export a backup first");
+    await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
+    expect(page.text()).toContain("it cannot restore 1 unreadable znode.");
+    expect(page.writes).toEqual([]);
+  });
+
+  it("warns that ACLs of several selected znodes cannot be restored, and that their backup is incomplete", async () => {
+    const page = await openBulkDelete(
+      [selected("/a"), selected("/b")],
+      reportSubtree("/a", { znodes: 1 }),
+      reportSubtree("/b", { znodes: 1 }),
+      ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 1, truncated: false } : undefined),
+      ({ pathname }) => (pathname === "/api/export" ? { end: true, znodes: 1, hidden_acls: 1 } : undefined),
+    );
+    expect(page.text()).toContain("The ACLs of 2 znodes cannot be restored");
+    await page.click("Export a backup first");
+    await waitFor(() => expect(page.text()).toContain("The backup is incomplete: it cannot restore 2 ACLs."));
+  });
+
+  it("rejects an export that ends without a summary line", async () => {
+    const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
+      pathname === "/api/export" ? { path: "a" } : undefined,
+    );
+    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.click("Export a backup first");
+    await waitFor(() => expect(page.text()).toContain("The export is incomplete."));
+    expect(page.button("Export a backup first")).toBeTruthy();
   });
 });

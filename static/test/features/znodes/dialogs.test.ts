@@ -1,9 +1,9 @@
 // Tests the behavior that all znode dialogs share.
 import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
-import type { ZnodeActionId } from "../../../src/live/command";
-import { mountAsOperator, subtreeCount as serveSubtreeSize, target, ZnodeFixture } from "./fixture";
+import type { ZnodeActionId } from "../../../src/live/view";
 import { waitFor } from "../../support/clock";
+import { mountAsOperator, subtreeCount as serveSubtreeSize, target, ZnodeFixture } from "./fixture";
 
 /** Adds a znode to the fake tree, and opens the dialog of an action on it. */
 async function openDialog(

@@ -1,9 +1,9 @@
 // Helpers for testing the znode pane and the znode dialogs.
 import { html } from "lit";
+import { operatorHandler, type RequestHandler, ZNODE_PERMISSIONS } from "../../../gallery/fake_api";
 import { FakeTree } from "../../../gallery/fake_tree";
-import { type RequestHandler, ZNODE_PERMISSIONS, operatorHandler } from "../../../gallery/fake_api";
 import type { ActionTarget } from "../../../src/features/znodes";
-import type { ZnodeActionId } from "../../../src/live/command";
+import type { ZnodeActionId } from "../../../src/live/view";
 import { Fixture } from "../../support/mount";
 
 /** After a name is typed, the form waits briefly and then checks whether the znode exists. This delay covers that. */

@@ -1,6 +1,6 @@
 // Tests the "View as another identity" dialog, which reads znodes with another ZooKeeper user's credentials.
 import { describe, expect, it } from "vitest";
-import { describeAccess } from "../../../src/features/znodes/identity_report";
+import { describeAccess } from "../../../src/features/znodes/identity_dialog";
 import { mountAsOperator, problem } from "./fixture";
 
 /**

@@ -1,0 +1,151 @@
+// An application's past leaders, as a horizontal bar and as a list of failovers. A term is a period with one leader, or
+// without any if `leader` is "". The current term has no `until`.
+import { html, nothing, type TemplateResult } from "lit";
+import { escapeInvisible } from "../../format/names";
+import { formatCount } from "../../format/numbers";
+import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
+import { renderTruncatedName } from "../../format/truncated_names";
+import type { FailoverTiming, Leadership } from "../../live/protocol";
+import { styles } from "../../ui/styles_directive";
+import "./leader_bar.css";
+
+const HOUR_MS = 3_600_000;
+/** A term shows its leader's name only if it covers at least this percentage of the bar. */
+const MIN_LABELED_WIDTH_PERCENT = 40;
+const MAX_DESCRIBED_TERMS = 4;
+
+/** Returns how many hours all leader bars show: 1 or 6 if that is enough to cover every history, and otherwise 24. */
+export function getLeaderBarHours(histories: Readonly<Record<string, readonly Leadership[]>>, now: number): number {
+  const earliest = Math.min(now, ...Object.values(histories).map((terms) => terms[0]?.since ?? now));
+  return [1, 6].find((hours) => now - earliest <= hours * HOUR_MS) ?? 24;
+}
+
+/** Draws the leader terms of the last `hours` from left to right. Unobserved periods are dotted. */
+export function renderLeaderBar(history: readonly Leadership[], now: number, hours: number): TemplateResult {
+  const start = now - hours * HOUR_MS;
+  const toPercent = (time: number) => Math.min(100, Math.max(0, ((time - start) / (now - start)) * 100));
+  const terms = history.filter(({ until }) => until === undefined || until > start);
+  const firstTermLeft = toPercent(terms[0]?.since ?? now);
+  const gapsAfterTerms = terms.map(({ until = now }, index) => {
+    const nextTermStart = terms[index + 1]?.since ?? now;
+    return renderGap(toPercent(until), toPercent(nextTermStart));
+  });
+  return html`<span class="leader-bar" role="img" aria-label=${describeTerms(terms)}>
+    ${renderGap(0, firstTermLeft)} ${gapsAfterTerms}
+    ${terms.map((term) => renderTerm(term, toPercent(term.since), toPercent(term.until ?? now)))}
+  </span>`;
+}
+
+/** Draws an unobserved period, unless it is empty. `left` and `right` are percentages of the bar's width. */
+function renderGap(left: number, right: number): unknown {
+  if (right <= left) return nothing;
+  const position = { left: `${left}%`, width: `${right - left}%` };
+  return html`<i class="is-unobserved" data-tooltip="No data for this period" style=${styles(position)}></i>`;
+}
+
+function renderTerm({ leader, since, until }: Leadership, left: number, right: number): TemplateResult {
+  const isCurrent = until === undefined;
+  // The current term keeps a minimum width, however recently it began.
+  const position = isCurrent
+    ? { left: `min(${left}%, 100% - 5px)`, right: "0" }
+    : { left: `${left}%`, width: `${right - left}%` };
+  const period = `${formatTimeOfDay(since)} to ${isCurrent ? "now" : formatTimeOfDay(until)}`;
+  const tooltip = `${escapeInvisible(leader) || "No leader"}, ${period}`;
+  const currentClass = isCurrent ? "is-current" : "";
+  const label = leader && right - left >= MIN_LABELED_WIDTH_PERCENT ? renderTruncatedName(leader) : nothing;
+  return html`<i class=${leader ? currentClass : "is-leaderless"} data-tooltip=${tooltip} style=${styles(position)}
+    >${label}</i
+  >`;
+}
+
+function describeTerms(terms: readonly Leadership[]): string {
+  if (!terms.length) return "No leader history";
+  return terms
+    .slice(-MAX_DESCRIBED_TERMS)
+    .reverse()
+    .map(({ leader, since }) => `${escapeInvisible(leader) || "no leader"} since ${formatTimeOfDay(since)}`)
+    .join(", before that ");
+}
+
+const MAX_LISTED_FAILOVERS = 8;
+
+interface LeaderChange {
+  previousLeader: string;
+  newTerm: Leadership;
+}
+
+/**
+ * Renders the list of an application's recent leader changes, with the duration of each. `history` lists its terms,
+ * oldest first. A term is a period with one leader, or a period without any, in which case `leader` is "".
+ */
+export function renderFailovers(history: readonly Leadership[], now: number): unknown {
+  const [firstTerm] = history;
+  if (!firstTerm) return nothing;
+  const heading = html`<h3 class="pane-heading">Failovers</h3>`;
+  const failovers = findFailovers(history);
+  if (!failovers.length) {
+    return html`${heading}
+      <p class="pane-note">No failover since ${formatPointInTime(firstTerm.since, now)}. There is no earlier data.</p>`;
+  }
+  const hiddenCount = failovers.length - MAX_LISTED_FAILOVERS;
+  const overflowNote = html`<p class="pane-note">and ${formatCount(hiddenCount)} more in the last 24 hours</p>`;
+  return html`${heading}
+    <ul class="failovers">
+      ${failovers.slice(0, MAX_LISTED_FAILOVERS).map(renderFailover)}
+    </ul>
+    ${hiddenCount > 0 ? overflowNote : nothing}`;
+}
+
+/**
+ * Returns the failovers, newest first. A failover is a change of the leader's session, even if the name is the same.
+ */
+export function findFailovers(history: readonly Leadership[]): LeaderChange[] {
+  const terms = history.filter(({ leader }) => leader);
+  return terms
+    .flatMap((newTerm, index) => {
+      const previous = terms[index - 1];
+      return previous && previous.session !== newTerm.session ? [{ previousLeader: previous.leader, newTerm }] : [];
+    })
+    .reverse();
+}
+
+function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResult {
+  const { leader } = newTerm;
+  const change =
+    previousLeader === leader
+      ? html`<b>${renderTruncatedName(leader)}</b> again`
+      : html`${renderTruncatedName(previousLeader, [leader])} to
+          <b>${renderTruncatedName(leader, [previousLeader])}</b>`;
+  // `since_or_earlier` means that the term had already begun when Zooscope first saw it.
+  const timing = newTerm.since_or_earlier
+    ? "Not observed. It happened at or before this time"
+    : formatFailoverTiming(newTerm.failover);
+  return html`<li>
+    <time>${formatTimeOfDay(newTerm.since)}</time>
+    <span>${change} <small>${timing}</small></span>
+  </li>`;
+}
+
+/**
+ * Describes how long a failover took. `timing` is undefined if Zooscope did not observe the whole failover.
+ *
+ * Detection is the time from the leader's failure until its znode is deleted. The election is the time from that
+ * deletion until a new leader takes over.
+ */
+export function formatFailoverTiming(timing: FailoverTiming | undefined): string {
+  if (!timing) return "Duration unknown";
+  const election = timing.election_ms >= 1 ? formatDuration(timing.election_ms) : "no gap observed";
+  return `${formatDetection(timing)}. Election: ${election}`;
+}
+
+/**
+ * `reason` says whether the previous leader "released" its znode, its session "expired", or this is "unknown". If the
+ * detection time was not measured, the session timeout is its approximate upper bound.
+ */
+function formatDetection({ reason, detection_ms: detectionMs, session_timeout_ms: timeoutMs }: FailoverTiming): string {
+  if (reason === "released") return "Handover without a session timeout";
+  if (detectionMs !== undefined) return `Detection: ${formatDuration(detectionMs)}`;
+  const label = reason === "expired" ? "Detection" : "Detection, if it crashed";
+  if (timeoutMs === undefined) return `${label}: unknown, not included`;
+  return `${label}: up to about ${formatDuration(timeoutMs)} (session timeout)`;
+}

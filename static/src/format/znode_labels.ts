@@ -1,0 +1,49 @@
+// Labels for a znode's kind, and for the reasons why its value cannot be shown or restored.
+// docs/reference/api.md lists the reasons too.
+import type { Znode } from "../live/protocol";
+
+const KIND_LABELS = {
+  persistent: "persistent",
+  ephemeral: "ephemeral",
+  container: "container",
+  ttl: "TTL",
+  unknown: "",
+} as const;
+
+/** Formats a kind such as "ephemeral sequential". Returns "" if it is unknown. */
+export function formatZnodeKind(kind: keyof typeof KIND_LABELS, sequential = false): string {
+  return `${KIND_LABELS[kind]}${sequential ? " sequential" : ""}`.trim();
+}
+
+export type MissingReason = Exclude<Znode["missing_reason"], "" | undefined>;
+
+export const REDACTED_MESSAGE = "The data of this znode is redacted.";
+
+export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
+  pending: "Zooscope has not fetched this value yet.",
+  overwritten: "This value was overwritten or deleted before Zooscope could read it.",
+  "over-budget": "This value did not fit in the history's baseline budget (see history_size_mb).",
+  expired: "This value was removed by the history's retention limits.",
+  dropped: "This value was dropped because the history could not keep up with the writes.",
+  "was-redacted": "This value is not in the history because its path was redacted.",
+  "was-unreadable": "The ACL did not allow Zooscope to read this value at the time.",
+  "not-in-file": "This value was left out of the recording file because of its size or its ACL.",
+  "acl-denied": "The ACL does not allow Zooscope to read this value.",
+  redacted: REDACTED_MESSAGE,
+  "not-live": "This value is not shown while Zooscope cannot check the ACL.",
+  "not-cached": "The last known state has only the beginning of this value.",
+};
+
+/** Short forms of the messages, for the list of znodes that a restore skips. */
+export const MISSING_VALUE_LABELS: Partial<Record<MissingReason, string>> = {
+  pending: "not fetched yet",
+  overwritten: "changed before Zooscope could read the value",
+  "over-budget": "over the baseline budget",
+  expired: "expired by retention",
+  dropped: "dropped under load",
+  "was-redacted": "redacted at the time",
+  "was-unreadable": "not readable at the time",
+  "acl-denied": "unreadable",
+  redacted: "redacted",
+  "not-cached": "missing from the last known state",
+};

@@ -1,0 +1,36 @@
+import { expect, it } from "vitest";
+import { diffValues } from "../../../src/features/history/history_entries";
+
+/** Returns the lines of a diff, each prefixed with "-", "+" or a space. `oldValue` is null if there is none. */
+const diff = (oldValue: string | null, newValue: string): string[] =>
+  diffValues(oldValue === null ? null : btoa(oldValue), btoa(newValue)).map(({ sign, text }) => `${sign}${text}`);
+
+it("shows only the changed fields of JSON, with one line of context", () => {
+  const lines = diff('{"a":1,"pool":20,"b":2,"c":3,"d":4}', '{"a":1,"pool":200,"b":2,"c":3,"d":4}');
+  expect(lines).toEqual(['   "a": 1,', '-  "pool": 20,', '+  "pool": 200,', '   "b": 2,']);
+});
+
+it("marks the unchanged lines that it omits between two changes", () => {
+  expect(diff("a\n1\n2\n3\nb", "A\n1\n2\n3\nB")).toEqual(["-a", "+A", " 1", "…", " 3", "-b", "+B"]);
+});
+
+it("compares plain text line by line", () => {
+  expect(diff("a\nb", "a\nc")).toEqual([" a", "-b", "+c"]);
+});
+
+it("shows the new value without signs if there is no old value", () => {
+  expect(diff(null, "a\nb")).toEqual([" a", " b"]);
+  expect(diff(null, "")).toEqual([]);
+});
+
+it("shows nothing for identical values", () => {
+  expect(diff("a", "a")).toEqual([]);
+});
+
+it("shows only an addition if the old value is empty", () => {
+  expect(diff("", "a")).toEqual(["+a"]);
+});
+
+it("shows a change to binary data as a removed line and an added line", () => {
+  expect(diff("\xff\x00", "\xff\x01").map((line) => line[0])).toEqual(["-", "+"]);
+});

@@ -1,8 +1,0 @@
-import { expect, test } from "vitest";
-import { formatZnodeKind } from "../../src/format/znode_kind";
-
-test("formats znode kinds", () => {
-  const isSequential = true;
-  expect(formatZnodeKind("ephemeral", isSequential)).toBe("ephemeral sequential");
-  expect(formatZnodeKind("ttl")).toBe("TTL");
-});
