@@ -34,7 +34,6 @@ from dashboard.accounts.permissions import OPERATORS
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import csrf, errors
-from dashboard.core.addresses import get_client_network
 
 Role = AccessLink.Role
 LINK_LIFETIMES = {Role.OPERATOR: timedelta(hours=24), Role.VIEWER: timedelta(days=30)}
@@ -268,7 +267,7 @@ async def _redeem_and_respond(
 def _sign_in(request: HttpRequest, token: str, role: Role | None) -> None:
     link = redeem(token, role)
     if link.role == Role.VIEWER:
-        name = viewers.sign_in(request, link, get_client_network(request.META.get("REMOTE_ADDR") or ""))
+        name = viewers.sign_in(request, link)
     else:
         login(request, get_operator_user(), backend=MODEL_BACKEND)
         request.session[LINK_SESSION_KEY] = link.pk

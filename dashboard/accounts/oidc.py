@@ -34,13 +34,13 @@ from dashboard.accounts.models import SsoAccount
 from dashboard.core import csrf, errors
 from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError, make_problem
-from dashboard.core.sharing import CapacityError, Claimant, FairQueue
+from dashboard.core.limits import CapacityError, WorkQueue
 
 # Limits on requests to the provider. They are high because a whole organization can share one IP address.
 MAX_RUNNING_REQUESTS = 16
 MAX_QUEUED_REQUESTS = 400
 
-provider_request_slots = FairQueue(MAX_RUNNING_REQUESTS, MAX_QUEUED_REQUESTS)
+provider_request_slots = WorkQueue(MAX_RUNNING_REQUESTS, MAX_QUEUED_REQUESTS)
 
 logger = logging.getLogger(__name__)
 
@@ -147,9 +147,9 @@ def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
         request.META["HTTP_HOST"] = public_url.netloc
         request.scope["scheme"] = public_url.scheme  # type: ignore[index]  # The scope is a dict.
         old_session_key = request.session.session_key
-        claimant = Claimant(name="", address=get_client_network(request.META.get("REMOTE_ADDR") or ""))
+        network = get_client_network(request.META.get("REMOTE_ADDR") or "")
         try:
-            async with provider_request_slots.enqueue(claimant):
+            async with provider_request_slots.enqueue(network):
                 response = await sync_to_async(view)(request, provider_id)
         except RequestException as error:
             response = await sync_to_async(_render_failure)(request, error)

@@ -1,4 +1,4 @@
-"""Apply rate limits and fair scheduling to Django's views that check a password.
+"""Apply rate limits and a queue to Django's views that check a password.
 
 Those views are synchronous. This module queues requests in the event loop before it calls the view, so that a waiting
 request holds neither a thread nor a database connection.
@@ -15,8 +15,7 @@ from django.template.defaultfilters import pluralize
 
 from dashboard.accounts import rate_limit
 from dashboard.core import devices
-from dashboard.core.addresses import get_client_network
-from dashboard.core.sharing import CapacityError, Claimant, FairQueue
+from dashboard.core.limits import CapacityError, WorkQueue
 
 logger = logging.getLogger(__name__)
 
@@ -24,7 +23,7 @@ logger = logging.getLogger(__name__)
 MAX_RUNNING_CHECKS = 4
 MAX_QUEUED_CHECKS = 400
 
-password_check_slots = FairQueue(MAX_RUNNING_CHECKS, MAX_QUEUED_CHECKS)
+password_check_slots = WorkQueue(MAX_RUNNING_CHECKS, MAX_QUEUED_CHECKS)
 
 
 class AttemptRejectedError(Exception):
@@ -54,7 +53,7 @@ async def call_view(view: Callable[[HttpRequest], HttpResponse], request: HttpRe
         )
         raise AttemptRejectedError(message, status=429, retry_after_seconds=wait_seconds)
     try:
-        async with password_check_slots.enqueue(Claimant(username, get_client_network(address))):
+        async with password_check_slots.enqueue(username):
             task = asyncio.ensure_future(sync_to_async(view)(request))
             try:
                 return await asyncio.shield(task)

@@ -8,7 +8,6 @@ invalidate copies of the cookie. This is acceptable because the viewer could sig
 
 import re
 import secrets
-import time
 from datetime import timedelta
 from typing import Any
 
@@ -21,10 +20,8 @@ from django.core import signing
 from django.http import HttpRequest
 from django.middleware.csrf import rotate_token
 from django.utils import timezone
-from django.utils.crypto import salted_hmac
 
 from dashboard.accounts.models import AccessLink
-from dashboard.core.sharing import Claimant
 
 # The group that gives invited viewers their permissions.
 VIEWERS = "viewers"
@@ -38,15 +35,7 @@ _LINK_SEED_SESSION_KEY = "link"
 
 _SALT = "dashboard.accounts.viewers"
 
-# Every sign-in creates a new viewer, so a per-viewer quota is easy to evade. Instead, viewers share quotas.
-# Those who sign in from one address within QUOTA_WINDOW_SECONDS are spread over QUOTA_GROUPS_PER_WINDOW groups, and
-# each group has the quota of one user. An attacker who signs in 2,000 times at once therefore gets only 32 quotas. If
-# a class of 300 signs in at once, about ten viewers share each quota, which is enough.
-QUOTA_GROUPS_PER_WINDOW = 32
-QUOTA_WINDOW_SECONDS = 5
-
-# The captured prefix identifies the viewer's quota group.
-VIEWER_NAME_PATTERN = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
+VIEWER_NAME_PATTERN = re.compile(r"viewer-[0-9a-f]{12}")
 
 
 class Viewer(AnonymousUser):
@@ -75,7 +64,7 @@ class ViewerBackend(BaseBackend):
     """Load the user of a viewer session."""
 
     def get_user(self, user_id: int) -> Any:
-        return Viewer(f"viewer-{user_id:012x}")
+        return Viewer(_format_name(user_id))
 
     async def aget_user(self, user_id: int) -> Any:
         return self.get_user(user_id)  # The default implementation would switch threads unnecessarily.
@@ -121,31 +110,17 @@ class SessionStore(db.SessionStore):
         await sync_to_async(self.save)(must_create)
 
 
-def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Claimant:
-    """Return the `Claimant` that represents a user in quotas and fair scheduling.
-
-    Args:
-        address: The client's network.
-        can_act: Whether the user can make changes, and can therefore use the reserved capacity.
-    """
-    viewer_match = VIEWER_NAME_PATTERN.fullmatch(name)
-    return Claimant(viewer_match[1] if viewer_match else name, address, can_act, login=name)
-
-
-def generate_name(address: str, now_seconds: float) -> str:
-    """Generate a unique name for a viewer who signs in from ``address``."""
-    quota_group = f"{address} {now_seconds // QUOTA_WINDOW_SECONDS} {secrets.randbelow(QUOTA_GROUPS_PER_WINDOW)}"
-    return f"viewer-{salted_hmac(_SALT, quota_group).hexdigest()[:6]}{secrets.token_hex(3)}"
-
-
-def sign_in(request: HttpRequest, link: AccessLink, address: str) -> str:
+def sign_in(request: HttpRequest, link: AccessLink) -> str:
     """Start a session for a new viewer and return the viewer's name."""
-    name = generate_name(address, time.time())
-    user_id = int(name.removeprefix("viewer-"), 16)
+    user_id = secrets.randbits(48)
     request.session.flush()
     request.session.update(
         {SESSION_KEY: str(user_id), BACKEND_SESSION_KEY: VIEWER_BACKEND, _LINK_SEED_SESSION_KEY: link.seed}
     )
     request.session.set_expiry(link.expires_at + SESSION_GRACE_PERIOD)
     rotate_token(request)
-    return name
+    return _format_name(user_id)
+
+
+def _format_name(user_id: int) -> str:
+    return f"viewer-{user_id:012x}"

@@ -5,14 +5,12 @@ from functools import partial
 from django.conf import settings
 from django.http import HttpRequest
 
-from dashboard.accounts import permissions, revision, token_auth, viewers
-from dashboard.accounts.api_request import ApiRequest
+from dashboard.accounts import permissions, revision, token_auth
 from dashboard.accounts.permissions import SignedInUser
 from dashboard.core import clusters, csrf, errors
-from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError
 from dashboard.core.handler import DeferredBodyRequest
-from dashboard.core.sharing import CapacityError, Claimant, FairQueue
+from dashboard.core.limits import CapacityError, WorkQueue
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 
@@ -20,7 +18,7 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 MAX_LARGE_BODIES = 80
 MAX_WAITING_LARGE_BODIES = 800
 
-large_body_slots = FairQueue(MAX_LARGE_BODIES, MAX_WAITING_LARGE_BODIES)
+large_body_slots = WorkQueue(MAX_LARGE_BODIES, MAX_WAITING_LARGE_BODIES)
 
 
 async def authenticate(request: HttpRequest) -> SignedInUser:
@@ -65,19 +63,8 @@ async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
     if not isinstance(request, DeferredBodyRequest) or request.scope.get("body") is None:
         return
     try:
-        async with large_body_slots.enqueue(_get_quota_identity(request, user)):
+        async with large_body_slots.enqueue(user.get_username()):
             await request.read_deferred_body()
     except CapacityError:
         message = "Too many large requests are in progress."
         raise RequestError(errors.make_problem("too-many", message, "Try again in a minute.")) from None
-
-
-def get_requester(request: ApiRequest, *, is_write: bool = False) -> Claimant:
-    """Return the identity that is used to apply quotas and fair scheduling to this request."""
-    return _get_quota_identity(request, request.auth, is_write)
-
-
-def _get_quota_identity(request: HttpRequest, user: SignedInUser, is_write: bool = False) -> Claimant:
-    return viewers.get_quota_identity(
-        user.get_username(), get_client_network(request.META.get("REMOTE_ADDR") or ""), is_write
-    )

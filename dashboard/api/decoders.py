@@ -8,12 +8,11 @@ from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.auth import get_requester
 from dashboard.api.schemas import AllowStale, Data, StaleSince, ZnodePath
 from dashboard.api.znodes import read_znode_with_data, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from dashboard.core.sharing import CapacityError
+from dashboard.core.limits import CapacityError
 from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
 from dashboard.decoding.service import DecodingService
@@ -148,7 +147,7 @@ async def encode(request: ApiRequest, body: EncodeRequest) -> dict[str, str]:
 @router.get("/decoders", response=DecoderList, summary="List decoders")
 async def list_decoders(request: ApiRequest) -> dict[str, Any]:
     try:
-        decoders = await _get_decoders(request).list_decoders(get_requester(request))
+        decoders = await _get_decoders(request).list_decoders(request.auth.get_username())
     except CapacityError:
         raise RequestError(_BUSY) from None
     except WorkerError:
@@ -162,7 +161,7 @@ async def list_decoders(request: ApiRequest) -> dict[str, Any]:
 
 async def _run_decoder(request: ApiRequest, data: bytes, path: str, decoder_name: str) -> dict[str, Any]:
     try:
-        decoded = await _get_decoders(request).decode(data, path, decoder_name, get_requester(request))
+        decoded = await _get_decoders(request).decode(data, path, decoder_name, request.auth.get_username())
         fields: dict[str, Any] = msgspec.to_builtins(decoded)
         return fields
     except CapacityError:

@@ -15,14 +15,13 @@ from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import query_bridge
-from dashboard.api.auth import get_requester
 from dashboard.api.schemas import NDJSON, ChangeId, UnixMs, ZnodePath, file_response, protocol_response
 from dashboard.api.sessions import validate_session_id
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
-from dashboard.core.sharing import Claimant, FairPool
+from dashboard.core.limits import Slots
 from dashboard.jobs.compare import classify_change, serialize_side
 from dashboard.jobs.context import BridgeClient, format_znodes
 from dashboard.jobs.subtree import ZnodeItem
@@ -38,7 +37,7 @@ STREAM_POLL_INTERVAL_SECONDS = 1.0
 # After this many polls without a change, send a keepalive comment so that proxies do not close the stream.
 KEEPALIVE_IDLE_POLLS = 15
 
-open_streams = FairPool[object](size=60, max_per_user=6)
+open_streams = Slots(max_total=60, max_per_user=6)
 
 SessionId = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
 
@@ -254,25 +253,24 @@ async def stream_changes(request: ApiRequest, query: Query[StreamQuery]) -> Any:
         latest_changes = await _read_changes(request, {**parameters, "latest": True, "limit": 1})
         after = latest_changes[0].id if latest_changes else "0-0"
     initial_changes = await _read_changes(request, {**parameters, "after": after})
-    requester = get_requester(request)
-    if not open_streams.has_capacity(requester):
+    username = request.auth.get_username()
+    if not open_streams.has_capacity(username):
         message = "Too many change streams are open."
         raise RequestError(errors.make_problem("too-many", message, "Close one, or try again later."))
     return StreamingHttpResponse(
-        _stream_events(request, parameters, after, initial_changes, requester),
+        _stream_events(request, parameters, after, initial_changes, username),
         content_type="text/event-stream",
         headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
     )
 
 
 async def _stream_events(
-    request: ApiRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], requester: Claimant
+    request: ApiRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], username: str
 ) -> AsyncIterator[bytes]:
     """Yield server-sent events until the client disconnects or a bridge call fails."""
-    if not open_streams.has_capacity(requester):
+    if not open_streams.has_capacity(username):
         return  # A concurrent request took the last slot. The client gets an error when it reconnects.
-    stream_id = object()
-    open_streams.assign(stream_id, requester)
+    open_streams.acquire(username)
     try:
         yield b": changes\n\n"
         idle_polls = 0
@@ -289,7 +287,7 @@ async def _stream_events(
     except RequestError:
         return
     finally:
-        open_streams.release(stream_id)
+        open_streams.release(username)
 
 
 async def _read_changes(request: ApiRequest, parameters: dict[str, Any]) -> list[PastChange]:

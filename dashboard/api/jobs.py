@@ -18,7 +18,6 @@ from pydantic import ConfigDict, Field
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
-from dashboard.api.auth import get_requester
 from dashboard.api.schemas import NDJSON, ZIP, ChangeId, ZnodePath, file_request
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import AclEntryRequest, find_topmost_creatable, parse_acl, read_existing_znode, validate_path
@@ -26,7 +25,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
-from dashboard.core.sharing import CapacityError
+from dashboard.core.limits import CapacityError
 from dashboard.jobs import models, runner, store
 from dashboard.jobs.acls import AclChange
 from dashboard.jobs.checked_delete import DryRun
@@ -778,7 +777,7 @@ async def _start_job(
             hub = actions.get_hub(request)
         else:
             hub = actions.AuthorizedHub(destination.hub, destination.user)
-        slot = runner.job_slots.enqueue(get_requester(request, is_write=audited))
+        slot = runner.job_slots.enqueue(request.auth.get_username())
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None
     except (CallError, RequestError) as error:

@@ -5,6 +5,7 @@ import hashlib
 import tempfile
 import weakref
 from collections.abc import AsyncIterator
+from dataclasses import dataclass
 from typing import Any
 
 import msgspec
@@ -31,33 +32,20 @@ class Upload(msgspec.Struct, frozen=True):
 
 
 class _QuotaExceededError(Exception):
-    """Raised if an upload exceeds the quota, or has been evicted to make room for another upload."""
+    """Raised if an upload exceeds the quota."""
 
 
-class _PendingUpload:
-    """An upload that counts against the quota. ``file`` becomes None once the upload is handed to the caller."""
-
-    def __init__(self, username: str) -> None:
-        self.username = username
-        self.length = 0
-        self.file: Any = tempfile.TemporaryFile()  # noqa: SIM115 - it outlives the request
-        self.digest = hashlib.sha256()
-
-    def write(self, chunk: bytes) -> None:
-        self.file.write(chunk)
-        self.digest.update(chunk)
+@dataclass(eq=False)
+class _Reservation:
+    username: str
+    length: int = 0
 
 
 class UploadSpace:
-    """Enforce a disk quota for uploaded files.
-
-    A file counts against the quota until it is garbage-collected. When the quota is exhausted, an unfinished upload is
-    evicted from the user who occupies the most space. This keeps users from blocking others with uploads that never
-    finish.
-    """
+    """Enforce a disk quota for uploaded files. A file counts against the quota until it is garbage-collected."""
 
     def __init__(self) -> None:
-        self._uploads: set[_PendingUpload] = set()
+        self._reservations: set[_Reservation] = set()
 
     async def receive(self, request: ApiRequest) -> Upload:
         """Store the request body, or raise `RequestError`. The caller must have checked the permission."""
@@ -72,44 +60,35 @@ class UploadSpace:
             raise RequestError(errors.make_problem("failed", message, hint)) from None
 
     async def _receive(self, username: str, chunks: AsyncIterator[bytes]) -> Upload:
-        upload = _PendingUpload(username)
-        file = upload.file
-        self._uploads.add(upload)
+        file = tempfile.TemporaryFile()  # noqa: SIM115 - it outlives the request
+        digest = hashlib.sha256()
+
+        def write(chunk: bytes) -> None:
+            file.write(chunk)
+            digest.update(chunk)
+
+        reservation = _Reservation(username)
+        self._reservations.add(reservation)
+        release = weakref.finalize(file, self._reservations.discard, reservation)
         try:
             async for chunk in chunks:
-                self._reserve(upload, len(chunk))
-                await asyncio.to_thread(upload.write, chunk)
-            if upload not in self._uploads:
-                raise _QuotaExceededError
+                reservation.length += len(chunk)
+                self._check_quota(username)
+                await asyncio.to_thread(write, chunk)
             file.seek(0)
         except BaseException:
-            self._uploads.discard(upload)
+            release()
             file.close()
             raise
-        upload.file = None
-        weakref.finalize(file, self._uploads.discard, upload)
-        return Upload(file, upload.length, upload.digest.hexdigest())
+        return Upload(file, reservation.length, digest.hexdigest())
 
-    def _reserve(self, upload: _PendingUpload, length: int) -> None:
-        """Reserve ``length`` more bytes for an upload, evicting others if necessary."""
-        if upload not in self._uploads:
+    def _check_quota(self, username: str) -> None:
+        reservations = list(self._reservations)  # A copy, because the garbage collector can remove one at any time.
+        total_bytes = sum(reservation.length for reservation in reservations)
+        user_bytes = sum(reservation.length for reservation in reservations if reservation.username == username)
+        capacity_bytes = MAX_FULL_SIZE_UPLOADS * settings.MAX_UPLOAD
+        if total_bytes > capacity_bytes or user_bytes > capacity_bytes // 2:
             raise _QuotaExceededError
-        upload.length += length
-        capacity = MAX_FULL_SIZE_UPLOADS * settings.MAX_UPLOAD
-        if self._used_bytes(upload.username) > capacity // 2:
-            raise _QuotaExceededError
-        while self._used_bytes() > capacity:
-            in_progress = (other for other in list(self._uploads) if other.file is not None)
-            victim = max(in_progress, key=lambda other: (self._used_bytes(other.username), other.length))
-            self._uploads.discard(victim)
-            if victim is upload:
-                raise _QuotaExceededError
-            victim.file.truncate(0)
-
-    def _used_bytes(self, username: str = "") -> int:
-        """Return the number of bytes used by ``username``, or by all users if ``username`` is empty."""
-        uploads = list(self._uploads)  # A copy, because the garbage collector can remove uploads at any time.
-        return sum(upload.length for upload in uploads if not username or upload.username == username)
 
 
 async def _iterate_body(request: ApiRequest) -> AsyncIterator[bytes]:

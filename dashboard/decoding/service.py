@@ -13,13 +13,14 @@ import time
 
 import msgspec
 
-from dashboard.core.sharing import Claimant
 from dashboard.decoding import messages, plugins
 from dashboard.decoding.builtin import BUILTIN_DECODERS, RAW
 from dashboard.decoding.layers import AUTO, Decoded, LayeredDecoder, WorkerRequiredError
-from dashboard.decoding.worker_pool import SMALL_VALUE_BYTES, WorkerError, WorkerPool
+from dashboard.decoding.worker_pool import WorkerError, WorkerPool
 
-ANONYMOUS = Claimant("")
+# Values up to this size take almost no time to decode, so they need no worker.
+SMALL_VALUE_BYTES = 16_384
+
 
 DECODE_TIMEOUT_SECONDS = 2.0
 
@@ -44,7 +45,7 @@ class DecodingService:
         # The monotonic time of each plugin's last hang or crash.
         self._failed_at: dict[str, float] = {}
 
-    async def decode(self, data: bytes, path: str, decoder_name: str = AUTO, claimant: Claimant = ANONYMOUS) -> Decoded:
+    async def decode(self, data: bytes, path: str, decoder_name: str = AUTO, username: str = "") -> Decoded:
         """Decode the value of the znode at ``path`` with the named decoder, or with the best match.
 
         If a worker hangs or crashes, the request is retried without the plugin that was running.
@@ -61,7 +62,7 @@ class DecodingService:
             excluded = [*failures, *(name for name in self._list_quarantined() if name != decoder_name)]
             try:
                 response = await self._pool.submit(
-                    messages.Decode(data, path, decoder_name, excluded), messages.DecodeResult, claimant
+                    messages.Decode(data, path, decoder_name, excluded), messages.DecodeResult, username
                 )
             except WorkerError as error:
                 self._record_failure(error)
@@ -79,7 +80,7 @@ class DecodingService:
         raw_fallback = LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(RAW.name)
         return self._add_warnings(raw_fallback, failures)
 
-    async def list_decoders(self, claimant: Claimant = ANONYMOUS) -> list[messages.DecoderInfo]:
+    async def list_decoders(self, username: str = "") -> list[messages.DecoderInfo]:
         """Return all decoders, including plugins that failed to load. Raise `WorkerError` if the worker fails."""
         if not await self._get_plugin_names():
             return [messages.DecoderInfo(decoder.name, decoder.label) for decoder in BUILTIN_DECODERS]
@@ -87,7 +88,7 @@ class DecodingService:
         while True:
             try:
                 response = await self._pool.submit(
-                    messages.ListDecoders(failed_plugins), messages.DecoderList, claimant
+                    messages.ListDecoders(failed_plugins), messages.DecoderList, username
                 )
             except WorkerError as error:
                 self._record_failure(error)

@@ -10,7 +10,7 @@ from typing import TypeVar
 
 import msgspec
 
-from dashboard.core.sharing import Claimant, FairQueue
+from dashboard.core.limits import WorkQueue
 from dashboard.decoding import messages
 from zkbridge import ipc
 
@@ -18,9 +18,6 @@ MAX_WORKERS = 2
 MAX_QUEUED_REQUESTS = 400
 
 START_TIMEOUT_SECONDS = 15.0
-
-# The queue gives priority to small values. Values below this size take almost no time to decode, so they rank equally.
-SMALL_VALUE_BYTES = 16_384
 
 IDLE_TIMEOUT_SECONDS = 60.0
 
@@ -39,20 +36,19 @@ class WorkerError(Exception):
 
 
 class WorkerPool:
-    """Share the workers fairly among users. ``timeout_seconds`` is how long a worker may spend on one request."""
+    """Share the workers among users. ``timeout_seconds`` is how long a worker may spend on one request."""
 
     def __init__(self, timeout_seconds: float) -> None:
         self._timeout_seconds = timeout_seconds
-        self._queue = FairQueue(MAX_WORKERS, MAX_QUEUED_REQUESTS)
+        self._queue = WorkQueue(MAX_WORKERS, MAX_QUEUED_REQUESTS)
         self._idle: dict[Process, asyncio.TimerHandle] = {}
 
-    async def submit(self, request: messages.Request, response_type: type[ResponseT], claimant: Claimant) -> ResponseT:
+    async def submit(self, request: messages.Request, response_type: type[ResponseT], username: str) -> ResponseT:
         """Send a request to the next free worker and return the response.
 
         Raise `WorkerError` if the worker times out or crashes.
         """
-        weight = len(request.data) // SMALL_VALUE_BYTES if isinstance(request, messages.Decode) else 0
-        async with self._queue.enqueue(claimant, weight):
+        async with self._queue.enqueue(username):
             process = await self._acquire_worker()
             try:
                 response = await self._exchange(process, request, response_type)

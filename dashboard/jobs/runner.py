@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Result
 from dashboard.audit.models import AuditEntry
-from dashboard.core.sharing import CapacityError, FairQueue, Ticket
+from dashboard.core.limits import Ticket, WorkQueue
 from dashboard.jobs.context import (
     BridgeClient,
     JobCanceledError,
@@ -38,7 +38,7 @@ MAX_QUEUED_JOBS = 80
 WORKER_ID = uuid4().hex
 
 # Limits the number of running and queued jobs in this process.
-job_slots = FairQueue(MAX_RUNNING_JOBS, MAX_QUEUED_JOBS)
+job_slots = WorkQueue(MAX_RUNNING_JOBS, MAX_QUEUED_JOBS)
 
 QUEUE_FULL = ErrorInfo("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
 
@@ -62,6 +62,10 @@ class JobWork(Protocol):
         """Read and describe the affected subtrees. This is called when the response to a batch was lost."""
 
     def close(self) -> None: ...
+
+
+class _CanceledInQueueError(Exception):
+    """The job was canceled while it was waiting for a slot."""
 
 
 def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], JobWork], slot: Ticket) -> None:
@@ -94,10 +98,8 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
         async with slot:
             context.message = ""
             return await work.run()
-    except CapacityError:
-        if context.canceling:
-            return Outcome("canceled", "Canceled before it started. Nothing was changed.")
-        return Outcome("failed", "Nothing was changed.", QUEUE_FULL)
+    except _CanceledInQueueError:
+        return Outcome("canceled", "Canceled before it started. Nothing was changed.")
     except JobCanceledError:
         return Outcome("canceled", f"{work.format_progress()} before the job was canceled.")
     except (JobFailedError, CallError) as error:
@@ -145,7 +147,7 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
                 await save_progress(job.pk, *progress)
             if await should_stop(job.pk):
                 context.canceling = True
-                slot.evict()
+                slot.abort_wait(_CanceledInQueueError())
         except Exception:
             logger.exception("Could not save the progress of job %s", job.pk)
         await asyncio.sleep(PROGRESS_INTERVAL_SECONDS)

@@ -24,7 +24,6 @@ from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_BRIDGE_FRAME_BYTES,
     MAX_HUB_FRAME_BYTES,
-    NO_QUOTA_USAGE,
     PROTOCOL_VERSION,
     Call,
     Delta,
@@ -32,9 +31,7 @@ from zkbridge.protocol.frames import (
     Heartbeat,
     Hello,
     HubSubscribe,
-    Limits,
     Presence,
-    QuotaUsage,
     Result,
     Snapshot,
     Unsubscribe,
@@ -64,7 +61,7 @@ LOG_REPEAT_INTERVAL_SECONDS = 600.0
 logger = logging.getLogger(__name__)
 
 BridgeState = Literal["up", "unresponsive", "down"]
-BridgeFrame = Hello | Heartbeat | Limits | Snapshot | Delta | ErrorFrame | Result
+BridgeFrame = Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result
 
 _decoder: msgspec.json.Decoder[BridgeFrame] = msgspec.json.Decoder(BridgeFrame)
 _encoder = msgspec.json.Encoder()
@@ -114,12 +111,11 @@ class BridgeConnection:
         self._active_link: _BridgeLink | None = None
         self._on_frame = on_frame
         self._on_state = on_state
-        self._topics: dict[str, int] = {}  # The priority of each subscribed topic.
+        self._topics: dict[str, str] = {}  # The user who opened each subscribed topic.
         self._redis_url = cluster.bridges.redis_url if cluster.bridges is not None else ""
         self._redis_subscriber: RedisSubscriber | None = None
         self._redis_task: asyncio.Task[None] | None = None
         self._browser_count = 0
-        self._usage: dict[str, QuotaUsage] = {}
 
     async def run(self) -> None:
         """Keep the connections open until canceled."""
@@ -141,17 +137,18 @@ class BridgeConnection:
         """The state of each bridge, by address. The state is "unknown" during the first connection attempt."""
         return {link.address: link.state if link.has_been_tried else "unknown" for link in self._links}
 
-    def subscribe(self, topic: str, priority: int = 0) -> None:
-        """Subscribe to a topic, and renew the subscription after each reconnection.
+    def subscribe(self, topic: str, user: str = "") -> None:
+        """Subscribe to a topic on behalf of ``user``, and renew the subscription after each reconnection."""
+        self._topics[topic] = user
+        self.request_snapshot(topic)
 
-        Subscribing to the same topic again makes the bridge resend the topic's full value.
-        """
-        self._topics[topic] = priority
+    def request_snapshot(self, topic: str) -> None:
+        """Make the bridge send the full value of a subscribed topic."""
         # Searches are private, so they never go through Redis.
         if self._redis_subscriber is not None and self._redis_subscriber.is_healthy and not topic.startswith("search?"):
             self._redis_subscriber.subscribe(topic)
         else:
-            self._send(HubSubscribe(topic, priority=priority))
+            self._send(HubSubscribe(topic, user=self._topics[topic]))
 
     def unsubscribe(self, topic: str) -> None:
         if self._topics.pop(topic, None) is not None:
@@ -159,15 +156,12 @@ class BridgeConnection:
             if self._redis_subscriber is not None:
                 self._redis_subscriber.unsubscribe(topic)
 
-    def report_presence(self, browser_count: int, usage: dict[str, QuotaUsage]) -> None:
-        """Report this process's browser count and quota usage, which the bridge shares with other web processes."""
-        changed = {name: counts for name, counts in usage.items() if self._usage.get(name) != counts}
-        changed |= dict.fromkeys(self._usage.keys() - usage.keys(), NO_QUOTA_USAGE)
-        if browser_count != self._browser_count or changed:
+    def report_presence(self, browser_count: int) -> None:
+        """Report this process's browser count, which the bridge shares with other web processes."""
+        if browser_count != self._browser_count:
             self._browser_count = browser_count
-            self._usage = usage
-            for link in self._links:  # Include the standby bridges, which need these numbers if they take over.
-                link.send(Presence(browser_count, changed))
+            for link in self._links:  # Include the standby bridges, which need the number if they take over.
+                link.send(Presence(browser_count))
 
     async def call(self, method: str, params: dict[str, Any], actor: str) -> dict[str, Any]:
         """Send a call to the active bridge, without retrying.
@@ -187,7 +181,7 @@ class BridgeConnection:
 
     def _on_link_frame(self, link: _BridgeLink, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Hello):
-            link.send(Presence(self._browser_count, self._usage))
+            link.send(Presence(self._browser_count))
         arrives_through_redis = (
             isinstance(frame, Snapshot | Delta)
             and self._redis_subscriber is not None
@@ -234,8 +228,8 @@ class BridgeConnection:
         self._subscribe_all()
 
     def _subscribe_all(self) -> None:
-        for topic, priority in self._topics.items():
-            self.subscribe(topic, priority)
+        for topic in self._topics:
+            self.request_snapshot(topic)
 
     def _set_state(self, state: BridgeState) -> None:
         if state != self.state:
@@ -247,7 +241,7 @@ class BridgeConnection:
         from dashboard.live.redis_subscriber import RedisSubscriber  # redis is an optional dependency.
 
         def request_publication(topic: str) -> None:
-            self._send(HubSubscribe(topic, priority=self._topics[topic], published=True))
+            self._send(HubSubscribe(topic, user=self._topics[topic], published=True))
 
         self._redis_subscriber = RedisSubscriber(
             self._redis_url, run_id, self._on_frame, request_publication, self._subscribe_all
@@ -294,7 +288,7 @@ class _BridgeLink:
         self.has_been_tried = False
         self.state: BridgeState = "down"
         self.rank = _UNRANKED
-        # The latest `Hello`, `Heartbeat` and `Limits` frames, with `Hello` first. They are replayed when this bridge
+        # The latest `Hello` and `Heartbeat` frames, with `Hello` first. They are replayed when this bridge
         # becomes the active one.
         self.last_frames: dict[type, tuple[BridgeFrame, str]] = {}
         self.address = address
@@ -422,7 +416,7 @@ class _BridgeLink:
             if isinstance(frame, Result):
                 self._resolve_call(frame)
                 continue
-            if isinstance(frame, Hello | Heartbeat | Limits):
+            if isinstance(frame, Hello | Heartbeat):
                 self.last_frames[type(frame)] = frame, str(message)
             self._on_frame(self, frame, str(message))
             if isinstance(frame, Heartbeat):

@@ -12,8 +12,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Literal
 
-from dashboard.accounts import permissions, viewers
-from dashboard.core.sharing import Claimant
 from dashboard.live.bridge_connection import CallError
 
 # A browser that exceeds either limit is considered behind. It gets no topic updates until it has caught up.
@@ -64,7 +62,6 @@ class BrowserConnection:
     def __init__(self, send: Callable[[str], Awaitable[None]], close: Callable[[int, str], Awaitable[None]]) -> None:
         self.role: Literal["", "viewer", "operator", "admin"] = ""
         self.user = ""
-        self.address = ""
         self.permission_names: tuple[str, ...] = ()
         self.read_only = False
         self.clusters: frozenset[str] = frozenset()
@@ -81,11 +78,6 @@ class BrowserConnection:
         self._unacked_bytes = 0
         self._acked_count = 0
         self._awaiting_ack_since = 0.0
-
-    @property
-    def claimant(self) -> Claimant:
-        can_write = not permissions.READ_PERMISSIONS.issuperset(self.permission_names)
-        return viewers.get_quota_identity(self.user, self.address, can_write)
 
     def push(self, text: str, now: float) -> None:
         """Queue a frame, even if the browser is behind."""

@@ -16,10 +16,10 @@ from channels.generic.websocket import AsyncWebsocketConsumer
 from dashboard.accounts import permissions, sso
 from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.accounts.viewers import SessionStore
-from dashboard.core import addresses, errors
-from dashboard.core.sharing import CapacityError
+from dashboard.core import errors
+from dashboard.core.limits import CapacityError
 from dashboard.live.browser_connection import BrowserConnection
-from dashboard.live.hub import CLOSE_CONNECTION_LIMIT, Hub
+from dashboard.live.hub import Hub
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
@@ -35,6 +35,7 @@ MAX_MALFORMED_FRAMES = 8
 
 CLOSE_INTERNAL_ERROR = 1011
 CLOSE_FRAME_TOO_LARGE = 4009
+CLOSE_CONNECTION_LIMIT = 4013
 CLOSE_RATE_LIMITED = 4029
 CLOSE_MALFORMED_FRAMES = 4400
 CLOSE_NOT_AUTHENTICATED = 4401
@@ -97,7 +98,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
         self.registry: SocketRegistry = self.scope["sockets"]
         self.session_key: str = self.scope["session"].session_key or ""
         self.client_address: str = self.scope["client"][0] if self.scope["client"] else "an unknown address"
-        self.browser.address = addresses.get_client_network(self.client_address)
+        self.browser.user = self.scope["user"].get_username()
 
         # Browsers cannot read the response to a failed handshake, so rejections are sent as frames.
         await self.accept()
@@ -190,7 +191,6 @@ class LiveConsumer(AsyncWebsocketConsumer):
         if not role or not sso.matches_proxy_identity(user, self.scope):
             return Access.NOT_AUTHENTICATED
         self.browser.role = role
-        self.browser.user = user.get_username()
         self.browser.permission_names = tuple(granted.names)
         self.browser.clusters = visible_clusters
         self.browser.read_only = not self.cluster.allow_changes

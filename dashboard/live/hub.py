@@ -8,30 +8,27 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import math
 import time
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any, Protocol
 
 import msgspec
 
-from dashboard.accounts import viewers
-from dashboard.core.sharing import CapacityError, Claimant, FairPool, FairQueue
+from dashboard.core.limits import CapacityError, Slots, WorkQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
 from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
-from zkbridge.protocol.calls import MUTATING_METHODS, TOPIC_PERMISSIONS, VIEWER_METHODS
+from zkbridge.protocol.calls import TOPIC_PERMISSIONS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import (
-    USER_QUOTA,
     ClusterCondition,
     ClusterTitle,
     Delta,
     ErrorFrame,
     Heartbeat,
     Hello,
-    Limits,
-    QuotaUsage,
     Snapshot,
 )
 from zkbridge.protocol.patch import Json, apply_patch
@@ -74,14 +71,9 @@ class ClusterBoard:
 
 
 class CachedTopic:
-    """The latest value of a topic that has, or recently had, subscribers.
+    """The latest value of a topic that has, or recently had, subscribers."""
 
-    A topic counts against the quota of one user, who is called its *holder*. ``priority`` is the number of topics that
-    the holder has open. When the bridge is busy, it computes the topics with the lowest ``priority`` value first.
-    """
-
-    def __init__(self, priority: int = 0) -> None:
-        self.priority = priority
+    def __init__(self) -> None:
         self.subscribers: set[BrowserConnection] = set()
         self.value: Json | None = None
         self.epoch = 0
@@ -105,13 +97,14 @@ TOPIC_GRACE_SECONDS = 5.0
 # list up to 20 times per second.
 CHILDREN_GRACE_SECONDS = 1.0
 
-# Limits per process. A topic counts once, however many subscribers it has. Topics without parameters do not count,
-# because there are only a few of them.
+# Limits per process. A topic counts once, however many subscribers it has.
 MAX_CONNECTIONS = 4_000
 MAX_TOPICS = 4_000
 MAX_SEARCHES = 800
-# Limits per user, across all web processes.
-MAX_USER_CONNECTIONS, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
+# Limits per user and process. Each subscription counts, except to topics without parameters, of which there are few.
+MAX_USER_CONNECTIONS = 100
+MAX_USER_TOPICS = 400
+MAX_USER_SEARCHES = 16
 
 # The bridge allows 32 concurrent calls per hub. The hub's own limit is lower, because a call can keep running on the
 # bridge after it has timed out in the hub.
@@ -119,7 +112,6 @@ MAX_RUNNING_CALLS = 24
 MAX_WAITING_CALLS = 1_000
 
 CLOSE_TOO_SLOW = 4008
-CLOSE_CONNECTION_LIMIT = 4013
 
 logger = logging.getLogger(__name__)
 
@@ -139,11 +131,10 @@ class Hub:
         self._bridge = BridgeConnection(cluster, self._on_frame, self._on_bridge_state)
         self._tasks: list[asyncio.Task[None]] = []
         self._browsers: set[BrowserConnection] = set()
-        self._browser_slots = FairPool[BrowserConnection](MAX_CONNECTIONS, MAX_USER_CONNECTIONS)
-        self._topic_slots = FairPool[str](MAX_TOPICS, MAX_USER_TOPICS)
-        self._search_slots = FairPool[str](MAX_SEARCHES, MAX_USER_SEARCHES)
-        self._pools: tuple[FairPool[Any], ...] = (self._browser_slots, self._topic_slots, self._search_slots)
-        self._call_queue = FairQueue(MAX_RUNNING_CALLS, MAX_WAITING_CALLS)
+        self._browser_slots = Slots(MAX_CONNECTIONS, MAX_USER_CONNECTIONS)
+        self._topic_slots = Slots(math.inf, MAX_USER_TOPICS)
+        self._search_slots = Slots(math.inf, MAX_USER_SEARCHES)
+        self._call_queue = WorkQueue(MAX_RUNNING_CALLS, MAX_WAITING_CALLS)
         self._cache: dict[str, CachedTopic] = {}
         self._bridge_hello = Hello("", cluster.title, 0)  # A placeholder until the first connection.
         self._clock_offset_ms: Ms = 0
@@ -182,10 +173,9 @@ class Hub:
         """
         self.start()
         await self._bridge.wait_until_state_known()
-        can_act = method in MUTATING_METHODS or method not in VIEWER_METHODS
         with self.counters.count_call(method):
             try:
-                async with self._call_queue.enqueue(viewers.get_quota_identity(actor, can_act=can_act)):
+                async with self._call_queue.enqueue(actor):
                     if before_send is not None:
                         await before_send()
                     return await self._bridge.call(method, params, actor)
@@ -258,19 +248,13 @@ class Hub:
 
     def join(self, browser: BrowserConnection) -> None:
         """Add a browser and send it `Hello`, or raise `CapacityError`. The caller must call `leave` later."""
-        evicted = self._browser_slots.acquire(browser, browser.claimant)
-        if evicted is not None:
-            self._evict(evicted)
+        self._browser_slots.acquire(browser.user)
         self.start()
         self._browsers.add(browser)
         browser.counters = self.counters
         self.send_hello(browser)
         if self._bridge.is_state_known:
             browser.push(self._encode_heartbeat(browser.clusters, browser.role), time.monotonic())
-
-    def _evict(self, browser: BrowserConnection) -> None:
-        self.leave(browser)
-        browser.close(CLOSE_CONNECTION_LIMIT, "connection limit reached, and this user has the most connections")
 
     def send_hello(self, browser: BrowserConnection) -> None:
         """Send the user's permissions and the bridge's identity. Call this on connection and whenever they change."""
@@ -287,8 +271,9 @@ class Hub:
         browser.push(_encode(hello), time.monotonic())
 
     def leave(self, browser: BrowserConnection) -> None:
-        self._browsers.discard(browser)
-        self._browser_slots.release(browser)
+        if browser in self._browsers:
+            self._browsers.remove(browser)
+            self._browser_slots.release(browser.user)
         for key in list(browser.topics):
             self.unsubscribe(browser, key)
 
@@ -296,67 +281,53 @@ class Hub:
         """Subscribe a browser to a topic and send it a snapshot, or raise `InvalidTopicError`."""
         if problem := _check_topic_permission(browser, key):
             raise InvalidTopicError(problem)
-        claimant = browser.claimant
-        topic = self._cache.get(key) or self._open_topic(key, self._reserve_slot(key, claimant))
-        pool = self._get_slots(key)
-        if pool.count_held(claimant) + 1 < topic.priority:
-            # Make this user the topic's holder, because the user has fewer topics open than the current holder. The
-            # topic is then computed sooner and evicted later.
-            pool.assign(key, claimant)
-            topic.priority = pool.count_held(claimant)
-            self._bridge.subscribe(key, topic.priority)
+        if key not in self._cache:
+            parse_topic(key)  # Reject an invalid key.
+        is_limited = _has_parameters(key)
+        if is_limited and key not in self._cache and not self._has_room_for(key):
+            raise InvalidTopicError(_SERVER_SUBSCRIPTION_LIMIT)
+        if is_limited and key not in browser.topics:
+            try:
+                self._get_slots(key).acquire(browser.user)
+            except CapacityError:
+                raise InvalidTopicError(_USER_SUBSCRIPTION_LIMIT) from None
+        topic = self._cache.get(key) or self._open_topic(key, browser.user if is_limited else "")
         browser.topics.add(key)
         topic.subscribers.add(browser)
         topic.unused_since = None
         self._send_snapshot(browser, key)
 
-    def _reserve_slot(self, key: str, claimant: Claimant) -> int:
-        """Reserve a slot for a new topic, evicting another topic if necessary. Return the new topic's priority."""
-        if not parse_topic(key).parameters:
-            return 0
-        pool = self._get_slots(key)
-        if pool.count_held(claimant) and not pool.has_capacity(claimant):
-            # The user is at the limit, so first evict the user's oldest cached topic that has no subscribers.
-            unused_keys = (
-                held_key
-                for held_key in pool
-                if pool.get_holder(held_key) == claimant and self._cache[held_key].unused_since is not None
-            )
-            if (oldest := next(unused_keys, None)) is not None:
-                self._close_topic(oldest)
-        try:
-            evicted = pool.acquire(key, claimant)
-        except CapacityError as error:
-            raise InvalidTopicError(
-                _USER_SUBSCRIPTION_LIMIT if error.user_limit_reached else _SERVER_SUBSCRIPTION_LIMIT
-            ) from None
-        if evicted is not None:
-            self._fail_topic(evicted, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, evicted)))
-        return pool.count_held(claimant)
+    def _has_room_for(self, key: str) -> bool:
+        return len(self._cache) < MAX_TOPICS and (not is_search(key) or sum(map(is_search, self._cache)) < MAX_SEARCHES)
 
-    def _get_slots(self, key: str) -> FairPool[str]:
+    def _get_slots(self, key: str) -> Slots:
         return self._search_slots if is_search(key) else self._topic_slots
 
-    def _open_topic(self, key: str, priority: int = 0) -> CachedTopic:
-        self._cache[key] = topic = CachedTopic(priority)
-        self._bridge.subscribe(key, priority)
+    def _open_topic(self, key: str, user: str = "") -> CachedTopic:
+        self._cache[key] = topic = CachedTopic()
+        self._bridge.subscribe(key, user)
         return topic
 
     def unsubscribe(self, browser: BrowserConnection, key: str) -> None:
-        pool = self._get_slots(key)
-        topic = self._cache.get(key)
-        browser.topics.discard(key)
-        browser.missed_topics.discard(key)
-        if topic is None:
+        if key not in browser.topics:
             return
-        topic.subscribers.discard(browser)
-        if topic.subscribers and pool.get_holder(key) == browser.claimant:
-            # Count the topic against the remaining subscriber who holds the fewest topics.
-            pool.assign(key, min((other.claimant for other in topic.subscribers), key=pool.count_held))
-        elif not topic.subscribers and is_search(key):
-            self._close_topic(key)  # Searches are too expensive to keep running without subscribers.
-        elif not topic.subscribers and topic.unused_since is None and not self._is_pinned(key):
+        self._remove_subscriber(browser, key)
+        topic = self._cache[key]
+        if topic.subscribers or self._is_pinned(key):
+            return
+        # Searches are too expensive to keep running. Unused topics count against no user, so they must not fill the
+        # cache.
+        if is_search(key) or len(self._cache) > MAX_TOPICS // 2:
+            self._close_topic(key)
+        else:
             topic.unused_since = time.monotonic()
+
+    def _remove_subscriber(self, browser: BrowserConnection, key: str) -> None:
+        self._cache[key].subscribers.remove(browser)
+        browser.topics.remove(key)
+        browser.missed_topics.discard(key)
+        if _has_parameters(key):
+            self._get_slots(key).release(browser.user)
 
     def cancel_forbidden_topics(self, browser: BrowserConnection) -> None:
         """Cancel the subscriptions for which the user no longer has the permission."""
@@ -402,10 +373,7 @@ class Hub:
         elif isinstance(frame, Heartbeat):
             self._clock_offset_ms = frame.at - time.time() * 1000
             self._remote_browser_count = frame.viewers
-        elif isinstance(frame, Limits):
-            self._apply_user_limits(frame.users)
         elif isinstance(frame, Hello):
-            self._apply_user_limits({})
             self._clock_offset_ms = frame.at - time.time() * 1000
             previous_hello = self._bridge_hello
             self._bridge_hello = frame
@@ -419,23 +387,6 @@ class Hub:
         elif isinstance(frame, ErrorFrame):
             self._on_topic_error(frame, text)
 
-    def _apply_user_limits(self, limits_by_user: dict[str, QuotaUsage]) -> None:
-        """Apply the limits of users who have reached their quota across all web processes."""
-        for index, pool in enumerate(self._pools):
-            pool.user_limits = {name: limits[index] for name, limits in limits_by_user.items()}
-        for browser in self._browser_slots.trim():
-            self._evict(browser)
-        for key in (*self._topic_slots.trim(), *self._search_slots.trim()):
-            self._fail_topic(key, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, key)))
-
-    def _get_usage(self) -> dict[str, QuotaUsage]:
-        """Return the number of connections, topics and searches that each user has in this process."""
-        usage: dict[str, list[int]] = {}
-        for index, pool in enumerate(self._pools):
-            for claimant, count in pool.counts.items():
-                usage.setdefault(claimant.name, [0, 0, 0])[index] = count
-        return {name: (connections, topics, searches) for name, (connections, topics, searches) in usage.items()}
-
     def _on_delta(self, frame: Delta, text: str) -> None:
         topic = self._cache.get(frame.topic)
         if topic is None or topic.value is None:
@@ -444,7 +395,7 @@ class Hub:
             logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], topic.seq, frame.seq)
             topic.value = None
             topic.snapshot = ""
-            self._bridge.subscribe(frame.topic, topic.priority)
+            self._bridge.request_snapshot(frame.topic)
             return
         assert isinstance(frame.patch, dict)
         topic.value = apply_patch(topic.value, frame.patch)
@@ -458,20 +409,13 @@ class Hub:
         topic = self._cache.get(frame.topic)
         if topic is None:
             return
-        if frame.problem.code == "failed":
-            # The bridge could not compute the topic this time, but the subscription remains valid.
-            for browser in topic.subscribers:
-                browser.push(text, time.monotonic())
-        else:
-            self._fail_topic(frame.topic, text)
-
-    def _fail_topic(self, key: str, text: str) -> None:
-        """Send the error frame ``text`` to a topic's subscribers, and close the topic."""
-        for browser in self._cache[key].subscribers:
+        for browser in topic.subscribers:
             browser.push(text, time.monotonic())
-            browser.topics.discard(key)
-            browser.missed_topics.discard(key)
-        self._close_topic(key)
+        # "failed" means that the bridge could not compute the topic this time. The subscription remains valid.
+        if frame.problem.code != "failed":
+            for browser in list(topic.subscribers):
+                self._remove_subscriber(browser, frame.topic)
+            self._close_topic(frame.topic)
 
     def _broadcast(self, key: str, topic: CachedTopic, text: str) -> None:
         now = time.monotonic()
@@ -484,8 +428,6 @@ class Hub:
     def _on_bridge_state(self, state: str) -> None:
         """Notify browsers immediately of a new bridge state."""
         logger.info("Bridge state: %s", state)
-        if state == "down":
-            self._apply_user_limits({})  # Usage in other web processes is now unknown.
         self._bridge_state_since_ms = self.now_ms()
         self._send_heartbeats(time.monotonic())
 
@@ -526,7 +468,6 @@ class Hub:
 
     def _close_topic(self, key: str) -> None:
         self._cache.pop(key, None)
-        self._get_slots(key).release(key)
         self._bridge.unsubscribe(key)
 
     def _is_pinned(self, key: str) -> bool:
@@ -547,7 +488,7 @@ class Hub:
         return _encode(heartbeat)
 
     def _send_heartbeats(self, now: float) -> None:
-        self._bridge.report_presence(len(self._browsers), self._get_usage())
+        self._bridge.report_presence(len(self._browsers))
         if not self._bridge.is_state_known:
             return
         # Browsers with the same visible clusters and role get the same heartbeat, so it is encoded only once.
@@ -564,11 +505,6 @@ _USER_SUBSCRIPTION_LIMIT = ErrorInfo(
 _SERVER_SUBSCRIPTION_LIMIT = ErrorInfo(
     "too-many", "The server has reached its subscription limit.", "Try again in a minute."
 )
-_SUBSCRIPTION_EVICTED = ErrorInfo(
-    "too-many",
-    "The server has reached its subscription limit, and you have the most subscriptions.",
-    "Close some tabs and try again.",
-)
 
 
 def _check_topic_permission(browser: BrowserConnection, key: str) -> ErrorInfo | None:
@@ -576,6 +512,10 @@ def _check_topic_permission(browser: BrowserConnection, key: str) -> ErrorInfo |
     if permission is None or permission in browser.permission_names:
         return None
     return ErrorInfo("not-permitted", f"You do not have the {permission} permission.", "Ask an administrator.")
+
+
+def _has_parameters(key: str) -> bool:
+    return "?" in key
 
 
 def is_search(key: str) -> bool:

@@ -12,9 +12,9 @@ from pathlib import Path
 import psutil
 import pytest
 
-from dashboard.core.sharing import CapacityError, Claimant
+from dashboard.core.limits import CapacityError
 from dashboard.decoding import messages, worker_pool
-from dashboard.decoding.service import DecodingService
+from dashboard.decoding.service import SMALL_VALUE_BYTES, DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 from zkbridge import ipc
 
@@ -31,7 +31,7 @@ async def test_small_cheap_values_are_decoded_inline(decoders: DecodingService) 
     for data in (PLAIN, b"text", b"42", b"a=b", PLAIN.hex().encode(), b"\x00\xff\x13", b""):
         await decoders.decode(data, "/a")
     assert list_workers() == []
-    await decoders.decode(b" " * worker_pool.SMALL_VALUE_BYTES + b" ", "/a")
+    await decoders.decode(b" " * SMALL_VALUE_BYTES + b" ", "/a")
     assert len(list_workers()) == 1
 
 
@@ -49,26 +49,15 @@ async def test_workers_are_limited_and_reused(decoders: DecodingService) -> None
 async def test_requests_beyond_the_quota_are_rejected(decoders: DecodingService) -> None:
     """The quota applies per user, so another user is still served."""
     quota = worker_pool.MAX_WORKERS // 2 + worker_pool.MAX_QUEUED_REQUESTS // 10
-    ann = Claimant("ann")
-    bob = Claimant("bob")
+    ann = "ann"
+    bob = "bob"
     await decoders.decode(GZIP, "/a")
-    tasks = [asyncio.create_task(decoders.decode(GZIP, "/a", claimant=ann)) for _ in range(quota + 3)]
+    tasks = [asyncio.create_task(decoders.decode(GZIP, "/a", username=ann)) for _ in range(quota + 3)]
     await asyncio.sleep(0)
-    assert (await decoders.decode(GZIP, "/a", claimant=bob)).decoder == "json"
+    assert (await decoders.decode(GZIP, "/a", username=bob)).decoder == "json"
     result = await asyncio.gather(*tasks, return_exceptions=True)
     assert sum(isinstance(item, CapacityError) for item in result) == 3
     assert sum(not isinstance(item, BaseException) and item.decoder == "json" for item in result) == quota
-
-
-async def test_small_values_take_priority_over_large_ones(decoders: DecodingService) -> None:
-    """Per-user quotas cannot keep large values from filling the pool, because each sign-in counts as a new viewer."""
-    large = b"".join(b"k%d: [a, b]\n" % n for n in range(4_000))
-    await decoders.decode(GZIP, "/a")
-    tasks = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]
-    await asyncio.sleep(0)
-    assert (await decoders.decode(GZIP, "/a", claimant=Claimant("ann"))).decoder == "json"
-    assert sum(item.done() for item in tasks) <= 2 * worker_pool.MAX_WORKERS
-    assert all(result.language == "yaml" for result in await asyncio.gather(*tasks))
 
 
 async def test_killed_worker_is_replaced(decoders: DecodingService) -> None:

@@ -19,9 +19,8 @@ import pytest
 import pytest_asyncio
 from websockets.asyncio.server import ServerConnection, serve
 
-from dashboard.core.sharing import CapacityError
 from dashboard.live import bridge_connection
-from dashboard.live.hub import MAX_USER_CONNECTIONS, MAX_USER_SEARCHES, Hub
+from dashboard.live.hub import Hub
 from tests.live.support import TIMEOUT_SCALE, FakeBrowser, until
 from tests.runtime.support import FakeTopicSource
 from tests.zookeeper.certificates import CertificateAuthority
@@ -359,48 +358,4 @@ async def test_viewer_count_includes_all_web_processes(directory: Path, authorit
     await hubs[1].stop()
     await until("two viewers remain", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
     await hubs[0].stop()
-    await server.close()
-
-
-async def test_user_quota_applies_across_web_processes(directory: Path, authority: CertificateAuthority) -> None:
-    (port,) = free_ports(1)
-    bridges = issue_credentials(authority)
-    server = await start_bridge(directory, "run", bridges, port)
-    hubs = [Hub(make_cluster(bridges, port)) for _ in range(3)]
-
-    def open_browser(hub: Hub, user: str) -> FakeBrowser:
-        browser = FakeBrowser()
-        browser.connection.user = user
-        hub.join(browser.connection)
-        return browser
-
-    await asyncio.gather(*(hub.wait_for_bridge_state(5 * TIMEOUT_SCALE) for hub in hubs))
-    greedy = [[open_browser(hub, "greedy") for _ in range(MAX_USER_CONNECTIONS)] for hub in hubs[:2]]
-    for hub, browsers in zip(hubs, greedy, strict=False):
-        for number in range(MAX_USER_SEARCHES):
-            hub.subscribe(browsers[0].connection, f"search?q={number}")
-    ann = open_browser(hubs[0], "ann")
-    half = MAX_USER_CONNECTIONS // 2
-    await until(
-        "half of the greedy user's connections are closed",
-        lambda: [hub.browser_count for hub in hubs] == [half + 1, half, 0],
-        2.5,
-    )
-    assert {len(browsers[0].connection.topics) for browsers in greedy} == {MAX_USER_SEARCHES // 2}
-    assert {browser.close_code for browsers in greedy for browser in browsers[:half]} == {None}
-    with pytest.raises(CapacityError):
-        open_browser(hubs[0], "greedy")
-    for browser in greedy[1][:half]:
-        hubs[1].leave(browser.connection)
-
-    def can_connect() -> bool:
-        try:
-            return bool(open_browser(hubs[0], "greedy"))
-        except CapacityError:
-            return False
-
-    await until("the user can connect again", can_connect)
-    assert ann.close_code is None
-    for hub in hubs:
-        await hub.stop()
     await server.close()

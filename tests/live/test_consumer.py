@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from dashboard.asgi import create_application
 from dashboard.core import csrf
-from dashboard.core.sharing import FairPool
+from dashboard.core.limits import Slots
 from dashboard.decoding.service import DecodingService
 from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
@@ -176,7 +176,7 @@ async def test_unauthenticated_socket_gets_error_and_is_closed(hub: Hub, cookie:
 
 
 async def test_connections_are_limited_per_user(hub: Hub, bridge: FakeBridge) -> None:
-    hub._browser_slots = FairPool(10, max_per_user=2)
+    hub._browser_slots = Slots(10, max_per_user=2)
     cookie = await sign_in()
     sockets = [LiveSocket(hub, cookie) for _ in range(3)]
     for socket in sockets:

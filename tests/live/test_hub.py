@@ -8,17 +8,17 @@ from typing import Any
 
 import pytest
 
-from dashboard.core.sharing import FairPool
 from dashboard.live import bridge_connection
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from dashboard.live.hub import (
     ACK_TIMEOUT_SECONDS,
     CHILDREN_GRACE_SECONDS,
-    CLOSE_CONNECTION_LIMIT,
     CLOSE_TOO_SLOW,
     MAX_RUNNING_CALLS,
+    MAX_TOPICS,
     MAX_USER_SEARCHES,
+    MAX_USER_TOPICS,
     TOPIC_GRACE_SECONDS,
     Hub,
 )
@@ -450,59 +450,35 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
     assert hub.counters.bytes == sum(len(text.encode()) for text in browser.texts)
 
 
-async def test_greedy_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> None:
-    """When the hub is full, a new topic evicts a topic of the user who has the most topics open.
-
-    Topics without parameters, such as ``status``, need no slot and are always served.
-    """
-    hub._topic_slots = FairPool(100, max_per_user=100)
+async def test_one_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> None:
+    """Neither the topics that a user holds nor those that the user has abandoned can fill the hub."""
     await wait_until_up(hub)
-    greedy = [FakeBrowser() for _ in range(3)]
-    for n, browser in enumerate(greedy):
-        browser.connection.user = "greedy"
-        hub.join(browser.connection)
-        for m in range(25):
-            hub.subscribe(browser.connection, f"znode?path=%2F{n}-{m}")
-    browser = FakeBrowser()
-    hub.join(browser.connection)
-    for key in ("status", "ensemble", "children?path=%2F", "znode?path=%2F2-23"):
-        hub.subscribe(browser.connection, key)
-    await until("a topic is evicted", lambda: greedy[2].get_frames("error"))
-    assert [error["topic"] for error in greedy[2].get_frames("error")] == ["znode?path=%2F2-24"]
-    assert greedy[2].get_frames("error")[0]["problem"]["code"] == "too-many" and browser.get_frames("error") == []
-    hub.subscribe(browser.connection, "children?path=%2Fother")
-    await until("a second topic is evicted", lambda: len(greedy[2].get_frames("error")) == 2)
-    assert "znode?path=%2F2-23" in greedy[2].connection.topics, "a shared topic must not be evicted"
-    assert len(browser.connection.topics) == 5 and browser.get_frames("error") == []
+    greedy, other = FakeBrowser().connection, FakeBrowser().connection
+    hub.join(greedy)
+    hub.join(other)
+    for n in range(MAX_TOPICS):
+        hub.subscribe(greedy, f"znode?path=%2Fabandoned-{n}")
+        hub.unsubscribe(greedy, f"znode?path=%2Fabandoned-{n}")
+    for n in range(MAX_USER_TOPICS):
+        hub.subscribe(greedy, f"znode?path=%2F{n}")
+    with pytest.raises(InvalidTopicError) as raised:
+        hub.subscribe(greedy, "children?path=%2F")
+    assert raised.value.problem.code == "too-many"
+    hub.subscribe(greedy, "status")
+    hub.subscribe(other, "children?path=%2F")
+    hub.leave(greedy)
+    hub.join(greedy)
+    hub.subscribe(greedy, "children?path=%2F")
 
 
-async def test_unused_topics_are_evicted_for_new_ones(bridge: FakeBridge, hub: Hub) -> None:
-    hub._topic_slots = FairPool(100, max_per_user=10)
-    await wait_until_up(hub)
-    browser = FakeBrowser()
-    hub.join(browser.connection)
-    for n in range(40):
-        hub.subscribe(browser.connection, f"znode?path=%2F{n}")
-        if n >= 5:
-            hub.unsubscribe(browser.connection, f"znode?path=%2F{n}")
-    assert browser.get_frames("error") == [] and len(hub._cache) <= 11
-    for n in range(5):
-        hub.subscribe(browser.connection, f"znode?path=%2Fmore-{n}")
+async def test_full_hub_refuses_only_new_topics(bridge: FakeBridge, hub: Hub, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dashboard.live.hub.MAX_TOPICS", 1)
+    first, second = FakeBrowser().connection, FakeBrowser().connection
+    hub.subscribe(first, "znode?path=%2Fa")
     with pytest.raises(InvalidTopicError):
-        hub.subscribe(browser.connection, "znode?path=%2Ftoo-many")
-
-
-async def test_user_with_the_most_connections_loses_one_when_the_hub_is_full(bridge: FakeBridge, hub: Hub) -> None:
-    hub._browser_slots = FairPool(4, max_per_user=4)
-    await wait_until_up(hub)
-    greedy = [FakeBrowser() for _ in range(3)]
-    for browser in greedy:
-        browser.connection.user = "greedy"
-        hub.join(browser.connection)
-    other = FakeBrowser()
-    hub.join(other.connection)
-    await until("the browser is closed", lambda: greedy[-1].close_code == CLOSE_CONNECTION_LIMIT)
-    assert other.close_code is None and hub.browser_count == 3
+        hub.subscribe(second, "znode?path=%2Fb")
+    hub.subscribe(second, "znode?path=%2Fa")
+    hub.subscribe(second, "status")
 
 
 async def test_one_user_cannot_occupy_all_call_slots(bridge: FakeBridge, hub: Hub) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-from statistics import median
 
 import msgspec
 import pytest
@@ -185,16 +184,16 @@ def test_invalid_topics_are_rejected(source: FakeTopicSource) -> None:
             subscriptions.subscribe(key)
 
 
-def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSource) -> None:
+@pytest.mark.parametrize("cost_ms", [1, 20])
+def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSource, cost_ms: int) -> None:
     """No topic may starve, even though all topics change constantly.
 
-    Computing a value takes 1 ms, so each step has time to compute only about ten values.
+    Each step has time for about ten values that take 1 ms, or for one value that takes 20 ms.
     """
-    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
-    busy_keys = [f"znode?path=%2F{n}" for n in range(200)]
-    keys = {key: priority for priority, key in enumerate(busy_keys, 1)} | {"status": 0, "znode?path=%2Fother": 2}
-    for key, priority in keys.items():
-        subscriptions.subscribe(key, priority=priority)
+    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds * cost_ms)
+    keys = {f"znode?path=%2F{n}": "greedy" for n in range(200)} | {"status": "", "znode?path=%2Fother": "ann"}
+    for key, user in keys.items():
+        subscriptions.subscribe(key, user)
     arrival_times: dict[str, list[int]] = {key: [] for key in keys}
     for ms in range(0, 20_000, 20):
         for key in keys:
@@ -206,51 +205,6 @@ def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSourc
     for key in ("status", "znode?path=%2Fother"):
         assert max(after - before for before, after in itertools.pairwise([0, *arrival_times[key], 20_000])) <= 200
     assert all(arrival_times.values())
-
-
-def test_expensive_topics_do_not_delay_cheap_ones(source: FakeTopicSource) -> None:
-    """Per-user fairness is not enough, because a viewer who signs in thirty times counts as thirty users."""
-    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
-    busy_keys = {f"children?path=%2F{n}-{priority}": priority for n in range(30) for priority in range(1, 11)}
-    cheap_key = "znode?path=%2Fother"
-    for key, priority in {**busy_keys, cheap_key: 1}.items():
-        subscriptions.subscribe(key, priority=priority)
-    arrival_times: dict[str, list[int]] = {key: [] for key in (*busy_keys, cheap_key)}
-    for ms in range(0, 40_000, 20):
-        for key in arrival_times:
-            source.put(key, a=ms)
-        for frame in subscriptions.step(ms, 1)[0]:
-            arrival_times[frame.topic].append(ms)
-    # The scheduler knows the cost of every topic once each topic has been sent.
-    warmed_up_at = max(times[0] for times in arrival_times.values())
-    intervals_ms = [
-        after - before for before, after in itertools.pairwise(arrival_times[cheap_key]) if before >= warmed_up_at
-    ]
-    assert len(intervals_ms) > 100 and max(intervals_ms) <= 400 and median(intervals_ms) <= 120
-
-
-def test_busy_shared_topics_do_not_starve_a_users_topic(source: FakeTopicSource) -> None:
-    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
-    user_key = "children?path=%2F"
-    priorities = {f"children?path=%2Fshared-{n}": 0 for n in range(20)} | {user_key: 5}
-    for key, priority in priorities.items():
-        subscriptions.subscribe(key, priority=priority)
-    sent_keys: list[str] = []
-    for ms in range(0, 5_000, 100):
-        for key in priorities:
-            source.put(key, a=ms)
-        sent_keys += [frame.topic for frame in subscriptions.step(ms, 1)[0]]
-    assert set(sent_keys) == set(priorities)
-
-
-def test_resubscribing_changes_the_priority(source: FakeTopicSource) -> None:
-    subscriptions = HubSubscriptions(TopicCache(source))
-    subscriptions.subscribe("status", priority=3)
-    assert len(subscriptions.step(0, 1)[0]) == 1
-    subscriptions.subscribe("status", priority=1)
-    assert subscriptions.step(1000, 1) == ([], None)
-    subscriptions.subscribe("status", priority=1)
-    assert len(subscriptions.step(2000, 1)[0]) == 1
 
 
 def test_cached_value_is_freed_when_the_last_hub_unsubscribes(source: FakeTopicSource) -> None:

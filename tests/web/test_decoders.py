@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from dashboard.core.sharing import FairQueue
+from dashboard.core.limits import WorkQueue
 from dashboard.decoding.service import DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
@@ -120,7 +120,7 @@ async def test_unknown_decoder_produces_warning(viewer: SignedInUser, decoders: 
 
 
 async def test_full_decoder_queue_is_reported(viewer: SignedInUser, hub: FakeHub, decoders: DecodingService) -> None:
-    decoders._pool._queue = FairQueue(1, 0)
+    decoders._pool._queue = WorkQueue(1, 0)
     set_znode(hub, data=GZIP)
     response = await viewer.browser.get("/api/decoded?path=%2Fa")
     assert (response.status_code, problem(response)) == (409, "too-many")

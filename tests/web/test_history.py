@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from dashboard.api import history
 from dashboard.api.history import open_streams
-from dashboard.core.sharing import FairPool
+from dashboard.core.limits import Slots
 from dashboard.jobs.export_format import ExportReader
 from tests.web.support import Browser, FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
@@ -102,13 +102,13 @@ async def test_stream_resumes_from_last_event_id_and_ends_on_bridge_error(
     await anext(events)
     assert [params["after"] for params in hub.get_calls("history.read")] == ["2-0", "12-0"]
     hub.fail_with("bridge-unavailable")
-    assert [event async for event in events] == [] and not list(open_streams)
+    assert [event async for event in events] == [] and open_streams.total == 0
 
 
 async def test_streams_per_user_are_limited(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(history, "open_streams", FairPool(4, 1))
+    monkeypatch.setattr(history, "open_streams", Slots(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
     assert first.status_code == 200
@@ -129,7 +129,7 @@ async def test_streams_per_user_are_limited(
 async def test_concurrent_requests_cannot_exceed_the_stream_limit(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(history, "open_streams", FairPool(4, 1))
+    monkeypatch.setattr(history, "open_streams", Slots(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     # Both requests are accepted, because a stream takes its slot only when the response starts.
     first, second = [(await viewer.browser.get("/api/history/stream?path=/a")).streaming_content for _ in range(2)]

@@ -18,8 +18,7 @@ from django.utils import timezone
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
-from dashboard.core import sharing
-from dashboard.core.sharing import FairQueue
+from dashboard.core.limits import WorkQueue
 from dashboard.jobs import delete, runner, store
 from dashboard.jobs.models import Job
 from tests.jobs.fake_tree import FakeTree
@@ -244,7 +243,7 @@ async def test_job_and_audit_entries_are_saved_atomically(database: None) -> Non
 async def test_job_is_rejected_if_queue_is_full(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "job_slots", FairQueue(1, 0))
+    monkeypatch.setattr(runner, "job_slots", WorkQueue(1, 0))
     response = await operator.post("/api/jobs/delete", DELETE)
     assert (response.status_code, problem(response)) == (409, "too-many") and hub.batches == []
     [entry] = await audit_entries()
@@ -255,8 +254,8 @@ async def test_job_is_rejected_if_queue_is_full(
 async def test_queued_job_can_be_canceled(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "job_slots", slots := FairQueue(1, 20))
-    async with slots.enqueue(sharing.Claimant("another user", can_write=True)):
+    monkeypatch.setattr(runner, "job_slots", slots := WorkQueue(1, 20))
+    async with slots.enqueue("another user"):
         first, second = [(await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"] for _ in range(2)]
         await operator.post(f"/api/jobs/{second}/cancel")
         canceled = await wait_for_job(operator, second)
@@ -264,17 +263,6 @@ async def test_queued_job_can_be_canceled(
         waiting = (await operator.browser.get(f"/api/jobs/{first}")).json()["job"]
         assert (waiting["state"], waiting["message"]) == ("running", "Queued")
     assert (await wait_for_job(operator, first))["state"] == "done"
-
-
-async def test_read_only_jobs_cannot_starve_writers(
-    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(runner, "job_slots", slots := FairQueue(4, 40))
-    viewer_slots = [slots.enqueue(sharing.Claimant(f"viewer-{n}")) for n in range(20)]
-    assert (await run_job(operator, "/api/jobs/delete", DELETE))["state"] == "done"
-    assert sum(slot.admitted.done() for slot in viewer_slots) == 3
-    for slot in viewer_slots:
-        slot.release()
 
 
 async def test_users_see_only_their_own_jobs(operator: SignedInUser, viewer: SignedInUser, hub: FakeTree) -> None:

@@ -18,7 +18,7 @@ from django.utils import timezone
 
 from dashboard.accounts import password_attempts, rate_limit, users
 from dashboard.accounts.models import RateLimitBucket
-from dashboard.core.sharing import FairQueue
+from dashboard.core.limits import WorkQueue
 from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
@@ -99,7 +99,7 @@ async def test_response_time_does_not_reveal_whether_account_exists(
 
 async def test_password_checks_are_scheduled_fairly(monkeypatch: pytest.MonkeyPatch) -> None:
     """A client that sends dozens of wrong passwords must not delay other users for long."""
-    monkeypatch.setattr(password_attempts, "password_check_slots", FairQueue(1, 100))
+    monkeypatch.setattr(password_attempts, "password_check_slots", WorkQueue(1, 100))
     monkeypatch.setattr(rate_limit, "count_attempt", AsyncMock(return_value=0))
 
     async def attempt(name: str, address: str) -> int:

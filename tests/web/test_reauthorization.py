@@ -20,7 +20,7 @@ from dashboard.accounts import access_links, api_tokens, permissions, revision
 from dashboard.accounts.models import AccessLink, ApiToken, Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
-from dashboard.core.sharing import Claimant, FairQueue
+from dashboard.core.limits import WorkQueue
 from dashboard.jobs import runner
 from tests.jobs.fake_tree import FakeTree
 from tests.web.job_requests import COPY, DELETE, download_export, run_job, upload, wait_for_job
@@ -109,8 +109,8 @@ async def test_job_stops_when_access_is_revoked(
 async def test_queued_job_does_not_start_after_revocation(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "job_slots", slots := FairQueue(1, 20))
-    async with slots.enqueue(Claimant("another user", can_write=True)):
+    monkeypatch.setattr(runner, "job_slots", slots := WorkQueue(1, 20))
+    async with slots.enqueue("another user"):
         assert (await operator.post("/api/jobs/copy", COPY)).status_code == 202
         await sync_to_async(remove_groups)()
     assert (await wait_for_last_job())["state"] == "failed" and hub.batches == []

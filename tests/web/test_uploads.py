@@ -14,7 +14,7 @@ from dashboard.api import auth
 from dashboard.api.uploads import Upload, UploadSpace
 from dashboard.core.errors import RequestError
 from dashboard.core.handler import DeferredBodyRequest
-from dashboard.core.sharing import FairQueue
+from dashboard.core.limits import WorkQueue
 
 
 @pytest.fixture
@@ -57,16 +57,6 @@ async def upload(space: UploadSpace, username: str, length: int = 100) -> Upload
     return await file.end()
 
 
-async def test_unfinished_upload_is_evicted_when_quota_is_full(space: UploadSpace) -> None:
-    unfinished = [StreamingUpload(space, username) for username in ("ann", "ann", "bob", "bob")]
-    for file in unfinished:
-        await file.send(99)
-    assert (await upload(space, "eve")).length == 100
-    for file in unfinished:
-        await file.send(1)
-    assert [file.receive_task.done() for file in unfinished].count(True) == 1
-
-
 async def test_one_user_can_use_at_most_half_of_the_quota(space: UploadSpace) -> None:
     uploads = [await upload(space, "ann"), await upload(space, "ann")]
     with pytest.raises(RequestError, match="too-many"):
@@ -83,7 +73,7 @@ async def test_upload_uses_quota_until_it_is_garbage_collected(space: UploadSpac
 
 
 async def test_large_bodies_wait_for_a_slot(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(auth, "large_body_slots", FairQueue(4, 40))
+    monkeypatch.setattr(auth, "large_body_slots", WorkQueue(4, 40))
     started = asyncio.Queue[str]()
 
     async def read(username: str, *, ends: bool) -> None:

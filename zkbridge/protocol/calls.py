@@ -204,10 +204,6 @@ CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, 
 
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-# The commands that require only `VIEW`. The steps of subtree jobs are among them, because a job's permission is checked
-# separately.
-VIEWER_METHODS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
-
 
 SCENARIO_CONTROL_METHODS = (SCENARIO_CANCEL.name, SCENARIO_RESET.name)
 WORKLOAD_METHODS = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)

@@ -27,13 +27,6 @@ MAX_BRIDGE_FRAME_BYTES = 67_108_864
 # second.
 HEARTBEAT_TIMEOUT_SECONDS = 2.5
 
-QuotaUsage = tuple[int, int, int]
-"""The numbers of browser connections, parameterized topics and searches that a user has open."""
-
-# The maximum usage per user and cluster, summed over all web processes.
-USER_QUOTA: QuotaUsage = (100, 400, 16)
-NO_QUOTA_USAGE: QuotaUsage = (0, 0, 0)
-
 ClusterCondition = Literal[
     "connecting",
     "live",
@@ -88,21 +81,13 @@ class Presence(Request, frozen=True, tag_field="op", tag="present"):
     """Report a hub's browser connections. The bridge forwards the totals to the other hubs."""
 
     viewers: Annotated[int, msgspec.Meta(ge=0, le=100_000)]
-    users: dict[str, QuotaUsage] = {}
-    """Maps usernames to their quota usage at this hub. Users whose usage has not changed are omitted."""
 
 
 class HubSubscribe(Subscribe, frozen=True, tag="subscribe"):
-    """A hub's request to subscribe to a topic.
+    """A hub's request to subscribe to a topic. Subscribing again requests a new snapshot."""
 
-    Subscribing again with a different priority changes the priority without requesting a new snapshot.
-    """
-
-    priority: int = 0
-    """The scheduling priority. An overloaded bridge computes topics with lower numbers first.
-
-    The priority is the number of topics that the requesting user has open, or 0 for topics that every page needs.
-    """
+    user: str = ""
+    """The user who opened the topic, or empty if everyone needs it. Users take turns while the bridge is overloaded."""
     published: bool = False
     """Whether the hub receives the topic's frames through Redis instead of this connection."""
 
@@ -161,15 +146,6 @@ class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     """The shell command that starts a bridge. A hub includes it until a bridge has responded for the first time."""
     bridges_down: list[str] = []
     """The addresses of unreachable bridges, if there are several bridges. A hub sends this only to admins."""
-
-
-class Limits(Message, frozen=True, tag_field="type", tag="limits"):
-    """Per-hub limits for the users whose total usage across all hubs has reached `USER_QUOTA`.
-
-    Each limit is the receiving hub's share of the user's quota. The bridge sends this frame whenever the limits change.
-    """
-
-    users: dict[str, QuotaUsage] = {}
 
 
 class Snapshot(Message, frozen=True, tag_field="type", tag="snapshot"):

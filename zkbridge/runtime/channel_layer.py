@@ -52,9 +52,9 @@ class RedisPublisher:
         self._last_published: dict[str, tuple[int, int]] = {}
         self._heartbeat_count = 0
 
-    def subscribe(self, topic: str, priority: int, hub: FrameWriter) -> None:
+    def subscribe(self, topic: str, user: str, hub: FrameWriter) -> None:
         """Subscribe a hub, and publish the topic's current value. Raise `InvalidTopicError` for an invalid topic."""
-        self.writer.subscriptions.join(topic, priority)
+        self.writer.subscriptions.join(topic, user)
         self._hubs_by_topic.setdefault(topic, set()).add(hub)
         self.writer.wake()
 

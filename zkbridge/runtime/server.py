@@ -31,17 +31,13 @@ from zkbridge.protocol.clusters import Bridges, split_host_port
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_HUB_FRAME_BYTES,
-    NO_QUOTA_USAGE,
-    USER_QUOTA,
     Call,
     ErrorFrame,
     Heartbeat,
     Hello,
     HubFrame,
     HubSubscribe,
-    Limits,
     Presence,
-    QuotaUsage,
     Result,
     Unsubscribe,
 )
@@ -111,8 +107,6 @@ class StreamServer:
         self.redis_publisher: RedisPublisher | None = None
         self._redis_task: asyncio.Task[None] | None = None
         self._hubs: set[_HubConnection] = set()
-        self._usage_by_user: dict[str, QuotaUsage] = {}  # Summed over all hubs.
-        self._users_at_quota: set[str] = set()
         self._calls: set[asyncio.Task[None]] = set()
         self._servers: list[Server] = []
         self._tls_listener: _TlsListener | None = None
@@ -204,39 +198,6 @@ class StreamServer:
         viewers = sum(other.viewers for other in self._hubs if other is not hub)
         return Heartbeat(self.clock(), since=self._responsive_since, viewers=viewers)
 
-    def update_usage(self, hub: _HubConnection, usage_by_user: dict[str, QuotaUsage]) -> None:
-        """Record the quota usage that one hub reports. The usage of users not in ``usage_by_user`` is unchanged."""
-        for name, usage in usage_by_user.items():
-            before = hub.usage_by_user.pop(name, NO_QUOTA_USAGE)
-            if any(usage):
-                hub.usage_by_user[name] = usage
-            total = _adjust_usage(self._usage_by_user.pop(name, NO_QUOTA_USAGE), usage, before)
-            if any(total):
-                self._usage_by_user[name] = total
-            if any(used >= quota for used, quota in zip(total, USER_QUOTA, strict=True)):
-                self._users_at_quota.add(name)
-            else:
-                self._users_at_quota.discard(name)
-
-    def get_limits(self, hub: _HubConnection) -> dict[str, QuotaUsage]:
-        """Return one hub's limits for the users who have reached their quota.
-
-        A user's limit is the quota minus the user's usage at the other hubs, but at least the quota divided by the
-        number of hubs that the user is on. Several viewers can share one quota. Without the minimum, a viewer who uses
-        all of it at one hub would lock out the viewers at the other hubs.
-        """
-        hub_limits = {}
-        for name in self._users_at_quota:
-            hub_count = sum(name in other.usage_by_user or other is hub for other in self._hubs)
-            remaining = _adjust_usage(
-                USER_QUOTA, hub.usage_by_user.get(name, NO_QUOTA_USAGE), self._usage_by_user[name]
-            )
-            pages, topics, searches = (
-                max(quota // hub_count, free) for quota, free in zip(USER_QUOTA, remaining, strict=True)
-            )
-            hub_limits[name] = (pages, topics, searches)
-        return hub_limits
-
     def start_call(self, call: Awaitable[None]) -> asyncio.Task[None]:
         """Run a call to completion even if its hub disconnects, because it may already have taken effect."""
         task = asyncio.ensure_future(call)
@@ -262,11 +223,11 @@ class _HubConnection:
 
     def __init__(self, server: StreamServer, connection: ServerConnection) -> None:
         self.viewers = 0
-        self.usage_by_user: dict[str, QuotaUsage] = {}
-        self._limits: dict[str, QuotaUsage] = {}
         self._server = server
         self._connection = connection
-        self.writer = FrameWriter(server.values, server.clock, server.tree_epoch, self._build_heartbeat, self._send)
+        self.writer = FrameWriter(
+            server.values, server.clock, server.tree_epoch, lambda: server.build_heartbeat(self), self._send
+        )
         self._enqueue = self.writer.enqueue
         self._running_call_count = 0
 
@@ -277,7 +238,6 @@ class _HubConnection:
             await self._read()
         finally:
             writer.cancel()
-            self._server.update_usage(self, dict.fromkeys(self.usage_by_user, NO_QUOTA_USAGE))
             self.writer.subscriptions.close()
             if self._server.redis_publisher is not None:
                 self._server.redis_publisher.unsubscribe_all(self.writer)
@@ -295,13 +255,6 @@ class _HubConnection:
 
     async def _send(self, frame: Message, text: bytes) -> None:
         await self._connection.send(text, text=True)
-
-    def _build_heartbeat(self) -> Heartbeat:
-        limits = self._server.get_limits(self)
-        if limits != self._limits:
-            self._limits = limits
-            self._enqueue(Limits(limits))
-        return self._server.build_heartbeat(self)
 
     async def _read(self) -> None:
         try:
@@ -335,7 +288,6 @@ class _HubConnection:
                 self._server.redis_publisher.unsubscribe(frame.topic, self.writer)
         elif isinstance(frame, Presence):
             self.viewers = frame.viewers
-            self._server.update_usage(self, frame.users)
         elif self._running_call_count >= MAX_CONCURRENT_CALLS:
             reason = f"{self._running_call_count} actions are already running, which is the limit."
             self._enqueue(Result(frame.id, problem=ErrorInfo("too-many", reason, "Try again when one has finished.")))
@@ -351,10 +303,10 @@ class _HubConnection:
         """
         redis_publisher = self._server.redis_publisher
         if redis_publisher is not None and frame.published:
-            redis_publisher.subscribe(frame.topic, frame.priority, self.writer)
+            redis_publisher.subscribe(frame.topic, frame.user, self.writer)
             self.writer.subscriptions.unsubscribe(frame.topic)
             return
-        self.writer.subscriptions.subscribe(frame.topic, frame.priority)
+        self.writer.subscriptions.subscribe(frame.topic, frame.user)
         self.writer.wake()
         if redis_publisher is not None:
             redis_publisher.unsubscribe(frame.topic, self.writer)
@@ -364,11 +316,6 @@ class _HubConnection:
             self._enqueue(await self._server.answer(call))
         finally:
             self._running_call_count -= 1
-
-
-def _adjust_usage(before: QuotaUsage, added: QuotaUsage, removed: QuotaUsage) -> QuotaUsage:
-    pages, topics, searches = (base + plus - minus for base, plus, minus in zip(before, added, removed, strict=True))
-    return pages, topics, searches
 
 
 class _TlsListener(socket.socket):

@@ -9,9 +9,10 @@ A topic's "revision" is a counter that increases whenever the topic's value may 
 from __future__ import annotations
 
 import logging
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
-from operator import itemgetter
+from itertools import count, zip_longest
 from typing import Any
 
 import msgspec
@@ -29,13 +30,6 @@ FRAME_INTERVAL_MS = 50.0
 
 # After this much CPU time, `HubSubscriptions.step` leaves the remaining topics for its next call.
 STEP_BUDGET_SECONDS = 0.01
-
-# The scheduler assumes that computing a topic takes at least this long.
-MIN_COST_SECONDS = 0.0001
-
-# A lower priority number means that a topic is computed sooner. The scheduler clamps the number to this minimum,
-# because topics with priority 0 would otherwise starve all other topics.
-MIN_PRIORITY = 0.25
 
 logger = logging.getLogger(__name__)
 
@@ -129,9 +123,8 @@ class _Subscription:
     """One hub's subscription to one topic."""
 
     topic: Topic
-    priority: int
-    waiting_since: Ms | None = None
-    cost_seconds: float = 0.0  # The CPU time that it took to build the last frame.
+    user: str  # Topics of the same user take turns. A topic that everyone needs has its own key here.
+    last_turn: int = 0
     sent: Json | None = None  # The last value sent, or None if the next frame must be a snapshot.
     has_new_subscriber: bool = False
     revision: int = -1
@@ -147,20 +140,17 @@ class HubSubscriptions:
         self._values = values
         self._cpu_clock = clock
         self._subscriptions: dict[str, _Subscription] = {}
+        self._turns = count(1)
 
     def __bool__(self) -> bool:
         return bool(self._subscriptions)
 
-    def subscribe(self, key: str, priority: int = 0) -> None:
+    def subscribe(self, key: str, user: str = "") -> None:
         """Subscribe to a topic. Raise `InvalidTopicError` if the key is invalid.
 
-        Subscribing again with a different priority only updates the priority. Subscribing again with the same priority
-        requests a new snapshot. The number of topics is not limited here, because the hub enforces that limit.
+        Subscribing again requests a new snapshot. The number of topics is not limited here, because the hub limits it.
         """
         subscription = self._subscriptions.get(key)
-        if subscription is not None and subscription.priority != priority:
-            subscription.priority = priority
-            return
         if subscription is not None:
             subscription.sent = None
             subscription.revision = -1
@@ -168,21 +158,20 @@ class HubSubscriptions:
             return
         topic = parse_topic(key)
         self._values.acquire(topic)
-        self._subscriptions[topic.key] = _Subscription(topic, priority)
+        self._subscriptions[topic.key] = _Subscription(topic, user or key)
 
-    def join(self, key: str, priority: int = 0) -> None:
-        """Add a hub to a subscription that several hubs share. The lowest ``priority`` applies.
+    def join(self, key: str, user: str = "") -> None:
+        """Add a hub to a subscription that several hubs share.
 
         If the topic already has a subscriber, a snapshot is sent for the new hub. The snapshot reuses the current
         sequence number, so that the other hubs can ignore it. Raise `InvalidTopicError` if the key is invalid.
         """
         subscription = self._subscriptions.get(key)
         if subscription is None:
-            self.subscribe(key, priority)
+            self.subscribe(key, user)
         else:
             subscription.has_new_subscriber = True
             subscription.revision = -1
-            subscription.priority = min(subscription.priority, priority)
 
     def mark_unsent(self, key: str) -> None:
         """Record that a topic's last frame was not sent, so that its next frame is a snapshot."""
@@ -205,16 +194,13 @@ class HubSubscriptions:
     def step(self, now: Ms, epoch: int) -> tuple[list[Frame], Ms | None]:
         """Compute the frames that are due. Stop after about `STEP_BUDGET_SECONDS` of CPU time.
 
-        A topic waits longer if it is expensive or if its user has many topics open, so that one user cannot delay the
-        others. A topic moves up the queue the longer it waits, so no topic starves.
-
         Returns:
             The frames, and the time at which the next postponed topic is due. The time is None if no topic was
             postponed.
         """
         frames: list[Frame] = []
         next_due_at: Ms | None = None
-        waiting: list[tuple[float, _Subscription]] = []
+        waiting: list[_Subscription] = []
         for subscription in self._subscriptions.values():
             if self._is_current(subscription, epoch):
                 continue
@@ -224,22 +210,13 @@ class HubSubscriptions:
             if now < subscription.due_at < now + 2 * FRAME_INTERVAL_MS:
                 next_due_at = subscription.due_at if next_due_at is None else min(next_due_at, subscription.due_at)
                 continue
-            if subscription.waiting_since is None or subscription.waiting_since > now:
-                subscription.waiting_since = now
-            weighted_cost = max(subscription.priority, MIN_PRIORITY) * max(subscription.cost_seconds, MIN_COST_SECONDS)
-            waited_ms = now - subscription.waiting_since + FRAME_INTERVAL_MS
-            waiting.append((waited_ms / weighted_cost, subscription))
-        waiting.sort(key=itemgetter(0), reverse=True)
-        started_at = self._cpu_clock()
-        cpu_time = started_at
-        for _, subscription in waiting:
-            if cpu_time > started_at + STEP_BUDGET_SECONDS:
+            waiting.append(subscription)
+        deadline = self._cpu_clock() + STEP_BUDGET_SECONDS
+        for subscription in self._take_turns(waiting):
+            if self._cpu_clock() > deadline:
                 return frames, now
-            subscription.waiting_since = None
+            subscription.last_turn = next(self._turns)
             frame = self._build_frame(subscription, now, epoch)
-            previous_cpu_time = cpu_time
-            cpu_time = self._cpu_clock()
-            subscription.cost_seconds = cpu_time - previous_cpu_time
             if (
                 subscription.has_new_subscriber
                 and subscription.sent is not None
@@ -254,6 +231,20 @@ class HubSubscriptions:
                 subscription.due_at = _align_to_interval(now + FRAME_INTERVAL_MS)
                 frames.append(frame)
         return frames, next_due_at
+
+    def _take_turns(self, waiting: list[_Subscription]) -> list[_Subscription]:
+        """Order topics round robin: one of each user, starting with the user and the topic that have waited longest."""
+        if len(waiting) < 2:
+            return waiting
+        queues: defaultdict[str, list[_Subscription]] = defaultdict(list)
+        for subscription in sorted(waiting, key=lambda subscription: subscription.last_turn):
+            queues[subscription.user].append(subscription)
+        last_turns: Counter[str] = Counter()
+        for subscription in self._subscriptions.values():
+            last_turns[subscription.user] = max(last_turns[subscription.user], subscription.last_turn)
+        users = sorted(queues, key=last_turns.__getitem__)
+        rounds = zip_longest(*(queues[user] for user in users))
+        return [subscription for turns in rounds for subscription in turns if subscription is not None]
 
     def _is_current(self, subscription: _Subscription, epoch: int) -> bool:
         return subscription.epoch == epoch and subscription.revision == self._values.revision(subscription.topic)

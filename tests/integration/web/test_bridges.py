@@ -15,11 +15,8 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from tests.support.two_bridges import TwoBridges, run_stack
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.protocol.frames import USER_QUOTA
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
-
-MAX_USER_SEARCHES = USER_QUOTA[2]
 
 
 @pytest.fixture
@@ -38,8 +35,8 @@ async def test_browser_fails_over_when_bridge_is_killed(stack: TwoBridges) -> No
 
 
 @pytest.mark.thorough
-async def test_web_processes_share_quotas_viewer_counts_and_sign_outs(stack: TwoBridges) -> None:
-    """Quotas, viewer counts and sign-outs take effect on all web processes within 2 s.
+async def test_web_processes_share_viewer_counts_and_sign_outs(stack: TwoBridges) -> None:
+    """Viewer counts and sign-outs take effect on all web processes within 2 s.
 
     A web process that starts after a failover connects to the same bridge as the others.
     """
@@ -59,16 +56,9 @@ async def test_web_processes_share_quotas_viewer_counts_and_sign_outs(stack: Two
             lambda: all(browser.frames_of_type("heartbeat") for browser in browsers),
         )
         start_time = time.monotonic()
-        for browser in browsers:
-            for number in range(MAX_USER_SEARCHES):
-                await browser.send({"op": "subscribe", "topic": f"search?q={number}"})
         await first_browser.until(
             "each web process reports two viewers",
             lambda: {browser.frames_of_type("heartbeat")[-1]["viewers"] for browser in browsers} == {2},
-        )
-        await first_browser.until(
-            "each browser keeps half of its searches",
-            lambda: [len(browser.frames_of_type("error")) for browser in browsers] == [MAX_USER_SEARCHES // 2] * 2,
         )
         assert time.monotonic() - start_time < 2 * TIMEOUT_SCALE
         assert first_browser.frames_of_type("hello")[-1]["run"] == second_browser.frames_of_type("hello")[-1]["run"]
