@@ -235,6 +235,34 @@ def test_io_free_modules_do_not_import_io_libraries() -> None:
     assert not find_imports(IO_FREE, IO_MODULES)
 
 
+def find_assigned_functions(source: str) -> list[int]:
+    """Return the lines that declare a public function attribute, or assign a function to another object."""
+    nodes = list(ast.walk(ast.parse(source)))
+    functions = {
+        node.name
+        for node in nodes
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and not node.decorator_list
+    }
+    lines = []
+    for node in nodes:
+        match node:
+            case ast.AnnAssign(target=ast.Attribute(attr=name), annotation=annotation):
+                if not name.startswith("_") and ast.unparse(annotation).startswith("Callable"):
+                    lines.append(node.lineno)
+            case ast.Assign(targets=[ast.Attribute(value=owner)], value=value) if ast.unparse(owner) != "self":
+                if isinstance(value, ast.Lambda) or ast.unparse(value).removeprefix("self.") in functions:
+                    lines.append(node.lineno)
+    return sorted(lines)
+
+
+def test_functions_are_not_assigned_to_other_objects() -> None:
+    """Such an assignment is a dependency that no import shows. Pass the function as an argument, or use a signal."""
+    assert find_assigned_functions("self.check: Callable | None = None\nsession.check = lambda: True") == [1, 2]
+    found = {module for module, file in MODULES.items() if find_assigned_functions(file.read_text())}
+    # These modules assign only to the objects of libraries: expat, requests, smtplib and ssl.
+    assert found == {"dashboard.decoding.xml", "zkbridge.notifications.apprise_worker", "zkbridge.runtime.server"}
+
+
 def test_listed_modules_exist() -> None:
     assert {*BRIDGE_LAYERS, *WEB_LAYERS, *IO_FREE} <= MODULES.keys()
 

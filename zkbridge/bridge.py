@@ -17,7 +17,7 @@ from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.events.feature import EventsFeature
 from zkbridge.health.feature import HealthFeature
 from zkbridge.history.charts import ChartSampler
-from zkbridge.history.feature import HistoryFeature
+from zkbridge.history.feature import HistoryFeature, Recorders
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.notifications.feature import NotificationsFeature
@@ -88,7 +88,7 @@ class Features:
         )
         self.overview = OverviewFeature(context, self.applications, self.ensemble, self.sessions, self.tracing)
 
-    def attach(self, services: Services, config: BridgeConfig) -> None:
+    def attach(self, services: Services, config: BridgeConfig, recorders: Recorders) -> None:
         """Register the commands and the background tasks of all features."""
         database = Database(config.history, config.hidden)
         records = RecordStore(database, services.clock)
@@ -101,14 +101,15 @@ class Features:
         self.applications.attach(services)
         self.applications.history.persist(records)
         self.events.attach(services, records)
-        self.znodes.attach(services)
+        self.history.record_changes(services, config.history, recorders.changes)
+        self.znodes.attach(services, self.history.change_recorder.read_latest)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)
         self.sessions.attach(services, records)
         self.health.attach(services, records)
         self.notifications.attach(services, database, records)
         self.charts.attach(services, records)
-        self.history.attach(services, database, self.znodes.published.values)
+        self.history.attach(services, database, self.znodes.published.values, recorders.frames)
 
 
 class Extension(Protocol):
@@ -117,6 +118,8 @@ class Extension(Protocol):
     def get_profile(self, hidden: PathFilter) -> ClusterProfile: ...
 
     def create_connection(self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms]) -> Connection: ...
+
+    def get_recorders(self) -> Recorders: ...
 
     def attach(self, features: Features, services: Services) -> None: ...
 
@@ -144,7 +147,7 @@ class Bridge:
         self.services = Services(
             create_connection(context, config.connection, clock), Dispatcher(allow_changes=config.allow_changes)
         )
-        self.features.attach(self.services, config)
+        self.features.attach(self.services, config, extension.get_recorders() if extension else Recorders())
         if extension:
             extension.attach(self.features, self.services)
 

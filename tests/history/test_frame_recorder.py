@@ -15,10 +15,12 @@ from tests.health.fake_monitor import OPEN_ACL, FakeMonitor, make_problem, make_
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder
-from zkbridge.history.frame_recorder import RECORDED_LAB_TOPICS, RECORDED_TOPICS, FrameRecorder
+from zkbridge.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
+from zkbridge.lab.faults_topic import ResourceUsage
+from zkbridge.lab.frame_recorder import DEFERRABLE_FIELDS, LabFrameRecorder
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
-from zkbridge.model.observations import ResourceUsage, SessionStatus
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.recording import ReadOverview
@@ -36,14 +38,13 @@ class Harness:
         self.cluster = cluster
         self.problems = list[ErrorInfo | None]()
         values = TopicCache(cluster.topics)
-        lab = cluster.features.context.profile.is_managed
-        self.recorder = FrameRecorder(
+        recorder_class = LabFrameRecorder if cluster.features.context.profile.is_managed else FrameRecorder
+        self.recorder = recorder_class(
             Database(HistoryConfig(str(directory), 1 << 30), NO_FILTER),
             values,
             lambda: cluster.now,
             self.problems.append,
             cluster.features.history.markers.collect,
-            is_detailed=lab,
             list_sources=cluster.features.history.list_sources,
         )
         cluster.topics.changed.connect(self.recorder.wake)
@@ -74,7 +75,7 @@ async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_pa
     harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
     await harness.advance(0)
     begin = harness.cluster.now
-    assert [frame["topic"] for frame in await harness.frames(begin)] == [*RECORDED_TOPICS, *RECORDED_LAB_TOPICS]
+    assert [frame["topic"] for frame in await harness.frames(begin)] == [*LabFrameRecorder.fixed_keys]
     harness.cluster.report("node-1", "exited", signal=9)
     await harness.advance(50)
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "diagram"]
@@ -91,7 +92,7 @@ async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
     before = await harness.segment(begin)
     after = await harness.segment(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
-    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == {*RECORDED_TOPICS, *RECORDED_LAB_TOPICS}
+    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == {*LabFrameRecorder.fixed_keys}
     assert (await harness.recorder.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
 
 
@@ -132,7 +133,6 @@ async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> 
         TopicCache(cluster.topics),
         lambda: cluster.now,
         lambda problem: None,
-        is_detailed=True,
     )
     assert not (await disabled.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
@@ -189,15 +189,15 @@ async def test_deferred_frames_are_flushed_by_a_query(tmp_path: Path) -> None:
 
 def test_metric_fields_exist_in_the_protocol() -> None:
     schema = (ROOT / "static/src/live/protocol.schema.json").read_text()
-    fields = frame_recorder.METRIC_FIELDS | frame_recorder.DEFERRABLE_FIELDS
+    fields = frame_recorder.METRIC_FIELDS | DEFERRABLE_FIELDS
     assert {field for field in fields if f'"{field}": {{' not in schema} == set()
 
 
 def test_list_of_ephemerals_is_not_a_metric() -> None:
     previous = {"ephemerals": ["/a"]}
     for patch in ({"ephemerals": ["/a", "/b"]}, {"ephemerals": None}):
-        assert frame_recorder._has_non_metric_change(previous, patch, frame_recorder.METRIC_FIELDS)
-    assert not frame_recorder._has_non_metric_change({"ephemerals": 1}, {"ephemerals": 2}, frame_recorder.METRIC_FIELDS)
+        assert frame_recorder.has_non_metric_change(previous, patch, frame_recorder.METRIC_FIELDS)
+    assert not frame_recorder.has_non_metric_change({"ephemerals": 1}, {"ephemerals": 2}, frame_recorder.METRIC_FIELDS)
 
 
 async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

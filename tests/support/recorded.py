@@ -9,7 +9,7 @@ from typing import Any
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.history.frame_recorder import DETAILED_METRIC_FIELDS
+from zkbridge.history.frame_recorder import LOAD_FIELDS
 from zkbridge.protocol.patch import apply_patch
 
 Value = dict[str, Any]
@@ -53,7 +53,7 @@ def without_metrics(value: Any) -> Any:
     """Return ``value`` without its metric fields, because not every change to a metric is recorded."""
     if not isinstance(value, dict):
         return value
-    return {field: without_metrics(item) for field, item in value.items() if field not in DETAILED_METRIC_FIELDS}
+    return {field: without_metrics(item) for field, item in value.items() if field not in LOAD_FIELDS}
 
 
 def assert_recorded(client: LiveClient, user: SignedInUser, since: float) -> int:

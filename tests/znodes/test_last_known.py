@@ -76,8 +76,7 @@ def last_known(tree: Tree, tmp_path: Path) -> Iterator[LastKnownState]:
     async def read_recorded(paths: Collection[str], value_paths: Collection[str]) -> dict[str, RecordedState]:
         return store.read_latest(ReadLatestStates(list(paths), frozenset(value_paths))).states
 
-    state = LastKnownState(tree, HIDDEN, lambda: STALE_SINCE)
-    state.read_recorded = read_recorded
+    state = LastKnownState(tree, HIDDEN, lambda: STALE_SINCE, read_recorded)
     yield state
     store.close()
 

@@ -77,7 +77,6 @@ class Harness:
         self.discovery = Discovery(
             lambda: self.config, lambda: hosts, self.session, self.tree, monotonic=lambda: self.now
         )
-        self.session.admission_check = self.discovery.check_admission
 
     async def step(self) -> int:
         """Run one round of discovery, and return the number of addresses that it tried to identify."""
@@ -92,7 +91,7 @@ class Harness:
 async def connected(config: str, *handlers: Handler) -> AsyncIterator[Harness]:
     async with contextlib.AsyncExitStack() as stack:
         harness = Harness(config, [await stack.enter_async_context(fake_server(handler)) for handler in handlers])
-        stack.callback(asyncio.create_task(harness.session.run()).cancel)
+        stack.callback(asyncio.create_task(harness.session.run(harness.discovery.check_admission)).cancel)
         await wait_until_connected(harness.session)
         yield harness
 
@@ -189,9 +188,8 @@ async def test_session_does_not_move_to_an_unverified_server_with_a_different_tr
     async with connected("", Installation().server(1), Installation(500).server(1)) as harness:
         harness.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
         session = Session(ConnectString(((HOST, harness.ports[1]),)), clock)
-        session.admission_check = harness.discovery.check_admission
         harness.session.min_zxid = 1
-        assert not await session.connect_once()
+        assert not await session.connect_once(harness.discovery.check_admission)
         assert session.problem is not None
         assert (session.problem.code, session.id) == ("separate-installations", 0)
 
@@ -202,7 +200,7 @@ async def test_every_start_selects_the_first_installation_of_the_connect_string(
         for _ in range(5):
             harness = Harness("", ports)
             harness.session.hosts = ConnectString(tuple((HOST, port) for port in ports))
-            stack.callback(asyncio.create_task(harness.session.run()).cancel)
+            stack.callback(asyncio.create_task(harness.session.run(harness.discovery.check_admission)).cancel)
             await wait_until_connected(harness.session)
             assert harness.session.server == f"{HOST}:{ports[0]}"
 

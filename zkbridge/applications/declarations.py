@@ -54,7 +54,6 @@ class ReadContext:
         self.tree = tree
         self.ephemerals_by_parent = ephemerals_by_parent
         self.full_data = full_data
-        self.totals: Callable[[], Mapping[Any, int]] = dict
         self.decoder = decoder
         self.decode_budget_bytes = decode_budget_bytes
         self.max_listed_znodes = MAX_LISTED_ZNODES
@@ -82,10 +81,11 @@ class ZnodeView:
     Iterating over a view yields the znode's ephemeral children, sorted by name.
     """
 
-    __slots__ = ("_context", "_znode", "path")
+    __slots__ = ("_context", "_get_totals", "_znode", "path")
 
-    def __init__(self, context: ReadContext, path: str) -> None:
+    def __init__(self, context: ReadContext, path: str, get_totals: Callable[[], Mapping[Any, int]] = dict) -> None:
         self._context = context
+        self._get_totals = get_totals
         self.path = path
         self._znode: Znode | None = None
 
@@ -145,8 +145,8 @@ class ZnodeView:
 
     @property
     def totals(self) -> Mapping[Any, int]:
-        """The summed results of the declaration's ``counters``."""
-        return self._context.totals()
+        """The summed results of the declaration's ``counters``. Only the view of the root has them."""
+        return self._get_totals()
 
     @property
     def data_prefix(self) -> bytes:

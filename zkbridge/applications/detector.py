@@ -643,9 +643,9 @@ class ApplicationDetector:
         # Unless the application is nested, every match is a member, so only the first MAX_MEMBERS matches are needed.
         listed_paths = context.truncate(matches) if declaration.is_nested else matches[:MAX_MEMBERS]
         views = [ZnodeView(context, listed_path) for listed_path in listed_paths]
-        context.totals = lambda: self._tally(path, declaration)
+        root = ZnodeView(context, declaration.root_path(path), lambda: self._tally(path, declaration))
         try:
-            status = declaration.read(ZnodeView(context, declaration.root_path(path)), views)
+            status = declaration.read(root, views)
             if status is None:
                 return None
             if isinstance(status.problems, str) or isinstance(status.critical, str):

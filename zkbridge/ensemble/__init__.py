@@ -4,5 +4,5 @@
 - `terms`, `events` and `data_loss` record what has happened.
 - `servers_topic`, `status_topic` and `time_series` compute topics.
 - `reconfig` changes the ensemble's membership.
-- `rolling_restart` and `restart_commands` restart the servers one at a time.
+- `rolling_restart` guides a restart of the servers, one at a time.
 """

@@ -11,7 +11,6 @@ from zkbridge.ensemble.data_loss import DataLossTracker
 from zkbridge.ensemble.events import EnsembleEvents
 from zkbridge.ensemble.evidence import ServerProcess
 from zkbridge.ensemble.reconfig import ReconfigCommands
-from zkbridge.ensemble.restart_commands import RestartCommands
 from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
 from zkbridge.ensemble.state import EnsembleState
@@ -27,7 +26,16 @@ from zkbridge.model.observations import (
 )
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
-from zkbridge.protocol.ensemble import AcceptDataLoss, Ensemble, LastSeen, LeaderTerm, Role, Servers
+from zkbridge.protocol.ensemble import (
+    AcceptDataLoss,
+    Ensemble,
+    LastSeen,
+    LeaderTerm,
+    RestartServers,
+    Role,
+    RollingRestart,
+    Servers,
+)
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.status import Status
@@ -107,10 +115,17 @@ class EnsembleFeature:
         dispatcher = services.dispatcher
         self.reconfig_commands = ReconfigCommands(connection.client, connection.read_ensemble, connection.config.tls)
         self.reconfig_commands.register(dispatcher)
-        restarts = RestartCommands(self.restart_plan, connection.read_ensemble, dispatcher.dispatch, services.clock)
-        restarts.register(dispatcher)
-        if self.restart_plan.is_automatic:
-            services.tasks.append(restarts.run)
+
+        async def restart(request: RestartServers) -> RollingRestart:
+            plan = self.restart_plan
+            if request.action == "start":
+                plan.start(connection.read_ensemble(), request.actor, services.clock(), force=request.force)
+            elif request.action == "skip":
+                plan.skip(request.id, connection.read_ensemble(), services.clock())
+            else:
+                plan.end(services.clock())
+            assert plan.value is not None
+            return plan.value
 
         async def accept_data_loss(request: AcceptDataLoss) -> Message:
             if self.data_loss.current is None:
@@ -119,6 +134,7 @@ class EnsembleFeature:
             connection.mirror.accept_data_loss()
             return Message()
 
+        dispatcher.register(calls.ENSEMBLE_RESTART, restart)
         dispatcher.register(calls.ENSEMBLE_ACCEPT, accept_data_loss)
         services.tasks.append(lambda: self._test_commits(services))
 
@@ -140,8 +156,7 @@ class EnsembleFeature:
 
     def persist(self, records: RecordStore) -> None:
         """Keep the leader terms, the failures without a recovery and the last seen zxids across restarts."""
-        profile = self._context.profile
-        if not profile.is_managed and not profile.is_data_directory:  # The lab's data does not outlive a run.
+        if self._context.profile.remembers_zxids:
             self.data_loss.persist(records)
         history, events = self._history, self._events
         records.register(

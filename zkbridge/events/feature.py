@@ -32,7 +32,7 @@ class EventsFeature:
 
         context.event_observed.connect(self.log.add)
         self._visibility.restricted.connect(lambda allows: self.log.retain(lambda event: allows(event.sources)))
-        if not context.profile.is_managed:  # The lab's summary lists each change.
+        if context.profile.reports_bursts:
             bursts = BurstTracker(self.log, applications)
             context.inputs.changes.connect(lambda changes, now_ms: bursts.add(changes))
             context.inputs.tick.connect(bursts.update)

@@ -116,8 +116,8 @@ class QuorumMonitor:
         if state.verdict == "holds":
             is_in_doubt = any(record.failed_tests for record in state.evidence.servers.values())
             return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason="A test write has timed out." if is_in_doubt else "")
-        is_lab_starting = self._context.profile.is_managed and not state.evidence.last_leader
-        if outage is None or is_lab_starting:
+        is_first_start = self._context.profile.is_managed and not state.evidence.last_leader
+        if outage is None or is_first_start:
             return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason=NO_SERVERS)
         answering = [probe for probe in state.probes if probe.mode]
         if state.verdict == "lost":

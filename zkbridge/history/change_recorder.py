@@ -105,6 +105,7 @@ MAX_PENDING_SESSION_EVENTS = 20_000
 MAX_USER_CHANGES = 10_000
 
 
+HISTORY_LOADING_CODE = "history-loading"
 NOT_RECORDED_CODE = "not-recorded"
 PROCESS_EXITED_REASON = "the history process exited (see the Zooscope log)"
 NOT_RECORDED_HINT = "Check the history directory and its free disk space. Zooscope retries automatically."

@@ -6,7 +6,8 @@ users view the dashboard as it was in the past (time travel).
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
 from functools import partial
 
 from zkbridge.applications.feature import ApplicationsFeature
@@ -14,7 +15,6 @@ from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.events.log import EventLog
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
-from zkbridge.history.importer import ChangeImporter
 from zkbridge.history.markers import MarkerCollector
 from zkbridge.history.playback_queries import PlaybackCommands
 from zkbridge.history.point_in_time import PointInTimeCommands
@@ -35,7 +35,14 @@ from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database
 from zkbridge.znodes.feature import ZnodesFeature
-from zkbridge.zookeeper.learner import Learner
+
+
+@dataclass(frozen=True)
+class Recorders:
+    """The recorder classes, which an extension can replace. If ``frames`` is None, no frames are recorded."""
+
+    changes: Callable[..., ChangeRecorder] = ChangeRecorder
+    frames: type[FrameRecorder] | None = FrameRecorder
 
 
 class HistoryFeature:
@@ -61,12 +68,13 @@ class HistoryFeature:
         events.added.connect(self.markers.add_event)
         context.inputs.revocation.connect(self._on_revocation)
 
-    def attach(self, services: Services, database: Database, values: TopicCache) -> None:
-        """Start recording znode changes and the topic values in ``values``, and register the history commands."""
-        self._attach_change_recorder(services, database.config)
+    def attach(
+        self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder] | None
+    ) -> None:
+        """Start recording the topic values in ``values``, and register the commands. Call `record_changes` first."""
         access = ValueAccess(self._context.tree, self._context.hidden, partial(self._recheck_acls, services.connection))
-        if not self._context.profile.is_data_directory:
-            self._attach_frame_recorder(services, database, values, access)
+        if recorder_class is not None:
+            self._attach_frame_recorder(services, database, values, access, recorder_class)
         self._register_commands(services, access)
 
     def list_sources(self) -> set[Path]:
@@ -77,10 +85,12 @@ class HistoryFeature:
         # every frame that has an unreadable source, so listing these znodes would hide frames unnecessarily.
         return {path for path in paths if path not in self._context.tree.unreadable}
 
-    def _attach_change_recorder(self, services: Services, config: HistoryConfig) -> None:
+    def record_changes(
+        self, services: Services, config: HistoryConfig, recorder_class: Callable[..., ChangeRecorder]
+    ) -> None:
+        """Create ``change_recorder``, and start recording znode changes."""
         connection = services.connection
         mirror = connection.mirror
-        recorder_class = ChangeImporter if self._context.profile.is_data_directory else ChangeRecorder
         recorder = self.change_recorder = recorder_class(
             config,
             self._context.tree,
@@ -105,20 +115,22 @@ class HistoryFeature:
         connection.user_wrote.connect(
             lambda username, zxid: recorder.attribute_to_user(username, zxid, connection.session.id)
         )
-        connection.before_streaming.append(partial(self._resume_stream, connection))
-        self._znodes.last_known.read_recorded = recorder.read_latest
-        services.tasks += [recorder.run, self._report_end_of_previous_run]
+        services.tasks += [recorder.run, self._report_end_of_previous_run, partial(self._resume_stream, connection)]
 
     def _attach_frame_recorder(
-        self, services: Services, database: Database, values: TopicCache, access: ValueAccess
+        self,
+        services: Services,
+        database: Database,
+        values: TopicCache,
+        access: ValueAccess,
+        recorder_class: type[FrameRecorder],
     ) -> None:
-        recorder = self._frame_recorder = FrameRecorder(
+        recorder = self._frame_recorder = recorder_class(
             database,
             values,
             services.clock,
             partial(self._context.inputs.storage_error.send, "frames"),
             self.markers.collect,
-            is_detailed=self._context.profile.is_managed,
             list_sources=self.list_sources,
         )
         inputs = self._context.inputs
@@ -188,11 +200,8 @@ class HistoryFeature:
         address = tracked.client if tracked is not None else ""
         return address, self._sessions.registry.get_expiry_requester(session)
 
-    async def _resume_stream(self, connection: Connection, learner: Learner) -> None:
+    async def _resume_stream(self, connection: Connection) -> None:
         """Ask the leader to resend the transactions that were committed while the bridge was not running."""
-        if not connection.resumes_stream:
-            return
-        previous = await self.change_recorder.wait_for_resume_info()
-        if previous.resume_state:
-            to_absolute = connection.session.hosts.to_absolute
-            learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})
+        if connection.resumes_stream:
+            previous = await self.change_recorder.wait_for_resume_info()
+            connection.resume_stream(previous.resume_state, previous.owners)

@@ -2,8 +2,8 @@
 
 A segment is written to disk in pieces called *chunks*.
 
-In the lab, every published value is recorded. Outside the lab, each topic gets at most one frame per second. Metrics
-change constantly, so a change that affects only metrics is recorded at most once per `METRICS_INTERVAL_MS`.
+Each topic gets at most one frame per second. Metrics change constantly, so a change that affects only metrics is
+recorded at most once per `METRICS_INTERVAL_MS`.
 
 The *sources* of a segment are the znodes whose data or child names appear in it. If Zooscope loses read access to a
 source, the frames derived from that source are *withheld*: they are no longer served to users.
@@ -31,14 +31,13 @@ from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, 
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE
 from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH, Topic, parse_topic
 from zkbridge.protocol.znodes import Change
-from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS, ComputedValue, TopicCache
+from zkbridge.runtime.subscriptions import ComputedValue, TopicCache
 from zkbridge.runtime.writer import pause_after_work
 from zkbridge.storage.database import Database
 from zkbridge.storage.directory import StorageError
 
 # Every viewer can read the recording, so it must not include the ``security`` topic.
 RECORDED_TOPICS = ("status", "ensemble", "servers", "diagram", "groups", "health", "events", SESSIONS_FIRST_PAGE)
-RECORDED_LAB_TOPICS = ("lab", "summary", "timeline", "workload", "scenario", "classroom")
 
 # The topics that display session names. Session names are derived from znodes. When a session gets its name from a
 # different znode, at least one of these topics changes.
@@ -56,31 +55,24 @@ SECOND_MS = 1_000
 
 METRICS_INTERVAL_MS = 10_000
 
-# The fields that count as metrics. The lab uses DETAILED_METRIC_FIELDS, and other modes use METRIC_FIELDS.
-DETAILED_METRIC_FIELDS = frozenset(
+# Metrics of the load on a process or a machine.
+LOAD_FIELDS = frozenset(
     ("cpu", "memory", "free", "open_files", "received_bytes", "checked", "requests", "recent_latency", "outstanding")
     + ("latency", "latency_min", "latency_max")
 )
 
-METRIC_FIELDS = DETAILED_METRIC_FIELDS | frozenset(
+METRIC_FIELDS = LOAD_FIELDS | frozenset(
     ("zxid", "lag", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
 )
 
-# Fields that are stale within a second, and are therefore recorded only in the lab. Maps a topic name to a pair: the
+# Fields that are stale within a second, and are therefore not recorded. Maps a topic name to a pair: the
 # key of a collection in the topic's value, and the fields to omit from each item of that collection.
 TRANSIENT_FIELDS = {
     "diagram": ("nodes", {"last_seen_at"}),
     "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"}),
 }
 
-# In the lab, these fields change every second. A frame that changes only these fields is not written to disk until the
-# next heartbeat or query.
-DEFERRABLE_FIELDS = DETAILED_METRIC_FIELDS | {"last_seen_at", "expires_at", "watches_counted_at", "rate", "rates"}
-
 FLUSH_INTERVAL_SECONDS = 0.5
-
-# In the lab, the recorder polls at least this often. This interval must be much shorter than MAX_POLL_GAP_MS.
-IDLE_POLL_SECONDS = 1.5
 
 # An idle recorder still flushes this often, to record that nothing changed.
 HEARTBEAT_INTERVAL_MS = 10_000
@@ -114,9 +106,15 @@ class FrameRecorder:
     Args:
         report_problem: Called with the problem when recording fails, and with None when it recovers.
         collect_markers: Returns the markers for the time bar that were added since the previous call.
-        is_detailed: Whether to record every frame, instead of at most one per second.
         list_sources: Returns the znodes whose data or child names currently appear in the topics.
     """
+
+    # A subclass can override these to record in more detail.
+    fixed_keys: tuple[str, ...] = RECORDED_TOPICS
+    per_group_topics: tuple[str, ...] = ("diagram",)
+    metric_fields = METRIC_FIELDS
+    transient_fields = TRANSIENT_FIELDS
+    poll_interval_ms: float = SECOND_MS
 
     def __init__(
         self,
@@ -126,7 +124,6 @@ class FrameRecorder:
         report_problem: Callable[[ErrorInfo | None], None],
         collect_markers: Callable[[Ms], Sequence[RecordedMarker]] = lambda now: (),
         *,
-        is_detailed: bool,
         list_sources: Callable[[], Collection[str]] = tuple,
     ) -> None:
         self._database = database
@@ -135,7 +132,6 @@ class FrameRecorder:
         self._clock = clock
         self._report_problem = report_problem
         self._collect_markers = collect_markers
-        self._is_detailed = is_detailed
         self._list_sources = list_sources
         # The sources of the open segment that are already included in a chunk.
         self._sources: set[str] = set()
@@ -143,11 +139,9 @@ class FrameRecorder:
         # Znodes that have become unreadable, and whose frames have not been withheld yet.
         self._protected: set[str] = set()
         self._withhold_lock = asyncio.Lock()
-        self._poll_interval_ms = FRAME_INTERVAL_MS if is_detailed else SECOND_MS
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
-        self._fixed_keys = RECORDED_TOPICS + (RECORDED_LAB_TOPICS if is_detailed else ())
-        self._topics = {key: parse_topic(key) for key in self._fixed_keys}
+        self._topics = {key: parse_topic(key) for key in self.fixed_keys}
         # The last seen revision of each topic. A revision increases whenever the value may have changed.
         self._revisions: dict[str, int] = {}
         # The last recorded value of each topic.
@@ -168,8 +162,6 @@ class FrameRecorder:
         # The final chunks of closed segments, waiting for the next flush.
         self._chunks: list[Chunk] = []
         self._problem: ErrorInfo | None = None
-        if is_detailed and self._config:
-            values.on_computed = self._on_topic_computed
 
     def wake(self) -> None:
         """Wake the recorder, because a topic may have changed."""
@@ -231,9 +223,6 @@ class FrameRecorder:
         now = self._clock()
         if not self._config:
             return Overview(now, now, [0] * request.parts, gaps=[], marks=[], enabled=False)
-        if self._recorded_until_ms and self._frames and self._is_detailed:
-            with contextlib.suppress(StorageError):
-                await self._flush()
         return await self._query(self._store.overview, request, now, self._problem is not None)
 
     async def _query(self, function: Callable[..., T], *arguments: object) -> T:
@@ -273,7 +262,7 @@ class FrameRecorder:
             while True:
                 is_waiting_for_connection = not self._segment_start_ms and self._is_connecting()
                 if is_waiting_for_connection and 0 <= self._clock() - started_at_ms < CONNECT_GRACE_MS:
-                    await asyncio.sleep(self._poll_interval_ms / 1000)
+                    await asyncio.sleep(self.poll_interval_ms / 1000)
                     continue
                 polled_at = time.monotonic()
                 self._has_changes.clear()
@@ -289,12 +278,7 @@ class FrameRecorder:
             raise
 
     async def _wait_for_next_poll(self, polled_at: float) -> None:
-        """Wait for the rest of the poll interval. In the lab, where the interval is short, first wait for a change."""
-        if self._is_detailed:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(FLUSH_INTERVAL_SECONDS if self._has_urgent_data() else IDLE_POLL_SECONDS):
-                    await self._has_changes.wait()
-        await asyncio.sleep(polled_at + self._poll_interval_ms / 1000 - time.monotonic())
+        await asyncio.sleep(polled_at + self.poll_interval_ms / 1000 - time.monotonic())
 
     def _has_urgent_data(self) -> bool:
         return bool(self._has_urgent_frames or self._change_counts or self._protected)
@@ -343,20 +327,16 @@ class FrameRecorder:
             await pause_after_work(time.thread_time() - cpu_start)
 
     def _update_group_topics(self) -> None:
-        """Update the set of recorded topics to match the current groups.
-
-        Each group other than the main one has its own ``diagram`` topic. In the lab, it also has a ``timeline`` topic.
-        """
+        """Update the set of recorded topics to match the current groups. The main group is in `fixed_keys`."""
         if "groups" not in self._latest or "diagram" not in self._latest:
             return
         extra_groups = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
         if len(extra_groups) > MAX_EXTRA_GROUPS:
             extra_groups = set()
         # Topic keys must match what encodeURIComponent produces in the browser.
-        names = ("diagram", "timeline") if self._is_detailed else ("diagram",)
         keys = {
-            *self._fixed_keys,
-            *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in extra_groups),
+            *self.fixed_keys,
+            *(f"{name}?group=" + quote(path, safe="!*'()") for name in self.per_group_topics for path in extra_groups),
         }
         keys = {key for key in keys if len(key) <= MAX_TOPIC_KEY_LENGTH}  # Browsers cannot request the others either.
         if keys != self._topics.keys():
@@ -365,12 +345,6 @@ class FrameRecorder:
                 self._latest.pop(key, None)
                 self._revisions.pop(key, None)
             self._topics |= {key: parse_topic(key) for key in keys - self._topics.keys()}
-
-    def _on_topic_computed(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
-        try:
-            self._record_value(topic, computed, now)
-        except Exception:
-            logger.exception("Cannot record topic %s", topic.key[:200])
 
     def _record_value(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
         """Append a frame if the value has changed enough since the last one."""
@@ -381,16 +355,15 @@ class FrameRecorder:
         self._revisions[topic.key] = computed.revision
         if not is_new or computed.problem is not None:
             return
-        if not self._is_detailed and topic.name in TRANSIENT_FIELDS:
-            value = _omit_fields(value, *TRANSIENT_FIELDS[topic.name])
+        if topic.name in self.transient_fields:
+            value = _omit_fields(value, *self.transient_fields[topic.name])
         previous = self._latest.get(topic.key)
         patch = create_patch(previous, value) if previous is not None else value
         if previous is not None:
             if not patch:
                 return
             is_recent = 0 <= now - self._recorded_at_ms[topic.key] < METRICS_INTERVAL_MS
-            metric_fields = DETAILED_METRIC_FIELDS if self._is_detailed else METRIC_FIELDS
-            if is_recent and not _has_non_metric_change(previous, patch, metric_fields):
+            if is_recent and not has_non_metric_change(previous, patch, self.metric_fields):
                 return
         self._advance_time(int(now))
         self._latest[topic.key] = value
@@ -399,10 +372,14 @@ class FrameRecorder:
             self._new_sources.update(self._list_sources())
         self._new_sources.update(_list_event_sources(topic.key, value))
         self._append_frame(topic.key, "patch" if previous is not None else "data", patch)
-        if previous is None or not self._is_detailed or _has_non_metric_change(previous, patch, DEFERRABLE_FIELDS):
+        if previous is None or self._is_urgent(previous, patch):
             self._has_urgent_frames = True
         if topic.key in ("groups", "diagram"):
             self._update_group_topics()
+
+    def _is_urgent(self, previous: Json, patch: Json) -> bool:
+        """Return whether a patch is written with the next flush, rather than with the next heartbeat or query."""
+        return True
 
     def _advance_time(self, now_ms: int) -> None:
         """Advance the recording to ``now_ms``. Start a new segment after a gap, or if the open one is full."""
@@ -498,11 +475,11 @@ def _omit_fields(value: Json, collection: str, fields: Collection[str]) -> Json:
     return {**value, collection: items}
 
 
-def _has_non_metric_change(previous: Json, patch: Json, metric_fields: Collection[str]) -> bool:
+def has_non_metric_change(previous: Json, patch: Json, metric_fields: Collection[str]) -> bool:
     """Return whether ``patch`` changes any field, at any depth, that is not a metric."""
     for field, change in patch.items():
         if isinstance(change, dict):
-            if field not in previous or _has_non_metric_change(previous[field], change, metric_fields):
+            if field not in previous or has_non_metric_change(previous[field], change, metric_fields):
                 return True
         elif field not in metric_fields:
             return True

@@ -13,7 +13,7 @@ from itertools import repeat
 
 import msgspec
 
-from zkbridge.history.importer import HISTORY_LOADING_CODE
+from zkbridge.history.change_recorder import HISTORY_LOADING_CODE
 from zkbridge.history.messages import ReadWriteStats, SessionWrites, SubtreeWrites
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree

@@ -17,10 +17,11 @@ import psutil
 from zkbridge import ipc
 from zkbridge.lab import credentials, description, rpc
 from zkbridge.lab.description import LabDescription
+from zkbridge.lab.faults_topic import ResourceUsage
 from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
-from zkbridge.model.observations import Member, ResourceUsage
+from zkbridge.model.observations import Member
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5Exchange

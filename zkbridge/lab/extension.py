@@ -10,14 +10,17 @@ from functools import partial
 from typing import IO
 
 from zkbridge.bridge import Features
+from zkbridge.history.feature import Recorders
 from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
 from zkbridge.lab.bridge_commands import LabCommands, record_request
 from zkbridge.lab.classroom.commands import register_classroom_commands
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription, LabInfo
 from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.frame_recorder import LabFrameRecorder
 from zkbridge.lab.process_log import watch_process_log
 from zkbridge.lab.records import ProcessRecord
+from zkbridge.lab.rolling_restart import ServerRestarter
 from zkbridge.lab.scenarios.engine import build_engine
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.lab.workload.commands import WorkloadCommands
@@ -50,6 +53,7 @@ class LabConnection(Connection):
         log_drained: Sent when a read of the process log has found no more records.
     """
 
+    verifies_servers = False  # The lab has started all of them.
     resumes_stream = True
 
     def __init__(
@@ -141,6 +145,9 @@ class LabExtension:
         self._connection = LabConnection(context, config, clock, self._description)
         return self._connection
 
+    def get_recorders(self) -> Recorders:
+        return Recorders(frames=LabFrameRecorder)
+
     def attach(self, features: Features, services: Services) -> None:
         feature = LabFeature(features, self._info)
         connection = self._connection
@@ -174,6 +181,9 @@ class LabExtension:
             services.clock,
             servers,
         ).register(services.dispatcher)
+        restarter = ServerRestarter(features.ensemble.restart_plan, services.dispatcher.dispatch, services.clock)
+        features.context.event_observed.connect(restarter.on_event)
+        services.tasks.append(restarter.run)
         features.sessions.expiry_requested.connect(self._record_expiry_request)
         register_classroom_commands(services.dispatcher, lab.classroom)
         workload = WorkloadCommands(connection.client, self._description.has_acls, features.context.hidden)
@@ -258,6 +268,8 @@ class LabExtension:
         if socket is None:
             return
         node_traced: Signal[[ClientTrace]] = Signal()
-        node_traced.connect(lambda client: features.tracing.topic.on_lab_node(features.tracing.filter_trace(client)))
+        node_traced.connect(
+            lambda client: feature.narrative.diagram.on_node_traced(features.tracing.filter_trace(client))
+        )
         node_traced.connect(lambda client: feature.narrative.diagram_changed.send())
         await feed.follow_feed(socket, feed.ProxyCommand, node_traced.send_robust)

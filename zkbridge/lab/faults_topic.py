@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+import msgspec
+
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.narrative import process
 from zkbridge.lab.partitions import ENSEMBLE, describe_quorum_loss, directed_links, largest_connected_set, server_pairs
 from zkbridge.lab.records import ProcessRecord, format_record_slowdown, server_id_of
-from zkbridge.model.observations import ResourceUsage
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LinkFault
 from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
@@ -26,6 +27,16 @@ _UNDO_METHODS: dict[str, str] = {
     "node.pause": "node.resume",
     "server.pause": "server.resume",
 }
+
+
+class ResourceUsage(msgspec.Struct, frozen=True):
+    """The memory and CPU usage of the lab's processes, and the capacity of the machine."""
+
+    # Maps each process name to (memory in bytes, CPU usage as a fraction of one core).
+    processes: dict[str, tuple[int, float]]
+    total_bytes: int
+    free_bytes: int
+    cores: int
 
 
 class LabTopicState:

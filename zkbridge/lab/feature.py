@@ -8,13 +8,12 @@ from __future__ import annotations
 from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.ensemble_topic import add_lab_state, list_server_processes
-from zkbridge.lab.faults_topic import LabTopicState
+from zkbridge.lab.faults_topic import LabTopicState, ResourceUsage
 from zkbridge.lab.narrative.correlator import EventCorrelator
 from zkbridge.lab.narrative.feature import NarrativeFeature
 from zkbridge.lab.narrative.log import EventLog
 from zkbridge.lab.records import ProcessRecord, server_id_of
 from zkbridge.lab.workload.topic import WorkloadView
-from zkbridge.model.observations import ResourceUsage
 from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import RecordedMarker

@@ -49,6 +49,17 @@ class LabSupervisor(Supervisor):
         self._commands = SupervisorCommands(self)
         self._listener: asyncio.Server | None = None
 
+    def find(self, name: str) -> Program:
+        """Return the `Program` of a server or a node.
+
+        Raise `CommandError` for any other name, because users are not allowed to control other kinds of processes.
+        """
+        program = self._programs.get(name)
+        if program is None or program.kind not in ("server", "node"):
+            kind = "server" if name.startswith("server-") else "node"
+            raise CommandError(f"no-such-{kind}", f"The lab has no {kind} {name[:40]!r}.")
+        return program
+
     async def start(self) -> None:
         await super().start()
         self._listener = await ipc.listen(self.endpoint, self._handle_connection)

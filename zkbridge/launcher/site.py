@@ -161,7 +161,6 @@ class Site(ABC):
         self.address = address
         self.terminal = terminal
         self.bridges = plan_bridges(clusters, self.run_dir.sockets)
-        self.supervisor.on_exit = self._on_process_exit
         self._quit = asyncio.Event()
         # Resolved with an error message if a process keeps crashing during startup.
         self._crash_loop: asyncio.Future[str] = asyncio.get_running_loop().create_future()
@@ -185,7 +184,7 @@ class Site(ABC):
             loop.add_signal_handler(signal_number, self._quit.set)
         startup = asyncio.create_task(self.start_and_serve())
         quit_requested = asyncio.create_task(self._quit.wait())
-        watchers = asyncio.gather(self._watch_terminal(), self._print_setting_warnings())
+        watchers = asyncio.gather(self._watch_terminal(), self._watch_crashes(), self._print_setting_warnings())
         failure = ""
         try:
             await asyncio.wait((startup, quit_requested, self._crash_loop), return_when=asyncio.FIRST_COMPLETED)
@@ -199,7 +198,6 @@ class Site(ABC):
             failure = f"{type(error).__name__}: {error}"
             logger.exception("Startup failed")
         finally:
-            self.supervisor.on_exit = lambda program, exit_status: None
             for task in (startup, quit_requested, watchers):
                 task.cancel()
             await asyncio.gather(startup, quit_requested, watchers, return_exceptions=True)
@@ -357,10 +355,12 @@ class Site(ABC):
             log_tail = ""
         return f"{name} {reason}.\n{log_tail}".rstrip()
 
-    def _on_process_exit(self, program: Program, exit_status: ExitStatus) -> None:
+    async def _watch_crashes(self) -> None:
+        while True:
+            self._report_crash(*await self.supervisor.crashes.get())
+
+    def _report_crash(self, program: Program, exit_status: ExitStatus) -> None:
         """Report the exit of a process that restarts automatically. A crash loop is reported only once."""
-        if not program.respawn:
-            return
         now = time.monotonic()
         crash_times = self._crash_times.get(program.name, [])
         earlier_crashes = [crash_time for crash_time in crash_times if crash_time > now - CRASH_WINDOW_SECONDS]

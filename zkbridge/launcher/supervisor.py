@@ -12,7 +12,6 @@ import logging
 import os
 import signal
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
 from typing import Literal
 
@@ -74,7 +73,8 @@ class Supervisor:
 
     def __init__(self, run_dir: RunDirectory) -> None:
         self.run_dir = run_dir
-        self.on_exit: Callable[[Program, ExitStatus], None] = lambda program, exit_status: None
+        # The exits of the programs that restart automatically, for the site to report.
+        self.crashes: asyncio.Queue[tuple[Program, ExitStatus]] = asyncio.Queue()
         # All programs by name, including those that have exited.
         self._programs: dict[str, Program] = {}
         self._running: dict[str, subprocess.Popen[bytes]] = {}
@@ -87,7 +87,7 @@ class Supervisor:
     def launch(self, program: Program) -> None:
         """Start or restart a process. Raise `CommandError` on failure."""
         if self._stopping:
-            raise CommandError("invalid-state", "The lab is shutting down.")
+            raise CommandError("invalid-state", "Zooscope is shutting down.")
         inherited = {name: value for name, value in os.environ.items() if name not in program.excluded_env}
         try:
             with program.log.open("ab") as output:
@@ -162,17 +162,6 @@ class Supervisor:
         """Forget an exited process, so that it cannot be restarted by name."""
         self._programs.pop(name, None)
 
-    def find(self, name: str) -> Program:
-        """Return the `Program` of a server or a node.
-
-        Raise `CommandError` for any other name, because users are not allowed to control other kinds of processes.
-        """
-        program = self._programs.get(name)
-        if program is None or program.kind not in ("server", "node"):
-            kind = "server" if name.startswith("server-") else "node"
-            raise CommandError(f"no-such-{kind}", f"The lab has no {kind} {name[:40]!r}.")
-        return program
-
     def reap(self) -> None:
         """Record the processes that have exited. This is the SIGCHLD handler."""
         for name, process in list(self._running.items()):
@@ -188,7 +177,7 @@ class Supervisor:
         self.process_exited(exit_status, pid)
         if program.respawn and not self._stopping:
             asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
-        self.on_exit(program, exit_status)
+            self.crashes.put_nowait((program, exit_status))
 
     def _respawn(self, program: Program) -> None:
         if self._stopping:

@@ -280,16 +280,6 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     certificate: CertificateValidity | None = None
 
 
-class ResourceUsage(msgspec.Struct, frozen=True):
-    """The memory and CPU usage of the lab's processes, and the capacity of the machine."""
-
-    # Maps each process name to (memory in bytes, CPU usage as a fraction of one core).
-    processes: dict[str, tuple[int, float]]
-    total_bytes: int
-    free_bytes: int
-    cores: int
-
-
 WatchEventKind = Literal["created", "deleted", "data", "children"]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Literal
 
 from zkbridge.bridge import Features
@@ -14,9 +15,10 @@ from zkbridge.health.check import ENSEMBLE, Check, CheckResult, Monitor
 from zkbridge.health.report import GuardedMonitor
 from zkbridge.health.tree_checks import SUBTREE_GROWTH
 from zkbridge.health.tree_monitor import CHECKS as TREE_CHECKS
-from zkbridge.history.importer import ChangeImporter, Store
+from zkbridge.history.feature import Recorders
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, SessionStatus, format_hex
+from zkbridge.offline.importer import ChangeImporter, Store
 from zkbridge.offline.loader import Loader, LoadingCanceledError
 from zkbridge.offline.session import OfflineMirror, OfflineSession
 from zkbridge.offline.timeline import Timeline
@@ -183,17 +185,19 @@ class OfflineExtension:
         self._loader = Loader(directory, max_memory_mb)
 
     def get_profile(self, hidden: PathFilter) -> ClusterProfile:
-        return ClusterProfile(is_data_directory=True)
+        return ClusterProfile(is_data_directory=True, remembers_zxids=False)
 
     def create_connection(self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms]) -> Connection:
         self._connection = OfflineConnection(context, config, clock, self._loader)
         return self._connection
 
+    def get_recorders(self) -> Recorders:
+        return Recorders(changes=partial(ChangeImporter, self._connection.import_history), frames=None)
+
     def attach(self, features: Features, services: Services) -> None:
         connection = self._connection
         importer = features.history.change_recorder
         assert isinstance(importer, ChangeImporter)
-        importer.import_history = connection.import_history
         health = features.health
         health.monitors = [GuardedMonitor(_OfflineMonitor(monitor)) for monitor in health.monitors]
         health.add_monitor(_FileMonitor(self._loader))

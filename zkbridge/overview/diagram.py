@@ -5,12 +5,14 @@ The diagram combines the group's znodes with what the servers and the tracing pr
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Literal
 
 from zkbridge.applications.detector import is_succession_order
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import name_of
 from zkbridge.overview.slots import GroupSlots, Slot, SlotTracker
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
@@ -18,6 +20,7 @@ from zkbridge.protocol.groups import Diagram, Node, NodeState
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
 from zkbridge.tracing.topic import TracingTopic
+from zkbridge.tracing.verdict import select_watched
 
 # A server's watch list is ignored after this long, because clients may have changed their watches since.
 WATCH_LIST_TTL_MS = 60_000
@@ -159,7 +162,7 @@ class DiagramRenderer:
             leads=is_leader,
             leads_since=group.since if group is not None and is_leader else None,
             watches=watches,
-            traced=self._tracing.watched_among(session, ()) is not None,
+            traced=self._get_traced_watches(session, ()) is not None,
             problem=self._tracing.describe_mistake(session, path) if slot.is_present else "",
             ephemerals=sorted(self._tree.owners.get(session, ())) if session else [],
             expires_at=expires_at,
@@ -190,6 +193,19 @@ class DiagramRenderer:
             return "znode deleted"
         return f"session probably {ended.cause}" if ended.estimated else SESSION_END_LABELS[ended.cause]
 
+    def _get_trace(self, session: int) -> ClientTrace | None:
+        return self._tracing.get_trace(session)
+
+    def _get_traced_watches(self, session: int, paths: Collection[Path]) -> Collection[Path] | None:
+        """Return the paths whose deletion would notify the session, or None if the session's watches are unknown.
+
+        This includes paths whose parent has a child watch. A disconnected client has no watches.
+        """
+        client = self._get_trace(session)
+        if client is None or client.untraceable_reason:
+            return None
+        return [] if client.disconnected_at else select_watched(client, paths)
+
     def _get_reported_watches(self, member_id: str) -> list[Path] | None:
         """Return the znodes that a member says it watches, or None if it does not report them."""
         return None
@@ -201,7 +217,7 @@ class DiagramRenderer:
         targets = {}
         for member_id in members_by_path.values():
             session = self._get_session(member_id, group_slots.slots[member_id])
-            paths = self._tracing.watched_among(parse_hex(session), members_by_path)
+            paths = self._get_traced_watches(parse_hex(session), members_by_path)
             if paths is None:
                 paths = self._get_reported_watches(member_id)
             if paths is None:

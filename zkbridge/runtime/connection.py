@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -18,7 +18,7 @@ from zkbridge.model.members import with_admin_port
 from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import ErrorInfo, Ms, Sources
+from zkbridge.protocol.base import ErrorInfo, Ms, Path, Sources
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
@@ -75,12 +75,14 @@ class Connection:
 
     Attributes:
         client: The ZooKeeper client through which commands send their requests.
-        resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
-        before_streaming: Callbacks that are awaited before the learner connects.
+        verifies_servers: Whether servers are checked to belong to the same installation.
+        resumes_stream: Whether the leader is asked to replay the transactions since the previous run. If so, the
+            learner does not connect until `resume_stream` has been called.
         user_wrote: A signal that is sent with the username and the zxid after a command has written to ZooKeeper.
         hosts_changed: A signal that is sent when ``session.hosts`` has changed.
     """
 
+    verifies_servers = True
     resumes_stream = False
     session_class = Session
     mirror_class = Mirror
@@ -88,13 +90,13 @@ class Connection:
     def __init__(self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms]) -> None:
         self.config = config
         self.clock = clock
-        self.before_streaming: list[Callable[[Learner], Awaitable[None]]] = []
         self.user_wrote: Signal[[str, int]] = Signal()
         self.hosts_changed: Signal[[]] = Signal()
         self.visibility = Visibility(context.hidden, context.tree)
         self._context = context
         self._inputs = context.inputs
         self._filter = SessionFilter(context.hidden, config.hosts)
+        self._has_resume_point = asyncio.Event()
         self._is_closing = False
         self._logged_problem: ErrorInfo | None = None
         self._logged_state = ""
@@ -128,18 +130,13 @@ class Connection:
             config.credentials,
             on_probe_session=self.report_probe_session,
         )
-        # Zooscope starts the servers of a managed cluster itself, so there is no need to verify that they all belong to
-        # the same ZooKeeper installation.
-        self._verifies_servers = not context.profile.is_managed
-        if self._verifies_servers:
-            self.session.admission_check = self._discovery.check_admission
         self._probes = ServerProbes(
             self.get_members,
             clock,
             needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "servers-only",
             tls=config.tls,
             session=self.session,
-            confirm=self._discovery.confirm if self._verifies_servers else None,
+            confirm=self._discovery.confirm if self.verifies_servers else None,
         )
         self._metrics_reader = MetricsReader(lambda: self._probes.responding_modes, clock, tls=config.tls)
         self.watch_reader = WatchReader(
@@ -159,12 +156,12 @@ class Connection:
         # If the first health evaluation found no certificate, it would resolve a stored problem about it.
         self._report_certificate()
         async with asyncio.TaskGroup() as group:
-            group.create_task(self.session.run())
+            group.create_task(self.session.run(self._discovery.check_admission if self.verifies_servers else None))
             group.create_task(self.mirror.run())
             group.create_task(self._probes.run(self._on_probes))
             group.create_task(self._metrics_reader.run(self._on_server_metrics))
             group.create_task(self._send_ticks())
-            if self._verifies_servers:
+            if self.verifies_servers:
                 group.create_task(self._discovery.run(self._on_discovery))
             if self.learner is not None:
                 group.create_task(self._stream_transactions(self.learner))
@@ -183,6 +180,13 @@ class Connection:
     def is_streaming(self) -> bool:
         """Return whether the leader is sending its transactions."""
         return self.learner is not None and self.learner.is_streaming
+
+    def resume_stream(self, checkpoint: bytes, owners: Mapping[Path, int]) -> None:
+        """Continue the transaction stream from the previous run's checkpoint, if it is not empty."""
+        if checkpoint and self.learner is not None:
+            to_absolute = self.session.hosts.to_absolute
+            self.learner.resume(checkpoint, {to_absolute(path): owner for path, owner in owners.items()})
+        self._has_resume_point.set()
 
     def get_members(self) -> tuple[Member, ...]:
         return with_admin_port(self._discovery.members, self.config.admin_port or None)
@@ -255,8 +259,8 @@ class Connection:
         self._inputs.tick.send_robust(self.clock())
 
     async def _stream_transactions(self, learner: Learner) -> None:
-        for prepare in self.before_streaming:
-            await prepare(learner)
+        if self.resumes_stream:
+            await self._has_resume_point.wait()
         await learner.run(self.mirror.memory.limit_bytes)
 
     def _on_changes(self, changes: list[Change]) -> None:

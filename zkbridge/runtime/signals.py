@@ -52,6 +52,9 @@ class Signal(Generic[P]):
         self._receivers.append((phase, receiver))
         self._receivers.sort(key=itemgetter(0))
 
+    def disconnect(self, receiver: Callable[P, object]) -> None:
+        self._receivers = [entry for entry in self._receivers if entry[1] != receiver]
+
     def send(self, *args: P.args, **kwargs: P.kwargs) -> None:
         """Call the receivers. If one raises an exception, it propagates and the remaining receivers are not called."""
         self.count += 1

@@ -22,6 +22,7 @@ from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
+from zkbridge.runtime.signals import Signal
 from zkbridge.runtime.topics import TopicSource
 
 # The minimum time between two frames of a topic. The first frame after a pause is sent at once. Later frames are
@@ -61,8 +62,7 @@ class TopicCache:
         self._source = source
         self._on_release = on_release
         self.ready = ready
-        # Called with each new value. It must not raise.
-        self.on_computed: Callable[[Topic, ComputedValue, Ms], None] = lambda topic, entry, now: None
+        self.computed: Signal[[Topic, ComputedValue, Ms]] = Signal()
         self._latest: dict[str, ComputedValue] = {}
         self._subscriber_counts: dict[str, int] = {}
         self._last_seq = 0
@@ -98,7 +98,7 @@ class TopicCache:
                 message = f"Zooscope could not compute the topic {topic.key[:200]!r}."
                 entry = ComputedValue(revision, {}, ErrorInfo("failed", message, "See the bridge's log for details."))
             self._latest[topic.key] = entry
-            self.on_computed(topic, entry, now)
+            self.computed.send_robust(topic, entry, now)
         return entry
 
     def discard_unused(self, topic: Topic) -> None:

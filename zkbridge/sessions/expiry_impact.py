@@ -31,20 +31,22 @@ def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
     return roles
 
 
-def group_impacts(session: int, detector: ApplicationDetector, node_name_of: Callable[[int], str]) -> list[GroupImpact]:
+def group_impacts(
+    session: int, detector: ApplicationDetector, session_name_of: Callable[[int], str]
+) -> list[GroupImpact]:
     """Return the groups that change when ``session`` ends, starting with those that lose their leader.
 
-    ``node_name_of`` returns the name of the client that owns a session, or '' if the client is unknown.
+    ``session_name_of`` returns the name of the client that owns a session, or '' if the client is unknown.
     """
     hex_id = format_hex(session)
     impacts = []
     for group in detector.groups():
         if any(member.session == hex_id for member in group.members):
-            impacts.append(_group_impact(hex_id, group, node_name_of))
+            impacts.append(_group_impact(hex_id, group, session_name_of))
     return sorted(impacts, key=lambda impact: (not impact.led, impact.group))
 
 
-def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str]) -> GroupImpact:
+def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], str]) -> GroupImpact:
     removed = [member.path for member in group.members if member.session == hex_id]
     remaining = [member for member in group.members if member.session != hex_id]
     is_leader = group.leader_session == hex_id
@@ -56,15 +58,15 @@ def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str])
     successor_name = ""
     if successor is not None and successor.session:
         successor_path = successor.path
-        successor_name = node_name_of(parse_hex(successor.session))
+        successor_name = session_name_of(parse_hex(successor.session))
     if has_role(group):
         description = _describe_role_impact(
             group,
             is_leader,
             len(remaining),
-            session_label=_session_label(hex_id, node_name_of),
-            leader_label=_session_label(group.leader_session, node_name_of),
-            successor_label=_session_label(successor.session, node_name_of) if successor is not None else "",
+            session_label=_session_label(hex_id, session_name_of),
+            leader_label=_session_label(group.leader_session, session_name_of),
+            successor_label=_session_label(successor.session, session_name_of) if successor is not None else "",
         )
     else:
         description = _describe_recipe_impact(
@@ -82,8 +84,8 @@ def _group_impact(hex_id: str, group: Group, node_name_of: Callable[[int], str])
     )
 
 
-def _session_label(session: Hex, node_name_of: Callable[[int], str]) -> str:
-    return (node_name_of(parse_hex(session)) or f"session {session}") if session else ""
+def _session_label(session: Hex, session_name_of: Callable[[int], str]) -> str:
+    return (session_name_of(parse_hex(session)) or f"session {session}") if session else ""
 
 
 def _describe_role_impact(

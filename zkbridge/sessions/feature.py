@@ -153,7 +153,7 @@ class SessionsFeature:
 
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         self.topics.on_probes(probes, now_ms)
-        if not self._context.profile.is_managed:  # Processes that Zooscope started report their own names.
+        if self._context.profile.names_members_by_host:
             self._applications.detector.name_members_by_host(self.registry.host)
 
     def _update_churn(self, ensemble: Ensemble | None, now_ms: Ms) -> None:

@@ -6,7 +6,7 @@ takes part in an election or a lock.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 
 import msgspec
@@ -77,9 +77,6 @@ class TracingTopic:
         # The key is (session ID, ''), or (0, address) if the session ID is unknown.
         self.clients: dict[tuple[int, str], ClientTrace] = {}
         self._results: dict[tuple[int, str], _ClientResult] = {}
-        # The demo lab's client processes ("nodes") report their own traces. They appear in the diagram but are not
-        # assessed.
-        self.lab_nodes: dict[int, ClientTrace] = {}
         # Parent znodes that are known to be elections, because a client has watched its predecessor there.
         self._elections: set[Path] = set()
         # Maps each disconnected session that still owns ephemeral znodes to the time when it disconnected.
@@ -116,21 +113,8 @@ class TracingTopic:
             if predates_bridge or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until):
                 put_bounded(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
-    def on_lab_node(self, client: ClientTrace) -> None:
-        self.lab_nodes.pop(client.session, None)
-        self.lab_nodes[client.session] = client
-        if len(self.lab_nodes) > MAX_CLIENTS:
-            del self.lab_nodes[next(iter(self.lab_nodes))]
-
-    def watched_among(self, session: int, paths: Collection[Path]) -> Collection[Path] | None:
-        """Return the paths whose deletion would notify the session, or None if the session's watches are unknown.
-
-        This includes paths whose parent has a child watch. A disconnected client has no watches.
-        """
-        client = self.clients.get((session, "")) or self.lab_nodes.get(session)
-        if client is None or client.untraceable_reason:
-            return None
-        return [] if client.disconnected_at else verdict.select_watched(client, paths)
+    def get_trace(self, session: int) -> ClientTrace | None:
+        return self.clients.get((session, ""))
 
     def describe_mistake(self, session: int, group: Path) -> str:
         """Describe the client's mistake in the election at the path ``group``. Return '' if no mistake is known."""

@@ -95,9 +95,9 @@ def parse_limit(topic: Topic) -> int:
 
 
 def build_changes(
-    topic: Topic, log: LogReader, tree: TreeReader, authors: ChangeAuthors, node_name_of: Callable[[int], str]
+    topic: Topic, log: LogReader, tree: TreeReader, authors: ChangeAuthors, session_name_of: Callable[[int], str]
 ) -> Changes:
-    """Compute the topic's value. ``node_name_of`` returns a session's display name, or '' if it has none."""
+    """Compute the topic's value. ``session_name_of`` returns a session's display name, or '' if it has none."""
     max_entries = parse_limit(topic)
     prefix = topic.parameters.get("prefix", "/")
     latest = log.latest(max_entries, prefix)
@@ -106,8 +106,8 @@ def build_changes(
     changes = {}
     for change in map(authors.attribute, latest):
         if change.owner or change.session:
-            owner_name = node_name_of(parse_hex(change.owner))
-            session_name = node_name_of(parse_hex(change.session))
+            owner_name = session_name_of(parse_hex(change.owner))
+            session_name = session_name_of(parse_hex(change.session))
             change = msgspec.structs.replace(change, owner_name=owner_name, session_name=session_name)
         changes[str(change.id)] = change
     return Changes(changes, log.last_id, log.writes, earlier, authors.problem)

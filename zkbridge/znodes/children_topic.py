@@ -205,16 +205,16 @@ class ChildrenTopic:
     """Compute the values of ``children`` topics.
 
     Args:
-        node_name_of: Returns the name of the client that owns a session, or '' if the name is unknown.
+        session_name_of: Returns the name of the client that owns a session, or '' if the name is unknown.
     """
 
     def __init__(
-        self, tree: TreeReader, log: LogReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
+        self, tree: TreeReader, log: LogReader, detector: ApplicationDetector, session_name_of: Callable[[int], str]
     ) -> None:
         self._tree = tree
         self._log = log
         self._detector = detector
-        self._node_name_of = node_name_of
+        self._session_name_of = session_name_of
         self._deleted = RecentlyDeleted()
         self._sorted_cache = SortedChildrenCache(tree)
 
@@ -228,7 +228,7 @@ class ChildrenTopic:
         elif change.kind == "deleted" and self._tree.get(path) is None and not change.inferred:
             kind = "ephemeral" if change.owner else "unknown"
             owner = parse_hex(change.owner)
-            tombstone = DeletedChild(name, kind, change.at, self._node_name_of(owner) if owner else "")  # type: ignore[arg-type]
+            tombstone = DeletedChild(name, kind, change.at, self._session_name_of(owner) if owner else "")  # type: ignore[arg-type]
             self._deleted.add(parent, tombstone)
 
     def clear_cache(self) -> None:
@@ -278,7 +278,7 @@ class ChildrenTopic:
                 czxid=format_hex(znode.czxid),
                 sequential=get_sequence_number(name) is not None,
                 owner=format_hex(znode.owner) if ephemeral else "",
-                owner_name=self._node_name_of(znode.owner) if ephemeral else "",
+                owner_name=self._session_name_of(znode.owner) if ephemeral else "",
                 is_leader=child == leader,
                 changed_at=changed_at if is_highlighted else None,
                 change=change_kind if is_highlighted else "",  # type: ignore[arg-type]

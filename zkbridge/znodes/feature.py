@@ -20,7 +20,7 @@ from zkbridge.znodes.changes_topic import ChangeAuthors, build_changes
 from zkbridge.znodes.children_topic import ChildrenTopic
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.znodes.impersonation import ImpersonationCommand
-from zkbridge.znodes.last_known import LastKnownState
+from zkbridge.znodes.last_known import LastKnownState, ReadRecorded
 from zkbridge.znodes.path_versions import PathVersions
 from zkbridge.znodes.publishing import PublishedTopics
 from zkbridge.znodes.search_query import SearchCommand
@@ -77,14 +77,17 @@ class ZnodesFeature:
             reveals=applications.get_data_sources,
         )
 
-    def attach(self, services: Services) -> None:
+    def attach(self, services: Services, read_recorded: ReadRecorded) -> None:
         connection = services.connection
         client = connection.client
         dispatcher = services.dispatcher
         tree = self._context.tree
         hidden = self._context.hidden
         last_known = self.last_known = LastKnownState(
-            tree, hidden, lambda: self._context.topics.read("status", Status, services.clock()).stale_since
+            tree,
+            hidden,
+            lambda: self._context.topics.read("status", Status, services.clock()).stale_since,
+            read_recorded,
         )
         self.published = PublishedTopics(self._context, services, last_known)
         subtrees = SubtreeReadCommands(client, tree, connection.mirror.catch_up, hidden, last_known)

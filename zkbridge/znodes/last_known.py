@@ -41,16 +41,17 @@ class LastKnownState:
     Args:
         get_outage_start: Returns when the outage began (``stale_since`` in the ``status`` topic), or None if there is
             no outage.
-
-    Attributes:
-        read_recorded: A function that reads from the history, and raises `CommandError` if the history is disabled or
-            unavailable. `zkbridge.history.feature` sets this attribute.
+        read_recorded: Reads from the history, and raises `CommandError` if the history is disabled or unavailable.
     """
 
     def __init__(
-        self, tree: Tree, hidden: PathFilter = NO_FILTER, get_outage_start: Callable[[], Ms | None] = lambda: None
+        self,
+        tree: Tree,
+        hidden: PathFilter = NO_FILTER,
+        get_outage_start: Callable[[], Ms | None] = lambda: None,
+        read_recorded: ReadRecorded | None = None,
     ) -> None:
-        self.read_recorded: ReadRecorded | None = None
+        self._read_recorded = read_recorded
         self._tree = tree
         self._hidden = hidden
         self._get_outage_start = get_outage_start
@@ -84,9 +85,9 @@ class LastKnownState:
             if data and len(znodes[path].data) < znodes[path].data_length and not self._hidden.redacts(path)
         }
         recorded: Mapping[Path, RecordedState] = {}
-        if (paths := readable if acl else truncated) and self.read_recorded is not None:
+        if (paths := readable if acl else truncated) and self._read_recorded is not None:
             with contextlib.suppress(CommandError):
-                recorded = await self.read_recorded(paths, truncated)
+                recorded = await self._read_recorded(paths, truncated)
         return {path: _merge(znode, recorded.get(path), path in truncated) for path, znode in znodes.items()}
 
     async def read(self, path: Path, stale_since: Ms) -> ZnodeContents:

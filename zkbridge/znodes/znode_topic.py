@@ -26,7 +26,7 @@ MAX_CACHED_PREVIEWS = 200
 
 
 def build_znode(
-    path: str, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
+    path: str, tree: TreeReader, detector: ApplicationDetector, session_name_of: Callable[[int], str]
 ) -> Znode:
     """Compute the topic's value from the mirror. The data may be truncated."""
     znode = tree.get(path)
@@ -41,7 +41,7 @@ def build_znode(
             summary="This znode exists, but Zooscope has no read access to it.",
         )
     preview = znode.data[:MAX_PREVIEW_BYTES]
-    owner_name = node_name_of(znode.owner) if znode.kind == "ephemeral" else ""
+    owner_name = session_name_of(znode.owner) if znode.kind == "ephemeral" else ""
     parent_group = detector.group_for_children(parent_of(path)) if path != "/" else None
     is_member = (
         parent_group is not None

@@ -74,6 +74,11 @@ class ZooKeeperError(Exception):
         self.code = code
 
 
+# Takes a new connection, its server and IP address, and whether the session was resumed. Returns whether the connection
+# may be used. See `zkbridge.zookeeper.discovery`.
+AdmissionCheck = Callable[[WireConnection, tuple[str, int], str, bool], Awaitable[bool]]
+
+
 class SessionListener(Protocol):
     def on_connected(self) -> None:
         """Handle a new connection, which starts a new epoch."""
@@ -96,8 +101,6 @@ class Session:
         hidden: The paths to filter out of all replies and events.
 
     Attributes:
-        admission_check: An optional callback that can reject a server before the connection is used (see
-            `zkbridge.zookeeper.discovery`).
         min_zxid: The highest zxid shown to users so far. Servers with a lower zxid are not used, so that the mirrored
             tree never reverts to an older state.
         server: The host:port of the current or most recent server.
@@ -124,7 +127,6 @@ class Session:
         self.hosts = hosts
         self._filter = SessionFilter(hidden, hosts) if hidden else None
         self.listener: SessionListener | None = None
-        self.admission_check: Callable[[WireConnection, tuple[str, int], str, bool], Awaitable[bool]] | None = None
         self.epoch = 0
         self.min_zxid = 0
         self.server = ""
@@ -251,14 +253,14 @@ class Session:
             if self.listener is not None:
                 self.listener.on_problem_changed()
 
-    async def run(self) -> None:
+    async def run(self, admission_check: AdmissionCheck | None = None) -> None:
         """Connect and reconnect until `close` is called or the task is canceled."""
         backoff_seconds = MIN_BACKOFF_SECONDS
         try:
             while not self._is_closing:
                 self._was_stable = False
                 try:
-                    await self.connect_once()
+                    await self.connect_once(admission_check)
                 except Exception:
                     log.exception("Unexpected error in the ZooKeeper session loop")
                 if self._was_stable:
@@ -271,7 +273,7 @@ class Session:
             if self._connection is not None:
                 self._connection.abort("the bridge is shutting down")
 
-    async def connect_once(self) -> bool:
+    async def connect_once(self, admission_check: AdmissionCheck | None = None) -> bool:
         """Try each server in turn. If one opens a session, use that connection until it is lost.
 
         Returns:
@@ -281,10 +283,14 @@ class Session:
         attempts: list[Attempt] = []
         failures: list[NoSessionGranted] = []
         order = self.hosts.servers
-        for host, address, port in await self._resolve_addresses(attempts):
+        # Keep the order of the connect string for the first connection. The string may list unrelated ensembles, and
+        # the first connection decides which one is shown. A random order could select a different ensemble after each
+        # restart, which would mix their histories.
+        shuffle = bool(self.epoch) or admission_check is None
+        for host, address, port in await self._resolve_addresses(attempts, shuffle=shuffle):
             if self._is_closing:
                 return True
-            outcome = await self._try_server(host, address, port)
+            outcome = await self._try_server(host, address, port, admission_check)
             if outcome is None:
                 return True
             if isinstance(outcome, Attempt):
@@ -310,7 +316,7 @@ class Session:
             await asyncio.wait([connection.close_reason], timeout=1.0)
             connection.abort("the session was closed")
 
-    async def _resolve_addresses(self, attempts: list[Attempt]) -> list[tuple[str, str, int]]:
+    async def _resolve_addresses(self, attempts: list[Attempt], *, shuffle: bool) -> list[tuple[str, str, int]]:
         """Return (host, IP address, port) tuples in the order to try them. The most recently used server comes last."""
         loop = asyncio.get_running_loop()
 
@@ -325,15 +331,14 @@ class Session:
 
         addresses_by_server = await asyncio.gather(*(resolve(host, port) for host, port in self.hosts.servers))
         addresses = [address for resolved in addresses_by_server for address in sorted(resolved)]
-        # Keep the order of the connect string for the first connection. The string may list unrelated ensembles, and
-        # the first connection decides which one is shown. A random order could select a different ensemble after each
-        # restart, which would mix their histories.
-        if self.epoch or self.admission_check is None:
+        if shuffle:
             random.shuffle(addresses)
         addresses.sort(key=lambda address: address[1:] == self._last_address)
         return addresses
 
-    async def _try_server(self, host: str, address: str, port: int) -> Attempt | NoSessionGranted | None:
+    async def _try_server(
+        self, host: str, address: str, port: int, admission_check: AdmissionCheck | None
+    ) -> Attempt | NoSessionGranted | None:
         """Connect to one server and use the connection until it is lost.
 
         Returns:
@@ -358,14 +363,16 @@ class Session:
             try:
                 previous_id = self.id
                 granted = await self._open_session(connection, host)
-                if not await self._is_admitted(connection, (host, port), address, resumed=self.id == previous_id):
+                if admission_check is not None and not await self._is_admitted(
+                    admission_check(connection, (host, port), address, self.id == previous_id)
+                ):
                     await close_session(connection)
                     self._retry_delay_seconds = REJECTED_RETRY_SECONDS
                     return Attempt(
                         host, port, "separate-installations", "the server's data differs from the displayed tree"
                     )
             except SessionExpiredError:
-                return await self._try_server(host, address, port)
+                return await self._try_server(host, address, port, admission_check)
             except AuthenticationError as error:
                 self._retry_delay_seconds = REJECTED_RETRY_SECONDS
                 return Attempt(host, port, "auth-refused", str(error), error.hint)
@@ -412,15 +419,11 @@ class Session:
         self._password = granted.password
         return granted
 
-    async def _is_admitted(
-        self, connection: WireConnection, server: tuple[str, int], ip: str, *, resumed: bool
-    ) -> bool:
+    async def _is_admitted(self, check: Awaitable[bool]) -> bool:
         is_admitted = False
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                is_admitted = self.admission_check is None or await self.admission_check(
-                    connection, server, ip, resumed
-                )
+                is_admitted = await check
         finally:
             if not is_admitted:
                 # The admission check trusts any server that resumes the session. Discard the session so that the

@@ -9,13 +9,13 @@ import time
 from typing import Any
 
 import pytest
+from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 
 from tests.support import latency_targets
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, connected
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 from zkbridge.lab import description
 from zkbridge.zookeeper.srvr import query_mode
 

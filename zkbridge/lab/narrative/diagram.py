@@ -14,7 +14,8 @@ from zkbridge.lab.narrative.log import iter_causes
 from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import is_node
-from zkbridge.model.observations import parse_hex
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import parent_of
 from zkbridge.overview.diagram import SESSION_END_LABELS, DiagramRenderer
 from zkbridge.overview.slots import GroupSlots, Slot
@@ -31,6 +32,7 @@ FIRED_WATCH_VISIBLE_MS = 10_000
 _REFRESH_MARGIN_MS = 1_000
 
 _MAX_DELETIONS = 2_000
+_MAX_TRACES = 1_000
 
 
 class LabDiagram(DiagramRenderer):
@@ -54,7 +56,9 @@ class LabDiagram(DiagramRenderer):
         self._scenario_group: Path = ""
         # When the latest scenario started. The diagram omits failovers from before that time.
         self._scenario_started_at: Ms = 0
-        correlator.log.listeners.append(self._on_event)
+        # The traces that the relay reports for nodes, by session. Unlike the proxy's traces, they are not assessed.
+        self._traces: dict[str, ClientTrace] = {}
+        correlator.log.added.connect(self._on_event)
 
     # Updates
 
@@ -79,6 +83,9 @@ class LabDiagram(DiagramRenderer):
                 group_slots.dismiss(process.id)
         if process.election in ("", self._slots.main.path) and not process.is_dismissed:
             self._slots.main.get_or_create(process.id)
+
+    def on_node_traced(self, trace: ClientTrace) -> None:
+        put_bounded(self._traces, format_hex(trace.session), trace, _MAX_TRACES)
 
     def on_scenario(self, group: Path, started_at: Ms) -> None:
         """Record the start of a scenario that acts on ``group``, which is '' for the main group."""
@@ -130,7 +137,7 @@ class LabDiagram(DiagramRenderer):
         return any(
             slot.is_present
             and not (slot.is_persistent or is_node(member_id))
-            and self._tracing.watched_among(parse_hex(slot.session), ()) is None
+            and self._get_traced_watches(parse_hex(slot.session), ()) is None
             for group_slots in self._slots
             for member_id, slot in group_slots.slots.items()
         )
@@ -187,6 +194,9 @@ class LabDiagram(DiagramRenderer):
 
     def _get_name(self, member_id: str, slot: Slot) -> str:
         return member_id if is_node(member_id) else super()._get_name(member_id, slot)
+
+    def _get_trace(self, session: int) -> ClientTrace | None:
+        return super()._get_trace(session) or self._traces.get(format_hex(session))
 
     def _get_reported_watches(self, member_id: str) -> list[Path] | None:
         return [self._correlator.get_process(member_id).watched_path] if is_node(member_id) else None

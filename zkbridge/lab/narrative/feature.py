@@ -69,7 +69,7 @@ class NarrativeFeature:
 
         inputs = context.inputs
         ensemble = features.ensemble
-        correlator.log.listeners.append(self._on_event)
+        correlator.log.added.connect(self._on_event)
         features.applications.groups_changed.connect(self._on_groups)
         context.event_observed.connect(self._on_factual_event)
         ensemble.roles_changed.connect(lambda _, now_ms: self._on_ensemble(now_ms))

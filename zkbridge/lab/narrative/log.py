@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from zkbridge.lab.narrative.types import BULK_EVENTS, Event
 from zkbridge.protocol.base import Ms, Path
+from zkbridge.runtime.signals import Signal
 
 # The capacity of each of the log's two partitions.
 MAX_EVENTS = 300
@@ -35,8 +36,8 @@ class EventLog:
         self.partitions: tuple[OrderedDict[int, Event], OrderedDict[int, Event]] = OrderedDict(), OrderedDict()
         # Events that the summary has not processed yet.
         self.unsummarized: list[Event] = []
-        self.on_evicted: Callable[[Event], None] = lambda event: None
-        self.listeners: list[Callable[[Event], None]] = []
+        self.added: Signal[[Event]] = Signal()
+        self.evicted: Signal[[Event]] = Signal()
         self._events_by_key: OrderedDict[EventKey, Event] = OrderedDict()
         self._waiting_effects: OrderedDict[EventKey, list[Event]] = OrderedDict()
         self._last_id = 0
@@ -56,7 +57,7 @@ class EventLog:
         partition[event.id] = event
         if len(partition) > MAX_EVENTS:
             _, evicted = partition.popitem(last=False)
-            self.on_evicted(evicted)
+            self.evicted.send(evicted)
         self.unsummarized.append(event)
         if key is not None:
             self.register(event, key)
@@ -65,8 +66,7 @@ class EventLog:
         elif cause is not None:
             event.awaits_cause = True
             self._waiting_effects.setdefault(cause, []).append(event)
-        for listener in self.listeners:
-            listener(event)
+        self.added.send(event)
         for index in (self._events_by_key, self._waiting_effects):
             while len(index) > _MAX_KEYS:
                 index.popitem(last=False)

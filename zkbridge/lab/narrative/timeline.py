@@ -164,7 +164,7 @@ class TimelineBuilder:
         self._evicted_spans = SpanTracker()
         self._eviction_times = deque[Ms](maxlen=10_000)
         self._cache: dict[int, tuple[object, TimelineEvent]] = {}
-        correlator.log.on_evicted = self._on_evicted
+        correlator.log.evicted.connect(self._on_evicted)
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
         """Return the timeline of ``group``.

@@ -145,7 +145,7 @@ async def _show_rewatching(script: Script, client: Watcher) -> None:
         def rewatch(_: WatchEvent) -> None:
             client.session.send(WatchRequest("getData", client.session.hosts.to_absolute(path)), on_reply)
 
-        client.on_event = rewatch
+        client.received.connect(rewatch)
         await client.watch("getData", path)
         for pair in range(1, WRITE_PAIRS + 1):
             client.events.clear()
@@ -156,7 +156,7 @@ async def _show_rewatching(script: Script, client: Watcher) -> None:
             event_counts.append(len(client.events))
             if seen_version != 2 * pair:
                 stale_count += 1
-        client.on_event = Watcher.ignore_event
+        client.received.disconnect(rewatch)
         result.text = (
             f"The client set its watch again after each event. It received two events for {event_counts.count(2)} of "
             f"{WRITE_PAIRS} pairs of quick writes, and only one for {event_counts.count(1)}. It "

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable
-from typing import Any, ClassVar, Literal
+from collections.abc import AsyncIterator
+from typing import Any, Literal
 
 import msgspec
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Path
+from zkbridge.runtime.signals import Signal
 from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.requests import Sync, encode_string
 from zkbridge.zookeeper.session import Session, ZooKeeperError
@@ -51,22 +52,20 @@ def parse_version(reply: bytes) -> int:
 class Watcher:
     """A client that sets one-time watches, as applications do. Create it with `open_watcher`.
 
-    ``events`` collects the watch events, oldest first, and ``on_event`` is called with each event.
+    ``events`` collects the watch events, oldest first, and ``received`` is sent with each event.
     """
-
-    ignore_event: ClassVar[Callable[[WatchEvent], None]] = lambda event: None
 
     def __init__(self, session: Session) -> None:
         self.session = session
         self.events: list[WatchEvent] = []
-        self.on_event: Callable[[WatchEvent], None] = Watcher.ignore_event
+        self.received: Signal[[WatchEvent]] = Signal()
 
     def on_connected(self) -> None:
         """Do nothing. The session listener interface requires this method."""
 
     def event(self, event: WatchEvent) -> None:
         self.events.append(event)
-        self.on_event(event)
+        self.received.send(event)
 
     def on_disconnected(self, reason: str) -> None:
         """Do nothing. The session listener interface requires this method."""

@@ -1,4 +1,4 @@
-"""Guide a user through a rolling restart. In the lab, also stop and start the servers."""
+"""Carry out a rolling restart by stopping and starting the lab's servers."""
 
 from __future__ import annotations
 
@@ -6,11 +6,10 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from zkbridge.ensemble.rolling_restart import RestartPlan
-from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.ensemble import Ensemble, RestartServers, RollingRestart
+from zkbridge.protocol.ensemble import RollingRestart
+from zkbridge.protocol.events import Event
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.runtime.dispatcher import Dispatcher
 
 POLL_INTERVAL_SECONDS = 0.25
 
@@ -18,37 +17,20 @@ POLL_INTERVAL_SECONDS = 0.25
 AUTO_START_AFTER_SECONDS = 30.0
 
 
-class RestartCommands:
-    """Handle ``ensemble.restart``. ``dispatch`` executes a command as if a user had sent it."""
+class ServerRestarter:
+    """Follow the instructions of a `RestartPlan`. ``dispatch`` executes a command as if a user had sent it."""
 
     def __init__(
-        self,
-        plan: RestartPlan,
-        ensemble: Callable[[], Ensemble],
-        dispatch: Callable[[Call], Awaitable[Result]],
-        clock: Callable[[], Ms],
+        self, plan: RestartPlan, dispatch: Callable[[Call], Awaitable[Result]], clock: Callable[[], Ms]
     ) -> None:
         self._plan = plan
-        self._ensemble = ensemble
         self._dispatch = dispatch
         self._clock = clock
         self._was_started = asyncio.Event()
 
-    def register(self, dispatcher: Dispatcher) -> None:
-        dispatcher.register(calls.ENSEMBLE_RESTART, self.restart)
-
-    async def restart(self, request: RestartServers) -> RollingRestart:
-        ensemble = self._ensemble()
-        now = self._clock()
-        if request.action == "start":
-            self._plan.start(ensemble, request.actor, now, force=request.force)
+    def on_event(self, event: Event) -> None:
+        if event.kind == "rolling-restart-started":
             self._was_started.set()
-        elif request.action == "skip":
-            self._plan.skip(request.id, ensemble, now)
-        else:
-            self._plan.end(now)
-        assert self._plan.value is not None
-        return self._plan.value
 
     async def run(self) -> None:
         """Stop and start the lab's servers whenever a rolling restart is in progress."""

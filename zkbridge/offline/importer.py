@@ -7,10 +7,8 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 from zkbridge.history import messages
-from zkbridge.history.change_recorder import ChangeRecorder
+from zkbridge.history.change_recorder import HISTORY_LOADING_CODE, ChangeRecorder
 from zkbridge.protocol.base import CommandError
-
-HISTORY_LOADING_CODE = "history-loading"
 
 Store = Callable[[messages.WriteRequest], Awaitable[object]]
 
@@ -20,12 +18,14 @@ class ChangeImporter(ChangeRecorder):
 
     It rejects queries until the import has completed, because a partial history would give wrong answers.
 
-    Attributes:
+    Args:
         import_history: Performs the import. Its argument is a function that sends a write request to the history
             process. If that process restarts, the import is repeated.
     """
 
-    import_history: Callable[[Store], Awaitable[None]]
+    def __init__(self, import_history: Callable[[Store], Awaitable[None]], *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._import_history = import_history
 
     def require_history(self) -> None:
         """Raise `CommandError` unless the import has completed."""
@@ -51,7 +51,7 @@ class ChangeImporter(ChangeRecorder):
         await opened
         # Delete all rows, because an earlier import may have left some.
         await self._request(messages.Append([], 0, overwrite_from_zxid=-1))
-        await self.import_history(self._request)
+        await self._import_history(self._request)
         self._problem = None
         self._report_problem(None)
         self.reconciled.set()
