@@ -12,6 +12,7 @@ import { ClockController } from "../ui/clock";
 import { icon } from "../ui/icons";
 import { getConnectionClockIntervalMs, secondsUntilRetry } from "./connection_indicator";
 import { getLayout } from "./shell_layout";
+import "./banner.css";
 
 const TITLES: Record<Exclude<ConnectionStatus["state"], "LIVE" | "DATA DIRECTORY">, string> = {
   OFFLINE: "Offline",

@@ -9,6 +9,7 @@ import { renderTruncatedName } from "../format/truncated_names";
 import type { Group, Node, Overhead } from "../live/protocol";
 import { isConnected } from "../live/staleness";
 import type { ViewState } from "../live/view";
+import "./cluster_summary.css";
 
 /** Says who leads the group in the diagram, or why there is no leader. */
 function describeLeadership(view: ViewState): TemplateResult {

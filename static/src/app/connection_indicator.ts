@@ -7,6 +7,7 @@ import { formatAge, formatDate, formatTimeOfDay } from "../format/times";
 import type { ClusterSummary, ConnectionStatus, ViewState } from "../live/view";
 import { formatExactTime, formatReturnLabel } from "../playback/point_in_time";
 import { icon } from "../ui/icons";
+import "./connection_indicator.css";
 
 const CLOCK_INTERVAL_MS = 250;
 

@@ -1,8 +1,4 @@
-import "./inspector.css";
-import "./pane_content.css";
-import "./cluster_summary.css";
-import "./pane_actions.css";
-import "./inspector_responsive.css";
+import "./pane.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";
@@ -18,6 +14,7 @@ import "../features/znodes";
 import "../features/ensemble";
 import { renderClusterSummary } from "./cluster_summary";
 import { type InspectorTabs, NO_TABS } from "./navigation";
+import "./inspector.css";
 
 /**
  * The right column, which shows the details of the selected server, znode or node (a client process). Without a

@@ -7,7 +7,6 @@ import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/links";
 import { getAvailablePages, type Page } from "./pages";
 import { formatRoute } from "./router";
-import "./tab_bar.css";
 
 /** The number of labels that fit a phone's width, apart from "More". */
 const MAX_TABS = 5;

@@ -7,6 +7,7 @@ import { copyToClipboard } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
 import { closeButton, note, problemNote } from "../ui/form";
 import { fetchInviteUrl, localUrlWarning, participantUrl, qr } from "../ui/invite";
+import "./share_dialog.css";
 
 const PHONE_INSTRUCTIONS =
   "Scan this code, or open the URL below it. Your phone gets a name and becomes a node with its own session.";

@@ -7,6 +7,7 @@ import { Dialog } from "../ui/dialog";
 import { messageDialog } from "../ui/form";
 import { lab } from "./lab_loader";
 import { getAvailablePages } from "./pages";
+import "./shortcuts.css";
 
 interface Shortcut {
   /** The key labels in the shortcuts dialog. */

@@ -22,9 +22,6 @@ import { getPage } from "./pages";
 import "./account.css";
 import "./clusters.css";
 import "./topbar.css";
-import "./connection_indicator.css";
-import "./topbar_controls.css";
-import "./topbar_responsive.css";
 
 const USER_ICON = html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
   ${svg`<circle cx="8" cy="5.2" r="2.9"></circle><path d="M2.4 14C2.9 10.9 5 9.4 8 9.4S13.1 10.9 13.6 14"></path>`}

@@ -7,9 +7,6 @@ import type { DialogContent } from "./dialog_manager";
 import { icon } from "./icons";
 import { toastList } from "./toasts";
 import "./dialog.css";
-import "./dialog_buttons.css";
-import "./shortcuts_dialog.css";
-import "./share_dialog.css";
 
 /**
  * Wraps each open dialog, which is a component, in a native modal `<dialog>` element.

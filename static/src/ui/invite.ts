@@ -4,6 +4,7 @@ import qrcode from "qrcode-generator";
 import type { Me } from "../api/endpoints";
 import { clusterUrl } from "../api/urls";
 import type { ErrorInfo } from "../live/protocol";
+import "./invite.css";
 
 /** Converts an invite link for viewers into the link for classroom participants. */
 export const participantUrl = (url: string): string => url.replace("/invite/", "/phone/");

@@ -8,6 +8,7 @@ import type { ErrorInfo } from "../live/protocol";
 import type { ViewState } from "../live/view";
 import type { AppComponent } from "./app_component";
 import { note, problemNote } from "./form";
+import "./subtree.css";
 
 export type SubtreeSize = Required<Omit<SubtreeCount, "path" | "largest" | "deepest" | "stale_since" | "zxid">>;
 

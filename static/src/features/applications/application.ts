@@ -8,7 +8,7 @@ import { formatTimeOfDay } from "../../format/times";
 import { renderTruncatedSentence } from "../../format/truncated_names";
 import type { Group, Member } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import "./application_status.css";
+import "./application.css";
 
 const MAX_READABLE_NAME_LENGTH = 24;
 /** A sequence number has ten digits, but a negative one can have as few as nine. */

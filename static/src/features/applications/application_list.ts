@@ -15,8 +15,6 @@ import { type ApplicationRow, buildRows, RowOrder, RowRenderer } from "./applica
 import { getLeaderBarHours } from "./leader_history";
 import "../../ui/styles/status_page.css";
 import "./application_list.css";
-import "./application_rows.css";
-import "./application_list_responsive.css";
 
 /** The filter field appears only if there are more applications than this. */
 const SHORT_LIST_LENGTH = 12;

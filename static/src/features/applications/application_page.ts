@@ -29,7 +29,6 @@ import {
   type TableResult,
 } from "./table_loader";
 import "./application_page.css";
-import "./table_controls.css";
 
 /** A table with at most this many rows needs no filter, sort menu or row count. */
 const SHORT_TABLE_ROWS = 10;

@@ -16,7 +16,6 @@ import "../health";
 import { getShortLabels } from "../overview";
 import { formatLayout, getApplicationName, getMemberName, renderStateIcon, renderStatusMessage } from "./application";
 import { renderFailovers } from "./leader_history";
-import "./member_avatars.css";
 import "./application_pane.css";
 
 /** A shorter prefix is not distinctive enough to identify an application's znodes. */

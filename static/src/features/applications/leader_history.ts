@@ -7,7 +7,7 @@ import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format
 import { renderTruncatedName } from "../../format/truncated_names";
 import type { FailoverTiming, Leadership } from "../../live/protocol";
 import { styles } from "../../ui/styles_directive";
-import "./leader_bar.css";
+import "./leader_history.css";
 
 const HOUR_MS = 3_600_000;
 /** A term shows its leader's name only if it covers at least this percentage of the bar. */

@@ -6,12 +6,7 @@ import { glyph, icon } from "../../ui/icons";
 import { currentTargets, rootBar } from "../znodes";
 import "./search_box";
 import { TreeInput } from "./tree_input";
-import "./selection.css";
-import "./search_field.css";
-import "./tree.css";
-import "./row.css";
-import "./row_states.css";
-import "./child_toolbar.css";
+import "./panel.css";
 
 const BULK_ACTION_LABELS: Record<string, string> = {
   "copy-path": "Copy paths",

@@ -9,6 +9,7 @@ import { formatZnodeKind, REDACTED_MESSAGE } from "../../format/znode_labels";
 import type { Row } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";
 import type { Tombstone, TreeLine } from "./layout";
+import "./row_element.css";
 
 const LARGE_CHILD_COUNT = 1_000;
 

@@ -17,7 +17,7 @@ import {
   splitExcerpt,
 } from "./search_parts";
 import { DeletedZnodeSearch, type SearchHit, type ZnodeSearch } from "./znode_search";
-import "./search.css";
+import "./search_box.css";
 
 /** The number of hits (search results) by which each key moves the highlight. */
 const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown: 8, PageUp: -8 };

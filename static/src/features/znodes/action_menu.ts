@@ -9,7 +9,7 @@ import { AppComponent } from "../../ui/app_component";
 import { glyph, icon, severityMeter } from "../../ui/icons";
 import { ACTION_GROUPS, type ActionTarget, getZnodeAction } from "./actions";
 import type { ActionMenuItem, ActionMenuState, ZnodeActions } from "./znode_actions";
-import "../../ui/menu.css";
+import "./action_menu.css";
 
 const VIEWPORT_MARGIN_PX = 8;
 

@@ -16,6 +16,7 @@ import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
 import { Component } from "../../ui/component";
 import { LOCAL_DECODERS } from "./decoders";
+import "./data_viewer.css";
 
 interface DataPresentation {
   /** Text, or bytes to display as hex. */

@@ -23,12 +23,7 @@ import type { ActionTarget } from "./actions";
 import "./data_tab";
 import { toActionTarget } from "./selection";
 import "./watches";
-import "./znode.css";
-import "./znode_data.css";
-import "./text_button.css";
-import "./stat_tab.css";
-import "./action_bar.css";
-import "./diff_key.css";
+import "./pane.css";
 
 /** Names the owner of an ephemeral znode, with links to its client in the diagram and to its session. */
 function renderOwnerLine(
