@@ -1,8 +1,8 @@
-export { renderHealthBanner } from "./health_banner";
 export {
   getHealthBadge,
   INCIDENT_PARAM,
   PROBLEM_PARAM,
+  renderHealthBanner,
   renderProblemMarker,
   renderStatusLabel,
   SubjectProblems,

@@ -13,7 +13,7 @@ import { renderPassedChecks, renderScans, renderSkippedChecks } from "./check_co
 import { renderSection } from "./fragments";
 import { renderIncidentItems } from "./incidents";
 import "./notifications";
-import { renderProblemItems } from "./problem_list";
+import { renderProblemItems } from "./problem_details";
 import { countProblems, getReports, INCIDENT_PARAM, PROBLEM_PARAM, renderStatusLabel } from "./problems";
 import "../../ui/styles/status_page.css";
 import "./page.css";

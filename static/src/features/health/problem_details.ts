@@ -1,22 +1,243 @@
+// The list of problems on the Health page, and the details of each: its numbers, its trend, and silencing it.
+import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, property } from "lit/decorators.js";
+import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
+import { ref } from "lit/directives/ref.js";
+import { repeat } from "lit/directives/repeat.js";
 import { reportOutcome } from "../../api/outcomes";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible, renderMessage } from "../../format/names";
-import { formatPointInTime } from "../../format/times";
-import type { Measurement, Problem, Silence } from "../../live/protocol";
+import { formatBytes, formatCount, formatDecimal } from "../../format/numbers";
+import { formatAge, formatDuration, formatPointInTime } from "../../format/times";
+import type { Measurement, Problem, ProblemTrend, Silence } from "../../live/protocol";
+import { encode } from "../../live/topics";
+import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
+import { Dialog } from "../../ui/dialog";
+import { FormController } from "../../ui/form";
+import { selectField, textField } from "../../ui/form_fields";
+import { icon } from "../../ui/icons";
 import { openTarget, renderLink } from "../../ui/links";
+import type { QueryParam } from "../../ui/query_param";
+import { styles } from "../../ui/styles_directive";
+import { TopicController } from "../../ui/topic_controller";
+import { ChartColorsController, loadTimeSeriesChart, renderColorProbes, type TimeSeriesChart } from "../ensemble";
 import { renderAcceptButton } from "../overview";
 import { renderSnippet } from "./fragments";
-import { formatLimit, formatMeasuredValue, formatTimeLeft } from "./measurements";
-import { INCIDENT_PARAM } from "./problems";
-import { SilenceDialog } from "./silence_dialog";
-import "./trend_chart";
+import { INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
+import "./trend_chart.css";
 import "./problem_details.css";
+import "./problem_list.css";
+
+const MIN_ESTIMATE_MS = 60_000;
+
+const LIMIT_SOURCES: Record<NonNullable<Measurement["limit_source"]>, string> = {
+  server: "read from the server",
+  configured: "configured in Zooscope",
+  assumed: "the default, assumed",
+  fixed: "fixed",
+};
+
+const FORMATTERS: Record<Measurement["unit"], (value: number) => string> = {
+  bytes: formatBytes,
+  count: (value) => formatCount(Math.round(value)),
+  ms: formatDuration,
+  "per-minute": (value) => `${formatDecimal(value)}/min`,
+};
+
+function formatMeasuredValue(value: number, unit: Measurement["unit"]): string {
+  return FORMATTERS[unit](value);
+}
+
+/** Formats a limit and its source, such as "limit 2 MiB (the default, assumed)". Returns "" if there is no limit. */
+function formatLimit({ limit, limit_source: source, unit }: Measurement): string {
+  if (!limit) return "";
+  return `limit ${formatMeasuredValue(limit, unit)}${source ? ` (${LIMIT_SOURCES[source]})` : ""}`;
+}
+
+/** Returns the measured value as a fraction of its limit, or null if there is no limit. */
+function getShareOfLimit({ measurement }: Problem): number | null {
+  return measurement?.limit ? measurement.value / measurement.limit : null;
+}
+
+/** Formats a fraction as a percentage. It rounds down, so that 100% means that the limit has been reached. */
+function formatShare(share: number): string {
+  return `${formatCount(Math.floor(share * 100))}%`;
+}
+
+/** Formats the estimated time until the limit is reached, such as "about 9 days", or "" if there is no estimate. */
+function formatTimeLeft(problem: Problem, nowMs: number): string {
+  const share = getShareOfLimit(problem);
+  if (share === null || share > 1 || problem.limit_reached_at === undefined) return "";
+  const remainingMs = problem.limit_reached_at - nowMs;
+  return remainingMs < MIN_ESTIMATE_MS ? "under a minute" : `about ${formatAge(remainingMs)}`;
+}
+
+/** The units that the vertical axis can use, smallest first. Each key is a label, and its value is the unit's size. */
+const AXIS_UNITS: Record<Measurement["unit"], Record<string, number>> = {
+  bytes: { "(bytes)": 1, "(KiB)": 2 ** 10, "(MiB)": 2 ** 20, "(GiB)": 2 ** 30 },
+  count: { "": 1, "(thousands)": 1e3, "(millions)": 1e6, "(billions)": 1e9 },
+  ms: { "(milliseconds)": 1, "(seconds)": 1e3, "(minutes)": 60e3, "(hours)": 3_600e3, "(days)": 86_400e3 },
+  "per-minute": { "(per minute)": 1 },
+};
+
+/** Draws the recent measurements behind a problem and their limit. */
+@customElement("zs-trend-chart")
+export class TrendChart extends AppComponent {
+  @property({ attribute: false }) problemId = "";
+  @property({ attribute: false }) measurement!: Measurement;
+  @state() private width = 0;
+
+  /** Subscribes to the problem's measurements. */
+  private readonly trend = new TopicController(this, () => `trend?id=${encode(this.problemId)}` as const);
+  /** Reads the theme's colors from the hidden elements of `renderColorProbes`, because a canvas cannot use CSS. */
+  private readonly colors = new ChartColorsController(this);
+  private readonly chartModule = new Task(this, { args: () => [], task: loadTimeSeriesChart });
+  private readonly resizeObserver = new ResizeObserver(
+    ([entry]) => (this.width = Math.floor(entry!.contentRect.width)),
+  );
+  private container: HTMLElement | undefined;
+  private chart: TimeSeriesChart | null = null;
+
+  /** The recorded times and values, or null until there are enough for a line. */
+  private get samples(): Required<ProblemTrend> | null {
+    const { times = [], values = [] } = this.trend.value ?? {};
+    return times.length > 1 ? { times, values } : null;
+  }
+
+  protected override render(): TemplateResult {
+    const { samples } = this;
+    const missingReason = this.view.playback ? "The trend is not available during time travel." : "No trend yet.";
+    return html`<figure class="charts trend-chart">
+      ${renderColorProbes()} ${samples ? this.renderChart(samples) : html`<figcaption>${missingReason}</figcaption>`}
+    </figure>`;
+  }
+
+  protected override updated(): void {
+    const { container, samples, width } = this;
+    const colors = this.colors.value;
+    const chartClass = this.chartModule.value?.TimeSeriesChart;
+    if (!container || !samples || !chartClass || !colors || width === 0) return;
+    const ignoreCursorMove = (): void => {};
+    this.chart ??= new chartClass(container, ignoreCursorMove);
+    this.chart.update({ ...this.toChartData(samples), colors, width });
+  }
+
+  /** Converts the samples and the limit to the unit of the axis, in the form that `TimeSeriesChart` expects. */
+  private toChartData(samples: Required<ProblemTrend>) {
+    const { divisor } = this.getAxisUnit(samples.values);
+    const { limit } = this.measurement;
+    const { times } = samples;
+    const values = samples.values.map((value) => value / divisor);
+    // The chart was made for server metrics, so it draws a line for `mean` inside a band from `min` to `max`. Here
+    // there is no server, and a band from zero to the value fills the area below the line.
+    const series = { serverId: "", min: values.map(() => 0), mean: values, max: values };
+    return {
+      data: {
+        times: times.map((timeMs) => timeMs / 1000),
+        // The step only selects the format of the time labels. A hundredth of the duration is small enough that the
+        // labels of a short trend include seconds.
+        stepMs: (times.at(-1)! - times[0]!) / 100,
+        hasData: times.map(() => true),
+      },
+      series: [series],
+      isFractional: true,
+      limit: limit ? limit / divisor : null,
+      lineStyles: new Map(),
+      selectedServerId: null,
+    };
+  }
+
+  private renderChart({ times, values }: Required<ProblemTrend>): TemplateResult {
+    const duration = formatDuration(times.at(-1)! - times[0]!);
+    const [first, last] = [values[0]!, values.at(-1)!].map((value) =>
+      formatMeasuredValue(value, this.measurement.unit),
+    );
+    const caption = `Trend over the last ${duration} ${this.getAxisUnit(values).label}`;
+    const description = `Trend: from ${first} to ${last} in ${duration}.`;
+    return html`<figcaption>${caption}</figcaption>
+      <div class="trend-canvas" role="img" aria-label=${description} ${ref(this.setContainer)}></div>`;
+  }
+
+  /** Returns the largest unit in which the top of the chart is at least 1. */
+  private getAxisUnit(values: readonly number[]): { label: string; divisor: number } {
+    const { unit, limit = 0 } = this.measurement;
+    const max = Math.max(1, limit, ...values);
+    const [label, divisor] = Object.entries(AXIS_UNITS[unit]).findLast(([, size]) => size <= max)!;
+    return { label, divisor };
+  }
+
+  /** Sets the element that holds the plot. Lit calls this without an element when the chart is removed. */
+  private readonly setContainer = (container?: Element): void => {
+    this.chart?.destroy();
+    this.chart = null;
+    this.resizeObserver.disconnect();
+    this.container = container as HTMLElement | undefined;
+    if (container) this.resizeObserver.observe(container);
+  };
+}
+
+const HOUR_SECONDS = 3_600;
+const DAY_SECONDS = 24 * HOUR_SECONDS;
+
+const DURATIONS = [
+  { label: "1 hour", value: String(HOUR_SECONDS) },
+  { label: "8 hours", value: String(8 * HOUR_SECONDS) },
+  { label: "1 day", value: String(DAY_SECONDS) },
+  { label: "7 days", value: String(7 * DAY_SECONDS) },
+  { label: "30 days", value: String(30 * DAY_SECONDS) },
+];
+
+/** Temporarily suppresses the notifications of a problem and its effect on the status. */
+@customElement("zs-silence-dialog")
+export class SilenceDialog extends Dialog {
+  readonly kind = "silence";
+
+  @state() private reason = "";
+  @state() private durationSeconds = DAY_SECONDS;
+
+  private readonly form = new FormController(this, {
+    describe: () => `Silence ${this.problem.title}`,
+    isValid: () => this.reason.trim() !== "",
+    send: () =>
+      this.services.api.request("POST", "/api/health/silence", {
+        body: { problem: this.problem.id, reason: this.reason.trim(), duration_seconds: this.durationSeconds },
+      }),
+    onSuccess: () => this.close(),
+  });
+
+  constructor(private readonly problem: Problem) {
+    super();
+  }
+
+  override get isDirty(): boolean {
+    return this.reason !== "";
+  }
+
+  protected override render(): TemplateResult {
+    const reasonField = textField({
+      label: "Reason",
+      value: this.reason,
+      hint: "Shown with the problem, and stored in the audit log.",
+      autofocus: true,
+      mono: false,
+      onInput: (value) => (this.reason = value),
+    });
+    const durationField = selectField("Duration", String(this.durationSeconds), DURATIONS, (value) => {
+      this.durationSeconds = Number(value);
+    });
+    return this.form.render(
+      html`<h2 id="dialog-title">Silence “${escapeInvisible(this.problem.title)}”?</h2>
+        <p>${renderMessage(this.problem.message)}</p>
+        <p>The problem stays on the Health page, but it does not affect the status and sends no notifications.</p>
+        ${reasonField}${durationField}`,
+      { label: "Silence" },
+    );
+  }
+}
 
 /** Explains an active problem: how Zooscope knows, what will happen, and what to do. */
 @customElement("zs-problem-details")
@@ -133,4 +354,46 @@ export function renderExplanation({ evidence, impact, remedy, snippet }: Problem
     ${renderEntry("Evidence", evidence)} ${renderEntry("Impact", impact)}
     ${renderEntry("What to do", remedy, snippet ? renderSnippet(snippet) : nothing)}
   </dl>`;
+}
+
+/** Renders a list item for each problem. The bridge lists a problem right before those that it causes. */
+export function renderProblemItems(view: ViewState, problems: readonly Problem[], expandedId: QueryParam): unknown {
+  const ids = new Set(problems.map(({ id }) => id));
+  const renderItem = (problem: Problem): TemplateResult => {
+    const { id, severity, title, message, since, caused_by: causeId = "" } = problem;
+    const isExpanded = id === expandedId.value;
+    const isCaused = ids.has(causeId);
+    // For advice and in a data directory, `since` is only when Zooscope first looked.
+    const hasAge = since !== undefined && severity !== "advice" && !view.status?.data_directory;
+    const age = hasAge ? `for ${formatAge(view.now - since)}` : "";
+    return html`<li class="problem" data-check=${problem.check} data-caused=${isCaused} data-expanded=${isExpanded}>
+      <button
+        type="button"
+        class="problem-row"
+        aria-expanded=${isExpanded}
+        @click=${() => (expandedId.value = isExpanded ? "" : id)}
+      >
+        ${icon("i-right")} ${renderStatusLabel(severity)}
+        <span class="problem-title">
+          ${isCaused ? html`<span class="visually-hidden">Part of the problem above:</span>` : nothing}
+          <b>${escapeInvisible(title)}</b>${renderStateTags(problem)}
+        </span>
+        <span class="problem-age">${renderShare(problem)} ${age}</span>
+        <span class="problem-message">${renderMessage(message)}</span>
+      </button>
+      ${isExpanded ? html`<zs-problem-details .problem=${problem}></zs-problem-details>` : nothing}
+    </li>`;
+  };
+  return repeat(problems, ({ id }) => id, renderItem);
+}
+
+/** Renders the measured value as a share of its limit, with a bar. */
+function renderShare(problem: Problem): unknown {
+  const share = getShareOfLimit(problem);
+  if (share === null) return nothing;
+  const width = formatShare(Math.min(1, share));
+  return html`<span class="problem-share">
+    <span class="problem-bar" data-health=${problem.severity}><i style=${styles({ width })}></i></span>
+    ${formatShare(share)} of the limit
+  </span>`;
 }

@@ -1,14 +1,16 @@
-// Shows the bridge's problems on any page. The bridge ranks and words them, so their order and text are never changed.
+// Shows the bridge's problems on any page, as markers, lists and a banner. The bridge ranks and words them, so their
+// order and text are never changed.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderMessage } from "../../format/names";
-import { pluralize } from "../../format/numbers";
+import { formatCount, pluralize } from "../../format/numbers";
 import { capitalize } from "../../format/text";
 import type { Health, Problem } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { type LinkTarget, renderLink } from "../../ui/links";
 import "./problems.css";
+import "./health_banner.css";
 
 /** The query parameters of the Health page, which hold the ID of the expanded problem or of the open incident. */
 export const PROBLEM_PARAM = "problem";
@@ -89,4 +91,28 @@ function getSubjectProblems(view: ViewState, kind: Problem["subject_kind"], subj
   return getReports(view)
     .flatMap(({ problems = [], advice = [] }) => [...problems, ...advice])
     .filter((problem) => problem.subject_kind === kind && problem.subject === subject);
+}
+
+/** Shows the cluster's status and its summary. `note` goes below them, and `action` next to the link. */
+export function renderHealthBanner(host: AppComponent, health: Health, note: unknown, action: unknown): TemplateResult {
+  const count = countProblems(health);
+  const first = count > 0 ? health.problems?.[0] : undefined;
+  const link =
+    first && count === 1
+      ? renderLink(host, getProblemTarget(first), "View problem", "btn-quiet")
+      : renderLink(
+          host,
+          { page: "health" },
+          first ? `View ${formatCount(count)} problems` : "View checks",
+          "btn-quiet",
+        );
+  // Screen readers announce only the label, because the summary changes with every measurement.
+  return html`<section class="status-banner" data-health=${health.status} aria-label="Status">
+    <span role="status">${renderStatusLabel(health.status)}</span>
+    <div class="status-banner-text">
+      <p class="status-banner-message">${renderMessage(health.summary)} ${first ? renderStateTags(first) : nothing}</p>
+      ${note}
+    </div>
+    ${action} ${link}
+  </section>`;
 }
