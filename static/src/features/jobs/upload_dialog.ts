@@ -1,4 +1,5 @@
 import { Task, TaskStatus } from "@lit/task";
+import { Zip, ZipPassThrough } from "fflate";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
@@ -9,7 +10,6 @@ import { note, pathHeading } from "../../ui/form";
 import { checkbox, type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
 import { DestinationField, DryRunForm } from "./dry_run_form";
 import { MAX_ZIP_EXPANDED_BYTES, MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
-import { createZip } from "./zip_writer";
 
 type UploadSource = "directory" | "zip";
 
@@ -142,5 +142,16 @@ async function createDirectoryZip(files: readonly File[]): Promise<File> {
     const limits = `${formatCount(MAX_ZIP_ZNODES)} files and ${formatBytes(MAX_ZIP_EXPANDED_BYTES)}`;
     throw new Error(`The directory is too large. An upload can have at most ${limits}.`);
   }
-  return new File([await createZip(filesByPath)], "directory.zip");
+  const chunks: BlobPart[] = [];
+  const zip = new Zip((error, chunk) => {
+    if (error) throw error;
+    chunks.push(chunk as Uint8Array<ArrayBuffer>);
+  });
+  for (const [path, file] of filesByPath) {
+    const entry = new ZipPassThrough(path);
+    zip.add(entry);
+    entry.push(new Uint8Array(await file.arrayBuffer()), true);
+  }
+  zip.end();
+  return new File(chunks, "directory.zip");
 }

@@ -5,9 +5,9 @@
 // section 4.3 of PKWARE's APPNOTE.TXT.
 
 // The signature and fixed size of each kind of record.
-export const LOCAL_HEADER = { signature: 0x04034b50, bytes: 30 };
-export const CENTRAL_HEADER = { signature: 0x02014b50, bytes: 46 };
-export const END_RECORD = { signature: 0x06054b50, bytes: 22 };
+const LOCAL_HEADER = { bytes: 30 };
+const CENTRAL_HEADER = { signature: 0x02014b50, bytes: 46 };
+const END_RECORD = { signature: 0x06054b50, bytes: 22 };
 
 const LITTLE_ENDIAN = true;
 const MAX_COMMENT_BYTES = 0xffff;
