@@ -1,7 +1,7 @@
 // A fake API endpoint that previews the effect of a reconfig on a three-server ensemble, in which server 2 leads.
-import { describeVoterChange } from "../src/features/overview";
 import type { ReconfigRequest, ServerSpec } from "../src/api/endpoints";
-import type { MemberRole } from "../src/features/ensemble/new_server";
+import type { MemberRole } from "../src/features/ensemble/reconfig_draft";
+import { describeVoterChange } from "../src/format/quorum";
 import type { RequestHandler } from "./fake_api";
 
 /** The version of the ensemble's configuration. */

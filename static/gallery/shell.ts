@@ -11,7 +11,7 @@ import { ShareDialog } from "../src/app/share_dialog";
 import { ShortcutsDialog } from "../src/app/shortcuts";
 import { NO_TABS, updateTabs } from "../src/app/navigation";
 import { listenForShortcuts } from "../src/app/keyboard";
-import { findAction } from "../src/features/overview";
+import { findAction } from "../src/features/actions/actions";
 import { PAGES } from "../src/app/pages";
 import { Player } from "../src/playback/player";
 import { Shell } from "../src/app/shell";

@@ -1,7 +1,7 @@
 import type { ActionMethod } from "../api/client";
 import type { ActionResult } from "../api/endpoints";
 import { reportOutcome } from "../api/outcomes";
-import { ADD_NODE, ADD_SERVER, dismissNodes, findAction, HEAL_ALL, ROLLING_RESTART } from "../features/overview";
+import { ADD_NODE, ADD_SERVER, dismissNodes, findAction, HEAL_ALL, ROLLING_RESTART } from "../features/actions";
 import type { ViewState } from "../live/view";
 import type { Services } from "../ui/services";
 import { type ActionRequest, ConfirmDialog, getConfirmation } from "./confirm_dialog";

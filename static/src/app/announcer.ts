@@ -1,7 +1,7 @@
 import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { isBurst } from "../features/events";
-import { toPlainText } from "../features/overview";
+import { toPlainText } from "../features/summary";
 import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock";

@@ -1,8 +1,8 @@
 import { INCIDENT_PARAM } from "../features/health";
-import { hasApplicationList } from "../features/overview";
 import { ExpireDialog } from "../features/sessions";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
+import { hasApplicationList } from "../live/overview";
 import type { Hello } from "../live/protocol";
 import type { ServerClock } from "../live/server_clock";
 import type { Command, ViewState } from "../live/view";

@@ -1,11 +1,13 @@
 // The cluster summary, which the inspector shows while nothing is selected.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatApplicationSummary } from "../features/applications";
-import { countVoters, formatGroupKind, hasApplicationList } from "../features/overview";
+import { formatGroupKind } from "../format/groups";
 import { escapeInvisible } from "../format/names";
 import { formatCount, pluralize } from "../format/numbers";
+import { countVoters } from "../format/quorum";
 import { formatTimeOfDay } from "../format/times";
 import { renderTruncatedName } from "../format/truncated_names";
+import { hasApplicationList } from "../live/overview";
 import type { Group, Node, Overhead } from "../live/protocol";
 import { isConnected } from "../live/staleness";
 import type { ViewState } from "../live/view";

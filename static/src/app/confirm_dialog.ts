@@ -2,7 +2,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ActionBody, ActionMethod } from "../api/client";
-import type { PartitionRequest } from "../features/lab";
 import {
   describeNodeKill,
   describeNodeStop,
@@ -10,7 +9,8 @@ import {
   forecastQuorum,
   getConfirmationParagraphs,
   ROLLING_RESTART,
-} from "../features/overview";
+} from "../features/actions";
+import type { PartitionRequest } from "../features/lab";
 import { escapeInvisible } from "../format/names";
 import { truncateName } from "../format/truncated_names";
 import type { ViewState } from "../live/view";

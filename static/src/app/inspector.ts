@@ -2,7 +2,7 @@ import "./pane.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";
-import { hasApplicationList, showsApplicationPage } from "../features/overview";
+import { hasApplicationList, showsApplicationPage } from "../live/overview";
 import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/truncated_names";
 import { nameOf } from "../format/paths";

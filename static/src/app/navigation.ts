@@ -1,5 +1,5 @@
 // Tracks the open page, the selection, the inspector's tabs and the group that is shown.
-import { hasApplicationList } from "../features/overview";
+import { hasApplicationList } from "../live/overview";
 import type { TopicStore } from "../live/store";
 import type { TopicKey } from "../live/topics";
 import type { PageName, Selection, ViewState } from "../live/view";

@@ -1,7 +1,7 @@
 // The links to the pages. They are in the top bar, except on a phone, where they form a tab bar at the bottom.
 import { html, nothing, type TemplateResult } from "lit";
 import { getHealthBadge } from "../features/health";
-import { overviewHooks } from "../features/overview";
+import { overviewHooks } from "../live/overview";
 import type { PageName, ViewState } from "../live/view";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/links";

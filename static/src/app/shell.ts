@@ -5,11 +5,14 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { loadApplicationPage } from "../features/applications";
 import "../features/data_directory";
+import { loadDiagram } from "../features/diagram";
 import "../features/events";
+import { loadSummary } from "../features/summary";
+import { loadTimeline } from "../features/timeline";
 import "../features/jobs";
-import { showsApplicationPage } from "../features/overview";
-import "../features/production_overview";
+import "../features/overview";
 import "../features/tree";
+import { showsApplicationPage } from "../live/overview";
 import type { ViewState } from "../live/view";
 import "../playback/time_bar";
 import type { TimeBarModel } from "../playback/time_bar_model";
@@ -130,6 +133,13 @@ export class Shell extends AppComponent {
     task: ([load]) => load?.(),
   });
 
+  /** Downloads the code of the diagram, and of the lab's panels above and below it. */
+  private readonly diagramCode = new Task(this, {
+    args: () => [needsDiagramCode(this.view), this.view.status?.lab] as const,
+    task: ([isNeeded, isLab]) =>
+      Promise.all([isNeeded && loadDiagram(), isLab && loadSummary(), isLab && loadTimeline()]),
+  });
+
   constructor(private readonly timeBar: TimeBarModel) {
     super();
   }
@@ -153,7 +163,7 @@ export class Shell extends AppComponent {
           <section class="slot-notice" aria-label="Faults">${renderPanel(renderFaults, view)}</section>
           <div class="diagram-area">
             <section class="slot-diagram" aria-label="Application and ensemble diagram">
-              ${renderPanel(renderDiagram, view)}
+              ${this.diagramCode.status === TaskStatus.ERROR ? PAGE_LOAD_FAILURE : renderPanel(renderDiagram, view)}
             </section>
             <div class="slot-banner">${isZnodesPage ? nothing : html`<zs-banner></zs-banner>`}</div>
             <div class="slot-node-bar"><zs-node-bar></zs-node-bar></div>
@@ -198,6 +208,16 @@ export class Shell extends AppComponent {
   }
 }
 
+function isLoading(view: ViewState): boolean {
+  return view.status === null && view.connection.state === "CONNECTING";
+}
+
+/** Until the status has arrived, the overview has the diagram's layout even in production, so that does not count. */
+function needsDiagramCode(view: ViewState): boolean {
+  const showsNodePane = view.selection?.kind === "node";
+  return (isDiagramLayout(view) && !isLoading(view)) || showsNodePane || view.presentationMode;
+}
+
 /** Returns the `data-*` attributes of `#app`. */
 function getRootDataset(view: ViewState): Record<string, string> {
   return {
@@ -207,7 +227,7 @@ function getRootDataset(view: ViewState): Record<string, string> {
     past: String(view.playback !== null),
     hasTimeBar: String(showsTimeBar(view)),
     inspecting: String(isInspecting(view)),
-    loading: String(view.status === null && view.connection.state === "CONNECTING"),
+    loading: String(isLoading(view)),
   };
 }
 

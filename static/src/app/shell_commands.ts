@@ -1,6 +1,6 @@
 // The commands that act on the shell rather than on the cluster: opening a dialog, Escape, and focusing the search.
-import { hasApplicationList } from "../features/overview";
 import { focusTreeSearch } from "../features/tree";
+import { hasApplicationList } from "../live/overview";
 import type { ViewState } from "../live/view";
 import type { Recording } from "../playback/recording";
 import { BREAKPOINTS } from "../ui/breakpoints";

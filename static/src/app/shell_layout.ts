@@ -1,5 +1,5 @@
 // Decides which panels surround the current page: the inspector, the znode tree, the banner and the time bar.
-import { hasApplicationList, showsApplicationPage } from "../features/overview";
+import { hasApplicationList, showsApplicationPage } from "../live/overview";
 import type { PageName, ViewState } from "../live/view";
 
 /**

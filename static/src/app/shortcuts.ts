@@ -1,7 +1,8 @@
 // The keyboard shortcuts: the command that each key runs, and the dialog that lists them.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { getNextEntryId, getSummaryPosition, hasApplicationList } from "../features/overview";
+import { getNextEntryId, getSummaryPosition } from "../features/summary";
+import { hasApplicationList } from "../live/overview";
 import type { Command, ViewState, ZnodeActionId } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { messageDialog } from "../ui/form";

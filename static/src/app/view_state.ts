@@ -1,4 +1,4 @@
-import { getSummaryAt, withGroupSummary } from "../features/overview";
+import { getSummaryAt, withGroupSummary } from "../features/summary";
 import { type ActionTarget, currentTargets } from "../features/znodes";
 import { STATE_LABELS, statusFromTopic } from "../live/cluster_status";
 import type { ConnectionMonitor } from "../live/connection_monitor";

@@ -52,3 +52,8 @@ export function formatZxid(zxid: string): string {
   if (!/^0x[0-9a-f]{1,16}$/i.test(zxid)) return escapeInvisible(zxid).slice(0, 24);
   return `0x${BigInt(zxid).toString(16)}`;
 }
+
+/** Returns, for example, "35/s" or "3.4/s". */
+export function formatTaskRate(tasksPerSecond: number): string {
+  return `${formatDecimal(tasksPerSecond)}/s`;
+}

@@ -1,7 +1,49 @@
+// The recording lags behind the present, by some seconds on a busy machine, so a recent time may not be in it yet.
+import type { ErrorInfo } from "../live/protocol";
 import type { TopicStore } from "../live/store";
 import type { Recording } from "./recording";
 import type { Segment } from "./segment";
-import { sleep } from "./sleep";
+
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+const MAX_CACHED_SEGMENTS = 8;
+
+/** Loads segments of the recording, each of which covers a time range, and keeps the most recently loaded ones. */
+export class SegmentCache {
+  /** Most recently loaded first. */
+  private segments: readonly Segment[] = [];
+  /** The start of the segment that was last prefetched, so that it is not requested again on every frame. */
+  private prefetchedStart = 0;
+
+  constructor(
+    private readonly recording: Recording,
+    private readonly onError: (problem: ErrorInfo) => void,
+  ) {}
+
+  /** Returns the cached segment that covers a time. */
+  find(at: number): Segment | null {
+    return this.segments.find((segment) => segment.covers(at)) ?? null;
+  }
+
+  /** Requests the segment for a time, even if it is cached. If that fails, calls `onError` and returns null. */
+  async load(at: number): Promise<Segment | null> {
+    const { value: segment, problem } = await this.recording.segment(at);
+    if (!segment) {
+      this.onError(problem);
+      return null;
+    }
+    const otherSegments = this.segments.filter(({ data }) => data.begin !== segment.data.begin);
+    this.segments = [segment, ...otherSegments].slice(0, MAX_CACHED_SEGMENTS);
+    return segment;
+  }
+
+  /** Starts loading the following segment. There is none while the given one is still being recorded. */
+  prefetchAfter({ data: { end, complete } }: Segment): void {
+    if (!complete || end === this.prefetchedStart || this.find(end)) return;
+    this.prefetchedStart = end;
+    void this.load(end);
+  }
+}
 
 /** During playback, the loader waits this long after each topic, to limit the rate of history queries. */
 const PLAYBACK_LOAD_INTERVAL_MS = 400;
@@ -135,4 +177,36 @@ export class HistoryLoader {
     this.validityByTopic.delete(topic);
     if (this.player.at !== null) void this.loadPendingTopics();
   };
+}
+
+/** Times this close to the present count as live. They are not expected to be in the recording. */
+export const LIVE_EDGE_MS = 2_500;
+
+/** How often to check whether the recording has caught up with a requested time. */
+export const RECORDING_POLL_INTERVAL_MS = 400;
+
+/** How long to wait for a point in time that has not been recorded yet. */
+const RECORDING_LAG_TIMEOUT_MS = 10_000;
+
+/**
+ * Loads the segment (time range of the recording) for `at`, and reloads it until the recording has reached that time.
+ * After a timeout or a cancellation, returns the segment as it is. Returns null if loading fails.
+ */
+export async function loadWhenRecorded(
+  segments: SegmentCache,
+  at: number,
+  getServerNow: () => number,
+  isCanceled: () => boolean,
+): Promise<Segment | null> {
+  const deadline = performance.now() + RECORDING_LAG_TIMEOUT_MS;
+  for (;;) {
+    const segment = segments.find(at) ?? (await segments.load(at));
+    if (!segment) return null;
+    // A segment is not `complete` while it is still being recorded.
+    const { complete, end } = segment.data;
+    const requiredEnd = Math.min(at, getServerNow() - LIVE_EDGE_MS);
+    const isRecorded = complete || end >= requiredEnd;
+    if (isRecorded || isCanceled() || performance.now() > deadline) return segment;
+    await sleep(RECORDING_POLL_INTERVAL_MS);
+  }
 }

@@ -1,11 +1,15 @@
+import type { ErrorInfo } from "../live/protocol";
+import type { TopicStore } from "../live/store";
+import {
+  HistoryLoader,
+  LIVE_EDGE_MS,
+  loadWhenRecorded,
+  RECORDING_POLL_INTERVAL_MS,
+  SegmentCache,
+  sleep,
+} from "./history_loader";
 import type { Recording } from "./recording";
 import type { Segment } from "./segment";
-import type { TopicStore } from "../live/store";
-import type { ErrorInfo } from "../live/protocol";
-import { HistoryLoader } from "./history_loader";
-import { LIVE_EDGE_MS, loadWhenRecorded, RECORDING_POLL_INTERVAL_MS } from "./recording_lag";
-import { SegmentCache } from "./segment_cache";
-import { sleep } from "./sleep";
 
 export const SPEEDS = [0.1, 1, 10, 60] as const;
 

@@ -2,9 +2,10 @@
 //
 // A topic is a value that the page subscribes to. A segment holds the recorded values of topics for one time range.
 import type { Overview, RecordingSegment } from "../api/endpoints";
-import { encode, znodeTopic } from "../live/topics";
-import { filterChanges } from "./filter_changes";
-import { type AllChildren, paginateChildren } from "./paginate_children";
+import { isUnder } from "../format/paths";
+import { sequenceNumber } from "../format/sequential_names";
+import type { Children, Row } from "../live/protocol";
+import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
 import type { PastChange } from "./recording";
 import { Segment } from "./segment";
 
@@ -118,4 +119,80 @@ export class RecordingFile {
       value: paginateChildren(allChildren ?? { path, exists: false, total: 0, rows: {} }, query),
     });
   }
+}
+
+/** The query parameters of `/api/history`. A flag is set if its value is "true". */
+interface HistoryQuery {
+  path?: string;
+  /** A flag that includes the descendants of `path`. */
+  recursive?: string;
+  kind?: string;
+  /** A text that the path must contain, ignoring case. */
+  q?: string;
+  /** A zxid. Only earlier changes match. */
+  before?: string;
+  /** The time range, in ms since the epoch. */
+  from?: string;
+  to?: string;
+  limit?: string;
+  /** A flag that returns the last `limit` matches instead of the first. */
+  latest?: string;
+  /** A flag that includes the entries that mark unrecorded periods. */
+  gaps?: string;
+}
+
+/** Answers a request to `/api/history` from a list of changes, for a recording file, which has no server. */
+function filterChanges(changes: readonly PastChange[], query: HistoryQuery): PastChange[] {
+  const { path = "", kind, q = "", before, from = "0", to = "Infinity", limit = "1000" } = query;
+  const searchText = q.toLowerCase();
+  const matches = changes.filter((change) => {
+    // If the exact time of a change is unknown, it happened between `change.from` and `change.at`.
+    const earliestAt = change.from ?? change.at;
+    if (change.at < Number(from) || earliestAt > Number(to)) return false;
+    if (before && BigInt(change.zxid) >= BigInt(before)) return false;
+    if (change.kind === "gap") return query.gaps === "true";
+    const matchesPath = change.path === path || (query.recursive === "true" && isUnder(change.path, path));
+    const matchesKind = !kind || change.kind === kind;
+    return matchesPath && matchesKind && change.path.toLowerCase().includes(searchText);
+  });
+  return query.latest === "true" ? matches.slice(-Number(limit)) : matches.slice(0, Number(limit));
+}
+
+/** A znode's children before they are sorted and divided into pages. */
+type AllChildren = Omit<Children, "order" | "offset">;
+
+/** The ascending sort key for each order. Ties are broken by name. */
+const SORT_KEYS: Record<ChildOrder, (row: Row) => number | bigint> = {
+  name: () => 0,
+  number: ({ name }) => sequenceNumber(name) ?? Infinity,
+  newest: ({ czxid }) => -BigInt(czxid || 0),
+  size: ({ size = 0 }) => -size,
+};
+
+/** Filters, sorts and paginates children as the backend does. The result's `order` lists the page's names. */
+function paginateChildren(allChildren: AllChildren, query: URLSearchParams): Children {
+  const getSortKey = SORT_KEYS[(query.get("order") ?? "name") as ChildOrder];
+  const filter = query.get("filter") ?? "";
+  const offset = Number(query.get("offset") ?? 0);
+  const limit = Number(query.get("limit") ?? CHILD_ROWS);
+  const rows = Object.values(allChildren.rows).filter(({ name }) => name.includes(filter));
+  const sorted = rows
+    .map((row) => ({ row, key: getSortKey(row) }))
+    .sort((a, b) => {
+      if (a.key < b.key) return -1;
+      if (a.key > b.key) return 1;
+      return a.row.name < b.row.name ? -1 : 1;
+    });
+  const pageRows = sorted.slice(offset, offset + limit).map(({ row }) => row);
+  const deletedChildren = Object.fromEntries(
+    Object.entries(allChildren.deleted ?? {}).filter(([name]) => name.includes(filter)),
+  );
+  return {
+    ...allChildren,
+    total: rows.length,
+    offset,
+    order: pageRows.map(({ name }) => name),
+    rows: Object.fromEntries(pageRows.map((row) => [row.name, row])),
+    deleted: deletedChildren,
+  };
 }

@@ -8,8 +8,7 @@ import { Dialog } from "../ui/dialog";
 import { saveFile } from "../ui/download";
 import { FormController, messageDialog, note } from "../ui/form";
 import { textField } from "../ui/form_fields";
-import { parsePointInTime } from "./parse_point_in_time";
-import { formatExactTime } from "./point_in_time";
+import { formatExactTime, parsePointInTime } from "./point_in_time";
 import type { Recording } from "./recording";
 import type { TimeWindow } from "./time_scale";
 

@@ -5,17 +5,12 @@ import { formatTimeAgo } from "../format/times";
 import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock";
 import { icon } from "../ui/icons";
-import { parsePointInTime } from "./parse_point_in_time";
 import { SPEEDS } from "./player";
-import { formatDisplayedTime, formatReturnLabel } from "./point_in_time";
+import { formatDisplayedTime, formatReturnLabel, parsePointInTime } from "./point_in_time";
 import type { TimeBarModel } from "./time_bar_model";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "./time_scale";
 import "./time_track";
 import "./time_bar.css";
-import "./time_track.css";
-import "./time_controls.css";
-import "./time_bar_responsive.css";
-import "./time_travel_tint.css";
 
 const ZOOM_LEVELS = [
   { label: "All", tooltip: "Show the entire recording", durationMs: Infinity },

@@ -1,25 +1,19 @@
-import { html, nothing, svg, type TemplateResult } from "lit";
+// The SVG shapes of the time bar's track. All coordinates are in pixels.
+import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import type { Overview, RecordedMarker } from "../api/endpoints";
 import { escapeInvisible } from "../format/names";
 import { formatTimeOfDay } from "../format/times";
+import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
 import { BREAKPOINTS } from "../ui/breakpoints";
 import { ClockController } from "../ui/clock";
 import { sized } from "../ui/sized";
+import { textWidth, truncateToWidth } from "../ui/text_width";
 import { formatDisplayedTime } from "./point_in_time";
 import type { TimeBarModel } from "./time_bar_model";
 import { getTicks, type TimeWindow } from "./time_scale";
-import {
-  drawEventMarker,
-  drawGap,
-  drawHandle,
-  drawHistogram,
-  drawHoverLabel,
-  round,
-  type TrackLayout,
-} from "./time_track_drawing";
-import { handleTrackKey } from "./time_track_keys";
+import "./time_track.css";
 
 const REGULAR_LAYOUT: TrackLayout = { height: 46, baseline: 30, maxBarHeight: 18, tickLabelY: 43 };
 const COMPACT_LAYOUT: TrackLayout = { height: 32, baseline: 17, maxBarHeight: 9, tickLabelY: 30 };
@@ -190,4 +184,121 @@ export class TimeTrack extends AppComponent {
     event.preventDefault();
     this.model.zoom(this.view, ZOOM_PER_WHEEL_PIXEL ** event.deltaY, this.getPointerTarget(event, width).at);
   }
+}
+
+interface TrackLayout {
+  height: number;
+  /** The y coordinate on which the histogram stands. */
+  baseline: number;
+  maxBarHeight: number;
+  tickLabelY: number;
+}
+
+const SEVERE_EVENT_KINDS = new Set(["quorum", "alert", "fault"]);
+const LABEL_FONT_SIZE = 14;
+const LABEL_PADDING = 8;
+const MIN_BAR_HEIGHT = 2;
+/** A bar needs at least this many changes to reach full height, so that an idle cluster does not look busy. */
+const MIN_FULL_SCALE_COUNT = 4;
+
+/** Rounds a coordinate to one decimal place, which keeps the SVG markup short. */
+const round = (value: number): number => Math.round(value * 10) / 10;
+
+/** Hatches a period that was not recorded. */
+function drawGap(left: number, right: number, { baseline, maxBarHeight }: TrackLayout): unknown {
+  if (right - left < 1) return nothing;
+  return svg`<rect class="time-gap" fill="url(#time-gap)" x=${round(left)} y=${baseline - maxBarHeight}
+    width=${round(right - left)} height=${maxBarHeight}></rect>`;
+}
+
+/**
+ * Draws the number of changes per bucket. Bars to the right of the slider's handle (`handleX`) are pale.
+ *
+ * Heights use a square-root scale, so that a single change is visible beside thousands. Bars are clipped to the track,
+ * because after zooming in, a bucket can be far wider than the track until finer counts have loaded.
+ */
+export function drawHistogram(
+  counts: readonly number[],
+  getBucketX: (index: number) => number,
+  width: number,
+  handleX: number,
+  { baseline, maxBarHeight }: TrackLayout,
+): SVGTemplateResult {
+  const maxCount = Math.max(MIN_FULL_SCALE_COUNT, ...counts);
+  const paths = { before: "", after: "" };
+  counts.forEach((count, index) => {
+    const bucketLeft = getBucketX(index);
+    const bucketRight = getBucketX(index + 1);
+    // A bar is at least 1 px wide, and otherwise leaves a 1 px gap before the next one.
+    const barRight = Math.max(bucketLeft + 1, bucketRight - 1);
+    const left = Math.max(0, bucketLeft);
+    const right = Math.min(width, barRight);
+    if (count === 0 || left >= right) return;
+    const height = Math.max(MIN_BAR_HEIGHT, Math.sqrt(count / maxCount) * maxBarHeight);
+    const bucketCenter = getBucketX(index + 0.5);
+    const side = bucketCenter <= handleX ? "before" : "after";
+    paths[side] += `M${round(left)} ${baseline}v${round(-height)}H${round(right)}V${baseline}z`;
+  });
+  return svg`<path class="time-bars" d=${paths.before}></path><path class="time-bars after" d=${paths.after}></path>`;
+}
+
+/** Draws a diamond for a leader change, a triangle for a severe event, and a dot for any other event. */
+function drawEventMarker({ kind }: RecordedMarker, x: number): SVGTemplateResult {
+  if (kind === "leader") return svg`<path class="time-mark leader" d="M${x} 1l4.5 4.5l-4.5 4.5l-4.5 -4.5z"></path>`;
+  if (SEVERE_EVENT_KINDS.has(kind)) return svg`<path class="time-mark is-severe" d="M${x} 1.5l5 8.5h-10z"></path>`;
+  return svg`<circle class="time-mark" cx=${x} cy="6" r="2.5"></circle>`;
+}
+
+function drawHandle(x: number, { baseline }: TrackLayout): SVGTemplateResult {
+  return svg`<g class="time-handle" transform="translate(${round(x)} 0)">
+    <path d="M0 0V${baseline}"></path>
+    <circle cy=${baseline} r="5"></circle>
+  </g>`;
+}
+
+/** Draws a label above the track. It is centered on `x`, but does not extend past either end of the track. */
+function drawHoverLabel(label: string, x: number, trackWidth: number): SVGTemplateResult {
+  const text = truncateToWidth(label, trackWidth - 20, LABEL_FONT_SIZE);
+  const width = textWidth(text, LABEL_FONT_SIZE) + 2 * LABEL_PADDING;
+  const left = round(Math.max(0, Math.min(trackWidth - width, x - width / 2)));
+  return svg`<g class="time-label">
+    <rect x=${left} y="-30" width=${width} height="26" rx="5"></rect>
+    <text x=${left + LABEL_PADDING} y="-12">${text}</text>
+  </g>`;
+}
+
+// Zooming multiplies the visible duration by a factor.
+const ZOOM_IN_FACTOR = 0.5;
+const ZOOM_OUT_FACTOR = 2;
+/** Shift with an arrow key moves the handle by this fraction of the visible time range. */
+const SMALL_STEP_FRACTION = 1 / 120;
+/** Page Up and Page Down move the handle by this fraction of the visible time range. */
+const PAGE_STEP_FRACTION = 0.1;
+
+/** Handles the keys of the time travel slider, which seek, zoom, or pause and resume. */
+function handleTrackKey(event: KeyboardEvent, model: TimeBarModel, view: ViewState): void {
+  const visibleRange = model.getWindow(view.serverNow);
+  // `handleAt` is the selected time, or null in the live view.
+  const position = model.handleAt ?? view.serverNow;
+  const seekBy = (fraction: number): void =>
+    view.dispatch({ type: "seek", at: position + (visibleRange.to - visibleRange.from) * fraction });
+  // Without Shift, an arrow key goes to the previous or next event.
+  const step = (direction: -1 | 1): void =>
+    event.shiftKey ? seekBy(direction * SMALL_STEP_FRACTION) : view.dispatch({ type: "step-event", direction });
+  const handlers: Record<string, () => void> = {
+    ArrowLeft: () => step(-1),
+    ArrowRight: () => step(1),
+    PageUp: () => seekBy(-PAGE_STEP_FRACTION),
+    PageDown: () => seekBy(PAGE_STEP_FRACTION),
+    Home: () => view.dispatch({ type: "seek", at: model.overview!.first }),
+    End: () => view.dispatch({ type: "go-live" }),
+    "+": () => model.zoom(view, ZOOM_IN_FACTOR, position),
+    "-": () => model.zoom(view, ZOOM_OUT_FACTOR, position),
+    " ": () => view.dispatch({ type: "toggle-pause" }),
+  };
+  const handler = handlers[event.key];
+  if (!handler || event.ctrlKey || event.metaKey || event.altKey) return;
+  event.preventDefault();
+  event.stopPropagation();
+  handler();
 }

@@ -2,7 +2,7 @@
 // `startApp` opens the overview of a live lab with two client processes, node-1 and node-2.
 import { expect, it } from "vitest";
 import type { App } from "../../src/app/app";
-import { getClockIntervalMs } from "../../src/features/overview/clock_interval";
+import { getClockIntervalMs } from "../../src/live/nodes";
 import { permissionsFromNames } from "../../src/live/permissions";
 import { waitFor } from "../support/clock";
 import { diagramOf, loadRecording, startApp } from "./app_fixture";

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { sample } from "../../gallery/samples";
 import { renderClusterSwitcher } from "../../src/app/topbar";
 import { listClusters } from "../../src/app/view_state";
-import { QuestionDialog } from "../../src/features/classroom/question_dialog";
+import { QuestionDialog } from "../../src/features/classroom/questions";
 import type { Heartbeat, Hello } from "../../src/live/protocol";
 import { mountDialog } from "../support/mount";
 

@@ -1,8 +1,7 @@
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
-import { formatPointInTime, formatTimeOfDay, formatTimestamp } from "../../src/format/times";
-import { formatExactTime } from "../../src/playback/point_in_time";
-import { parsePointInTime } from "../../src/playback/parse_point_in_time";
 import { fromInputValue, saveTimeZone, toInputValue } from "../../src/format/time_zone";
+import { formatPointInTime, formatTimeOfDay, formatTimestamp } from "../../src/format/times";
+import { formatExactTime, parsePointInTime } from "../../src/playback/point_in_time";
 
 // In Kolkata (UTC+05:30), this is already 4 March.
 const NOW = Date.UTC(2026, 2, 3, 20, 0, 0);

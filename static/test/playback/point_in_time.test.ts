@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
-import { formatExactTime } from "../../src/playback/point_in_time";
-import { parsePointInTime } from "../../src/playback/parse_point_in_time";
+import { formatExactTime, parsePointInTime } from "../../src/playback/point_in_time";
 
 /** Returns a local time on a day in March 2026. */
 const at = (day: number, hours: number, minutes: number, seconds = 0): number =>

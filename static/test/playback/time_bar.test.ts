@@ -1,6 +1,6 @@
 // Tests the time bar, the slider with which the user goes to a past time. The bar draws an "overview" of
 // the recording: a histogram of changes (`parts`) and notable events (`marks`).
-import { html } from "lit";
+import { html, render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { NOW, sample } from "../../gallery/samples";
@@ -8,9 +8,10 @@ import type { Overview } from "../../src/api/endpoints";
 import { Player } from "../../src/playback/player";
 import "../../src/playback/time_bar";
 import { TimeBarModel } from "../../src/playback/time_bar_model";
-import { HOUR_MS } from "../../src/playback/time_scale";
-import { mount } from "../support/mount";
+import { clampWindow, DAY_MS, getTicks, HOUR_MS, zoomWindow } from "../../src/playback/time_scale";
+import { drawHistogram } from "../../src/playback/time_track";
 import { advanceClock, waitFor } from "../support/clock";
+import { mount } from "../support/mount";
 
 const EMPTY_OVERVIEW = { first: NOW - 24 * HOUR_MS, last: NOW, parts: [], gaps: [], marks: [] };
 
@@ -150,4 +151,54 @@ it("seeks to a typed time, and explains the format after invalid input", async (
   // `NOW` is 10:42 on March 3, 2026.
   submit("10:12");
   expect(page.commands).toEqual([{ type: "seek", at: new Date(2026, 2, 3, 10, 12).getTime() }]);
+});
+
+// NOW is Tuesday, March 3, 2026, at 10:42:18.3 local time.
+const BOUNDS = { from: NOW - DAY_MS, to: NOW };
+
+/** Three quarters of the way through `BOUNDS`. */
+const ANCHOR = NOW - 6 * HOUR_MS;
+const zoomToOneHour = () => zoomWindow(BOUNDS, /* factor */ 1 / 24, ANCHOR, BOUNDS);
+
+it("keeps the anchor at the same position when zooming", () => {
+  const { from, to } = zoomToOneHour();
+  expect(to - from).toBe(HOUR_MS);
+  expect((ANCHOR - from) / HOUR_MS).toBe(0.75);
+});
+
+it("does not zoom out beyond the bounds", () => {
+  expect(zoomWindow(zoomToOneHour(), /* factor */ 1_000, NOW, BOUNDS)).toEqual(BOUNDS);
+});
+
+it("does not zoom in to less than 2 s", () => {
+  const { from, to } = zoomWindow(zoomToOneHour(), /* factor */ 0, ANCHOR, BOUNDS);
+  expect(to - from).toBe(2_000);
+});
+
+it("moves a window that would end after the bounds back into them", () => {
+  expect(clampWindow(/* from */ NOW, /* durationMs */ HOUR_MS, BOUNDS)).toEqual({ from: NOW - HOUR_MS, to: NOW });
+});
+
+it("places at most four ticks at round times, and labels midnight with the date", () => {
+  const labels = (from: number, to: number) => getTicks({ from, to }, 4).map(({ label }) => label);
+  expect(labels(NOW - 1.5 * HOUR_MS, NOW)).toEqual(["09:30", "10:00", "10:30"]);
+  expect(labels(NOW - DAY_MS, NOW)).toEqual(["12:00", "18:00", "Tue 3 Mar", "06:00"]);
+  expect(labels(NOW, NOW + 2_000)).toEqual(["10:42:18.5", "10:42:19.0", "10:42:19.5", "10:42:20.0"]);
+});
+
+it("clips histogram buckets that extend beyond the track", () => {
+  const root = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+  const layout = { height: 44, baseline: 30, maxBarHeight: 20, tickLabelY: 42 };
+  const trackWidth = 1_800;
+  const handleX = trackWidth;
+  // The buckets start at x = -700, 300, 1,300 and 2,300. The second one is empty, and the last one is off the track.
+  const getBucketX = (index: number) => index * 1_000 - 700;
+  const counts = [3, 0, 5, 9];
+  render(drawHistogram(counts, getBucketX, trackWidth, handleX, layout), root);
+  const paths = [...root.querySelectorAll("path")].map((path) => path.getAttribute("d"));
+  // A bar's height is maxBarHeight × √(count / highest count): 11.5 for 3, and 14.9 for 5.
+  // It rises from the baseline, and ends 1 px before the next bucket.
+  const barClippedOnTheLeft = "M0 30v-11.5H299V30z";
+  const barClippedOnTheRight = "M1300 30v-14.9H1800V30z";
+  expect(paths.join("")).toBe(barClippedOnTheLeft + barClippedOnTheRight);
 });

@@ -1,6 +1,7 @@
 // The details of an application, as shown in the inspector.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
+import { getShortLabels } from "../../format/groups";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
@@ -13,7 +14,6 @@ import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import "../events";
 import "../health";
-import { getShortLabels } from "../overview";
 import { formatLayout, getApplicationName, getMemberName, renderStateIcon, renderStatusMessage } from "./application";
 import { renderFailovers } from "./leader_history";
 import "./application_pane.css";

@@ -4,11 +4,16 @@
 import "./overview_extension";
 
 export { ClassParticipation } from "./class_participation";
-export { renderFollowBar } from "./follow_bar";
-export { LecturerSync } from "./lecturer_sync";
-export { hideAnswers, isQuestionOpen } from "./open_question";
+export { LecturerSync, renderFollowBar } from "./following";
+export { hideAnswers, isQuestionOpen, QuestionDialog, renderQuestionPanel } from "./questions";
 export { renderProjectorView } from "./projector_view";
-export { QuestionDialog } from "./question_dialog";
-export { renderQuestionPanel } from "./question_panel";
-export { describeRun, getRecentRun, getScenarios, isRunActive, isScenarioActive, RECENT_RUN_MS } from "./scenario_run";
-export { renderFeaturedTables, renderScenarioTable } from "./scenario_table";
+export {
+  describeRun,
+  getRecentRun,
+  getScenarios,
+  isRunActive,
+  isScenarioActive,
+  RECENT_RUN_MS,
+  renderFeaturedTables,
+  renderScenarioTable,
+} from "./scenario_run";

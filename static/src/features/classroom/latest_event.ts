@@ -1,12 +1,38 @@
 // Describes the latest event in the classroom's leader election, in which each student's phone is a candidate.
 // The `text` tag builds a sentence from strings, names and step numbers. A step number marks a phone in the diagram.
-import { formatCount, pluralize } from "../../format/numbers";
+// Describes departures from the classroom's leader election, in which each student's phone is a candidate. A phone
+// departs when its znode is deleted. The `text` tag builds a sentence from strings, names and step numbers.
+// Builds a sentence as a list of parts, so that names and step numbers can be rendered differently from plain text.
+// Summarizes the classroom's leader election for the overview page, whose diagram draws each student's phone as a node.
+import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import type { Classroom, Part } from "../../live/protocol";
-import { type ClassEvent, DEPARTURE_VERBS, NO_STEPS } from "./class_event";
-import { describeDeparture, describeMassDeparture } from "./departure_event";
-import { getQueue } from "./queue";
-import { namePart, stepPart, text } from "./sentence_parts";
+import type { Classroom, Departure, Diagram, Part, Phone, Summary, Wave } from "../../live/protocol";
+import { getQueue, hasRecentlyDeparted } from "./queue";
+
+/** The description of an event in the classroom's leader election, in which each student's phone is a candidate. */
+interface ClassEvent {
+  /** Text, names and step numbers: "Ada left (1). […] Bob was notified and took over (2)." */
+  parts: readonly Part[];
+  /** Maps the name of a phone to its step number, which appears both in the text and in the diagram. */
+  steps: ReadonlyMap<string, number>;
+  /** When the event happened, in milliseconds since the epoch. */
+  at: number;
+  /** Whether the outcome is still pending, for example until a session expires. */
+  isOngoing?: boolean;
+}
+
+const NO_STEPS: ClassEvent["steps"] = new Map();
+
+/** The verb for each reason why a phone stops taking part, as in "Ada fell asleep". */
+const DEPARTURE_VERBS: Record<NonNullable<Phone["reason"]>, string> = {
+  // The reason is "" if none was recorded.
+  "": "left",
+  left: "left",
+  crashed: "crashed",
+  asleep: "fell asleep",
+  lost: "lost its session",
+  dismissed: "was dismissed",
+};
 
 /** If at least this many phones are unresponsive, the summary gives their number instead of a name. */
 const MIN_COUNT_TO_AGGREGATE = 4;
@@ -71,4 +97,108 @@ function describeUnresponsive(classroom: Classroom, names: readonly string[], qu
   const effect = name === classroom.leader ? "no other phone can take over" : "its znode stays";
   const parts = text`${cause}. Its session expires about ${timeout} after its last heartbeat. Until then, ${effect}.`;
   return { parts, steps: new Map([[name, 1]]), at: since, isOngoing: true };
+}
+
+/** Example: "Ada left (1). Its znode was deleted immediately. Bob was notified and took over (2)." */
+function describeDeparture(classroom: Classroom, departure: Departure, now: number): ClassEvent {
+  // `silent_since` is set only if the session expired. `notified` lists the phones whose watches fired.
+  const { name, at, silent_since: silentSince } = departure;
+  const notifiedName = departure.notified?.[0];
+  // The numbers (1) and (2) refer to the diagram, which shows a departed phone only for a short time.
+  const steps = new Map<string, number>();
+  if (hasRecentlyDeparted(classroom.phones?.[name], now)) {
+    steps.set(name, 1);
+    if (notifiedName) steps.set(notifiedName, 2);
+  }
+  const cause = text`${namePart(name)} ${DEPARTURE_VERBS[departure.reason]}${stepPart(steps.get(name))}.`;
+  const deletion =
+    silentSince === undefined
+      ? "Its znode was deleted immediately."
+      : `Its session expired ${formatDuration(at - silentSince)} later and its znode was deleted.`;
+  const notification = notifiedName
+    ? describeNotification(classroom, departure, notifiedName, steps.get(notifiedName))
+    : "No watch fired.";
+  const queueIndex = getQueue(classroom).indexOf(name);
+  const hasRejoined = queueIndex >= 0;
+  const rejoin = hasRejoined
+    ? text` ${namePart(name)} has rejoined and is ${formatOrdinal(queueIndex + 1)} in line.`
+    : "";
+  return { parts: text`${cause} ${deletion} ${notification}${rejoin}`, steps, at };
+}
+
+/** Describes how the phone `name` reacted when `departure` fired its watch. */
+function describeNotification(classroom: Classroom, departure: Departure, name: string, step?: number): Part[] {
+  const watchedName = classroom.phones?.[name]?.watches;
+  const newWatch = watchedName ? text` and now watches ${namePart(watchedName)}` : "";
+  const sentence =
+    name === classroom.leader
+      ? text`${namePart(name)} was notified and took over${stepPart(step)}.`
+      : text`${namePart(name)} was notified${stepPart(step)}${newWatch}.`;
+  // The remaining candidates, apart from the one that was notified.
+  const otherCount = (departure.remaining_count ?? 0) - 1;
+  if (otherCount < 1) return sentence;
+  return text`${sentence} The other ${otherCount > 1 ? `${formatCount(otherCount)} were` : "one was"} not notified.`;
+}
+
+/** Departures within this time are described as simultaneous. */
+const SIMULTANEOUS_MS = 100;
+
+/** Example: "12 phones left at about the same time. 3 others lost their predecessors and were notified." */
+function describeMassDeparture(classroom: Classroom, wave: Wave, at: number): ClassEvent {
+  const { leader, phones = {} } = classroom;
+  const { departed_count: departedCount, notified_count: notifiedCount } = wave;
+  const durationMs = wave.until - wave.since;
+  const timeSpan = durationMs < SIMULTANEOUS_MS ? "at about the same time" : `within ${formatDuration(durationMs)}`;
+  const effect = notifiedCount > 1 ? "lost their predecessors and were" : "lost its predecessor and was";
+  const notifications = notifiedCount > 0 ? ` ${pluralize(notifiedCount, "other")} ${effect} notified.` : "";
+  const parts = text`${formatCount(departedCount)} phones left ${timeSpan}.${notifications}`;
+  const hasConnectedLeader = leader && phones[leader]?.state === "in";
+  if (!hasConnectedLeader) return { parts, steps: NO_STEPS, at };
+  return { parts: text`${parts} ${namePart(leader)} leads${stepPart(1)}.`, steps: new Map([[leader, 1]]), at };
+}
+
+/** A template tag that builds the parts of a sentence. Each interpolated value is a string or a list of parts. */
+function text(literals: TemplateStringsArray, ...values: (string | readonly Part[])[]): Part[] {
+  return literals
+    .flatMap((literal, index) => [literal, values[index] ?? ""])
+    .filter((chunk) => chunk !== "")
+    .flatMap((chunk) => (typeof chunk === "string" ? [{ text: chunk }] : chunk));
+}
+
+function namePart(name: string): Part[] {
+  return [{ kind: "node", text: name }];
+}
+
+/** Returns a step number with a leading space, or no parts if `step` is undefined. */
+function stepPart(step: number | undefined): Part[] {
+  return step ? [{ text: " " }, { kind: "numeral", text: String(step) }] : [];
+}
+
+/** Returns a summary whose only entry is the latest event, with its names and step numbers linked to diagram nodes. */
+export function getClassSummary(classroom: Classroom, diagram: Diagram, now: number): Summary {
+  const { parts, steps, at, isOngoing = false } = describeLatestEvent(classroom, now);
+  const findNode = (name: string) => findPhoneNode(diagram, classroom.phones?.[name]);
+  // A part of the kind "node" is the name of a phone. Its `ref` is the ID of the node to link to.
+  const linkedParts = parts.map((part) =>
+    part.kind === "node" ? { ...part, ref: findNode(part.text)?.id ?? "" } : part,
+  );
+  // A mark tells the diagram where to draw a step: the number `n` goes on the node whose ID is `ref`.
+  const marks = [...steps].flatMap(([name, step]) => {
+    const node = findNode(name);
+    return node ? [{ n: step, at, on: "node" as const, ref: node.id, path: node.znode ?? "" }] : [];
+  });
+  const progress = isOngoing ? { open: true } : { open: false, end: at };
+  const entry = { id: "class", at, parts: linkedParts, marks, ...progress };
+  return { entries: { class: entry }, order: ["class"] };
+}
+
+/** Finds the diagram's node for a phone, by the sequence number of its znode. */
+function findPhoneNode(diagram: Diagram, phone: Phone | undefined) {
+  if (!phone) return undefined;
+  // Sequence numbers restart with each class, so a dead node of the previous class can have the same number.
+  const hasDeparted = phone.state === "gone";
+  return Object.values(diagram.nodes).find((node) => {
+    const isDead = node.state === "dead";
+    return node.number === phone.number && isDead === hasDeparted;
+  });
 }

@@ -1,8 +1,8 @@
 // Adapts the overview page to the classroom, in which students join a leader election from their phones, and to
 // scenarios, which are scripted experiments in the demo lab.
-import { extendOverview } from "../overview";
-import { getClassSummary } from "./class_summary";
-import { isQuestionOpen } from "./open_question";
+import { extendOverview } from "../../live/overview";
+import { getClassSummary } from "./latest_event";
+import { isQuestionOpen } from "./questions";
 import { getRecentRun, isScenarioActive } from "./scenario_run";
 
 /** The parent znode of the phones' leader election. */

@@ -3,20 +3,40 @@
 // A phone's state is "in" normally, "unresponsive" once its heartbeats stop, and "gone" once its znode is deleted.
 //
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
-
-import { html, nothing, type TemplateResult } from "lit";
+// Shows the lecturer's multiple-choice question, and later its result, on a student's phone.
+// Templates that the screens on a student's phone share.
+import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
-import { formatCount } from "../../format/numbers";
-import type { Classroom } from "../../live/protocol";
-import { renderDeparted } from "./phone_departed";
-import { renderButton, renderJoin, renderMessage } from "./phone_fragments";
-import { renderLeader } from "./phone_leader";
-import { renderPhoneQuestion, renderQuestionResult } from "./phone_question";
-import { renderQueued } from "./phone_queued";
-import { renderUnresponsive } from "./phone_unresponsive";
-import type { PhoneView } from "./phone_view";
-import { getQueuePosition, type QueuePosition } from "./queue";
+import { formatCount, formatOrdinal } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
+import type { Classroom, ErrorInfo, Phone, Question } from "../../live/protocol";
+import type { PhoneAction } from "./phone_session";
+import { countVotes, getQuestionText } from "./question_text";
+import { formatPhoneZnode, getQueuePosition, type QueuePosition } from "./queue";
 import "./phone_page.css";
+
+/** The data and callbacks from which the page on a student's phone is rendered. */
+export interface PhoneView {
+  /** Null until the first data has arrived. */
+  classroom: Classroom | null;
+  /** The phone's name, or "" before the first join. */
+  name: string;
+  /** Why the page has no current data, or "" while it is online. */
+  offlineReason: string;
+  /** Why the last action failed. */
+  problem: ErrorInfo | null;
+  isBusy: boolean;
+  /** Whether the phone should have a session. It is false after the student has deliberately left the election. */
+  wantsSession: boolean;
+  /** The ID of the option chosen for the current question, or "" if none was chosen. */
+  answer: string;
+  /** The current time on the backend's clock. */
+  now: number;
+  onAction: (action: PhoneAction) => void;
+  onAnswer: (optionId: string) => void;
+  /** Called before the browser navigates to the dashboard to follow the lecturer. */
+  onFollow: () => void;
+}
 
 /**
  * Renders the page that a student sees on a phone: the position in the election, the actions, and any open question.
@@ -88,4 +108,222 @@ function renderNotJoined(view: PhoneView, classroom: Classroom): unknown {
   const hasJoinedBefore = view.name !== "";
   const offersJoin = !isClosed || hasJoinedBefore;
   return [renderMessage("You are not in line", detail), offersJoin ? renderJoin(view, "Join") : nothing];
+}
+
+/** How long the page reports a fired watch, a new position or a new session. */
+const RECENT_EVENT_MS = 20_000;
+
+/** Renders the screen of a student's phone that waits in line in the class's election, and watches its predecessor. */
+function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosition): TemplateResult {
+  const { phone, predecessor, index } = position;
+  const watchEffect =
+    classroom.phones?.[predecessor]?.state === "unresponsive"
+      ? ", which is silent. If its session expires, you are notified."
+      : ". If it leaves, you are notified.";
+  const watch = phone.watches
+    ? html`You watch your predecessor, <b>${phone.watches}</b>${watchEffect}`
+    : "You are looking for your predecessor.";
+  return html`<h1>You are ${view.name}, <span class="nowrap">${formatOrdinal(index + 1)} in line</span></h1>
+    <p class="phone-detail">Your znode is <b>${formatPhoneZnode(phone)}</b>. ${watch}</p>
+    <p class="phone-event" role="status">${renderRecentEvent(view, classroom, phone)}</p>
+    ${renderNeighborDiagram(classroom, position)}`;
+}
+
+/** Describes what has just happened to a waiting phone: it moved up, its watch fired, or it got a new session. */
+function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone: Phone): unknown {
+  const isRecent = (at: number | undefined) => at !== undefined && now - at < RECENT_EVENT_MS;
+  const departure = classroom.last; // The latest deletion of any phone's znode.
+  if (departure && isRecent(departure.at) && hasMovedUpUnnotified(name, phone, departure))
+    return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
+  // `fired_at` is when the phone's watch last fired.
+  if (isRecent(phone.fired_at))
+    return html`<b>Your watch fired.</b> ${describeWatchTrigger(classroom, phone)} You looked up your new predecessor.`;
+  // `since` is when the phone joined or woke up.
+  if (!isRecent(phone.since)) return nothing;
+  // For a phone that has rejoined, `reason` says why its previous znode was deleted.
+  if (phone.reason === "asleep")
+    return html`Your phone stopped responding, so its session expired. You have <b>a new session</b>, and a new znode at
+      the end of the line.`;
+  if (phone.reason === "lost") return "Your old session or znode is gone. You have a new znode at the end of the line.";
+  return nothing;
+}
+
+/** Returns whether the latest news for a phone is the departure of a phone ahead of it that it was not watching. */
+function hasMovedUpUnnotified(name: string, phone: Phone, departure: NonNullable<Classroom["last"]>): boolean {
+  const wasAhead = departure.number < phone.number;
+  const isLatestEvent = departure.at > phone.since && departure.at > (phone.fired_at ?? 0);
+  const wasNotified = departure.notified?.includes(name);
+  // The departure can be published before this phone's watch fires.
+  const willBeNotified = phone.watches === departure.name;
+  return wasAhead && isLatestEvent && !wasNotified && !willBeNotified;
+}
+
+// The centers of the three circles, which are in one row.
+const PREDECESSOR_X = 64;
+const OWN_X = 174;
+const SUCCESSOR_X = 284;
+
+/**
+ * Draws a student's place in the classroom's leader election, between the predecessor and the successor, with an arrow
+ * for each watch. Each student takes part from a phone, so `classroom.phones` lists the participants.
+ */
+function renderNeighborDiagram(classroom: Classroom, position: QueuePosition): TemplateResult {
+  // `index` starts at 0. `predecessor` and `successor` are nicknames, which are empty at the ends of the queue.
+  const { index, predecessor, successor } = position;
+  const ownWatch = svg`${renderArrow(OWN_X, PREDECESSOR_X)}<text class="watch" x="126" y="24">you watch</text>`;
+  return html`<svg class="phone-neighbors" viewBox="0 0 350 150" aria-hidden="true">
+    ${predecessor ? [ownWatch, renderNeighbor(classroom, predecessor, index - 1, PREDECESSOR_X)] : nothing}
+    <g class="own">
+      <circle cx=${OWN_X} cy="92" r="30"></circle>
+      <text class="queue-position" x=${OWN_X} y="100">${formatOrdinal(index + 1)}</text>
+      <text x=${OWN_X} y="145">you</text>
+    </g>
+    ${classroom.phones?.[successor]?.watches ? renderArrow(SUCCESSOR_X, OWN_X) : nothing}
+    ${successor ? renderNeighbor(classroom, successor, index + 1, SUCCESSOR_X) : nothing}
+  </svg>`;
+}
+
+/** Draws a watch as an arrow that arches from the top of one circle to the upper right of the circle on its left. */
+function renderArrow(fromX: number, toX: number): SVGTemplateResult {
+  const tipX = toX + 14;
+  const curve = `M${fromX} 62C${fromX - 6} 28 ${tipX + 6} 28 ${tipX + 1} 56`;
+  const arrowhead = `M${tipX} 62L${tipX - 5} 50L${tipX + 7} 51Z`;
+  return svg`<path class="arc" d=${curve}></path>
+    <path class="tip" d=${arrowhead}></path>`;
+}
+
+function renderNeighbor(classroom: Classroom, name: string, index: number, x: number): SVGTemplateResult {
+  const roleClass = classroom.leader === name ? "is-leader" : "";
+  const isUnresponsive = classroom.phones?.[name]?.state === "unresponsive";
+  return svg`<g class=${isUnresponsive ? "is-unresponsive" : roleClass}>
+    <circle cx=${x} cy="92" r="25"></circle>
+    <text class="queue-position" x=${x} y="99">${formatOrdinal(index + 1)}</text>
+    <text x=${x} y="140">${name}</text>
+  </g>`;
+}
+
+/** Renders the screen of the student's phone that leads the class's election, and explains why it leads. */
+function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): TemplateResult {
+  // A waiting phone watches the znode ahead of its own, so `fired_at` is unset if the phone has never had to wait.
+  const explanation =
+    phone.fired_at === undefined
+      ? html`Your znode <b>${formatPhoneZnode(phone)}</b> has the lowest sequence number. No vote was needed.`
+      : html`${describeWatchTrigger(classroom, phone)} Your watch fired, and you now have the lowest sequence number.
+        ${renderOnlyNotifiedNote(name, classroom, phone)}`;
+  return html`<svg class="phone-crown" viewBox="-1 -1 30 19" aria-hidden="true">
+      <path d="M3 16L1 5L8.2 9.6L14 1L19.8 9.6L27 5L25 16Z" />
+    </svg>
+    <h1>You lead</h1>
+    <p class="phone-detail" role="status">${explanation}</p>`;
+}
+
+/** Points out that the departure that promoted this phone notified none of the other phones. */
+function renderOnlyNotifiedNote(name: string, classroom: Classroom, phone: Phone): unknown {
+  // Only the latest departure is known. It is relevant if the phone that departed is the one that fired this watch.
+  const departure = classroom.last;
+  if (!departure || departure.name !== phone.fired_by) return nothing;
+  const { notified: notifiedNames = [], remaining_count: phoneCount = 0 } = departure;
+  const wasOnlyOneNotified = notifiedNames.length === 1 && notifiedNames[0] === name;
+  if (!wasOnlyOneNotified || phoneCount <= 1) return nothing;
+  return html`Of ${formatCount(phoneCount)} phones, <b>only yours was notified</b>.`;
+}
+
+/** Renders the screen of a student's phone that has stopped sending heartbeats, but still has its session. */
+function renderUnresponsive(view: PhoneView, classroom: Classroom, { phone, successor }: QueuePosition): unknown {
+  // `phone.since` is when the heartbeats stopped.
+  const sessionExpiresAt = phone.since + (classroom.timeout ?? 0);
+  const secondsLeft = Math.ceil((sessionExpiresAt - view.now) / 1000);
+  const countdown = secondsLeft > 0 ? html`In about <b>${secondsLeft} s</b>` : "Any moment now";
+  const detail = html`Your heartbeats have stopped. ${countdown} your session expires, and your znode
+    <b>${formatPhoneZnode(phone)}</b> is deleted. ${successor ? html`Then <b>${successor}</b> is notified.` : nothing}`;
+  return [
+    renderMessage("You are silent", detail),
+    renderJoin(view, "Wake up", "Do it in time to keep your session and position"),
+  ];
+}
+
+/** Renders the screen of a student's phone whose znode in the class's election has been deleted. */
+function renderDeparted(view: PhoneView, classroom: Classroom, phone: Phone): unknown {
+  // The class records whose watches fired only for the phone that departed last.
+  const notified = classroom.last?.name === view.name ? (classroom.last.notified ?? []) : [];
+  const notification = notified.length
+    ? html` Only <b>${notified.join(", ")}</b> ${notified.length > 1 ? "were" : "was"} notified.`
+    : nothing;
+  const znode = html`<b>${formatPhoneZnode(phone)}</b>`;
+  const rejoin = renderJoin(view, "Rejoin", "With a new znode, at the end of the line");
+  switch (phone.reason) {
+    case "left": {
+      const detail = html`You closed your session, so ZooKeeper deleted your znode ${znode} immediately.`;
+      return [renderMessage("You left", [detail, notification]), rejoin];
+    }
+    case "crashed": {
+      const timeoutSeconds = (classroom.timeout ?? 0) / 1000;
+      const detail = html`ZooKeeper received no heartbeat for ${timeoutSeconds} s, so it deleted your znode ${znode}.`;
+      return [renderMessage("Your session expired", [detail, notification]), rejoin];
+    }
+    case "dismissed": {
+      const canRejoin = classroom.admission === "open";
+      return [renderMessage("The class is over", "All sessions were closed."), canRejoin ? rejoin : nothing];
+    }
+    default:
+      // The phone lost its session unintentionally ("asleep" or "lost"), so it rejoins automatically.
+      return renderMessage("You are back", "Your old session has expired. Your phone is opening a new one.");
+  }
+}
+
+/** Renders an open question with a button for each option. `answer` is the chosen option's ID, or "" if none is. */
+function renderPhoneQuestion(question: Question, answer: string, onAnswer: (optionId: string) => void): TemplateResult {
+  const voteCount = countVotes(question);
+  const participantCount = Math.max(question.participant_count ?? 0, voteCount);
+  const buttons = Object.entries(question.options).map(
+    ([optionId, label]) =>
+      html`<button type="button" aria-pressed=${answer === optionId} @click=${() => onAnswer(optionId)}>
+        <i>${optionId}</i><span>${label}</span>
+      </button>`,
+  );
+  return html`<h1 class="phone-question">${getQuestionText(question)}</h1>
+    <div class="phone-options">${buttons}</div>
+    <div class="phone-answered">
+      <progress max=${Math.max(1, participantCount)} value=${voteCount} aria-hidden="true"></progress>
+      ${formatCount(voteCount)} of ${formatCount(participantCount)} have answered.
+      ${answer ? "You can change your answer until voting closes." : nothing}
+    </div>`;
+}
+
+/** Renders whether the student was right, once the correct answer is known. */
+function renderQuestionResult(question: Question | undefined, answer: string): TemplateResult | typeof nothing {
+  if (!question?.correct || question.open) return nothing;
+  const verdict =
+    answer === question.correct
+      ? html`<b>You were right.</b>`
+      : html`${answer ? "Not quite. " : nothing}The answer: <b>${question.options[question.correct]}</b>.`;
+  return html`<p class="phone-result" role="status">${verdict} ${question.explanation}</p>`;
+}
+
+/** Explains to a student why the znode that their phone was watching was deleted. */
+function describeWatchTrigger(classroom: Classroom, phone: Phone): string {
+  const name = phone.fired_by ?? ""; // The phone that owned the deleted znode.
+  // The cause is known only for the phone that departed last.
+  const departure = classroom.last;
+  if (departure?.name !== name) return `${name}'s znode was deleted.`;
+  if (departure.reason === "left") return `${name} left, and its znode was deleted immediately.`;
+  // `silent_since` is set only if the session expired.
+  if (departure.silent_since === undefined) return `${name}'s session ended, and its znode was deleted.`;
+  const duration = formatDuration(departure.at - departure.silent_since);
+  return `${name} was silent for ${duration}. Then its session expired, and its znode was deleted.`;
+}
+
+function renderMessage(heading: string, detail: unknown): TemplateResult {
+  return html`<h1>${heading}</h1>
+    <p class="phone-detail">${detail}</p>`;
+}
+
+function renderJoin(view: PhoneView, label: string, hint = ""): TemplateResult {
+  return html`<div class="phone-actions">${renderButton(view, "join", label, hint)}</div>`;
+}
+
+function renderButton(view: PhoneView, action: PhoneAction, label: string, hint: string): TemplateResult {
+  return html`<button type="button" class="is-${action}" ?disabled=${view.isBusy} @click=${() => view.onAction(action)}>
+    <b>${label}</b>${hint ? html`<span>${hint}</span>` : nothing}
+  </button>`;
 }

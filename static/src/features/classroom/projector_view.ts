@@ -1,22 +1,23 @@
-import "./projector_view.css";
-import "./queue_diagram.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { localUrlWarning, participantUrl, qr } from "../../ui/invite";
+import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
+import { pluralize } from "../../format/numbers";
 import type { Classroom, Part } from "../../live/protocol";
-import type { ViewState } from "../../live/view";
+import type { Command, ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock";
-import { isStepNumber } from "../overview";
+import { icon } from "../../ui/icons";
+import { localUrlWarning, participantUrl, qr } from "../../ui/invite";
+import { isStepNumber } from "../summary";
+import { renderFollowBar } from "./following";
 import { describeLatestEvent } from "./latest_event";
-import { renderSidebar } from "./projector_sidebar";
-import { renderQuestionPanel } from "./question_panel";
-import { hasClassEnded, hasRecentlyDeparted } from "./queue";
+import { renderQuestionPanel } from "./questions";
+import { getQueue, hasClassEnded, hasRecentlyDeparted } from "./queue";
 import { renderQueueDiagram } from "./queue_diagram";
-import { describeRun, getRecentRun } from "./scenario_run";
-import { renderFeaturedTables } from "./scenario_table";
+import { describeRun, getRecentRun, renderFeaturedTables } from "./scenario_run";
+import "./projector_view.css";
 
 /**
  * The classroom page, designed to be legible from the back of a lecture hall. Students scan its QR code to join a
@@ -95,4 +96,77 @@ function renderQrCode(view: ViewState, classroom: Classroom): TemplateResult | t
   const inviteUrl = view.participation.address;
   if (classroom.admission !== "open" || !inviteUrl) return nothing;
   return html`${qr(participantUrl(inviteUrl))} ${classroom.question ? nothing : localUrlWarning(inviteUrl)}`;
+}
+
+/** Renders the classroom page's sidebar: the invitation for students to join by phone, and the lecturer's buttons. */
+function renderSidebar(view: ViewState, classroom: Classroom, qrCode: unknown): TemplateResult {
+  const isLecturer = view.permissions.has("scenario.run");
+  if (hasClassEnded(classroom))
+    return html`<aside class="projector-sidebar">
+      ${isLecturer ? html`<div class="projector-actions">${renderAdmissionButton(view, classroom)}</div>` : nothing}
+    </aside>`;
+
+  const isOpen = classroom.admission === "open";
+  // `participation.phone` is the name under which this device has joined, or "" if it has not.
+  const canJoin = isOpen && !isLecturer && !view.playback && !view.participation.phone;
+  const isPresenting = view.following.isLeading;
+  const phoneCount = pluralize(getQueue(classroom).length, "phone");
+  return html`<aside class="projector-sidebar" aria-label="Join the class">
+    ${qrCode}
+    <div>
+      <h2>${isOpen ? "Join the class" : "Joining is locked"}</h2>
+      <p>
+        ${isOpen ? "Your phone becomes a node." : "No more phones can join."}
+        <span class="nowrap">${phoneCount} in line.</span>
+      </p>
+      ${canJoin ? html`<a class="btn-quiet" href=${clusterUrl("/phone")}>Join on this device</a>` : nothing}
+    </div>
+    ${isPresenting ? nothing : renderFollowBar(view)} ${isLecturer ? renderLecturerButtons(view, classroom) : nothing}
+  </aside>`;
+}
+
+/** The buttons change their labels rather than appear and disappear, so that none of them moves under the pointer. */
+function renderLecturerButtons(view: ViewState, classroom: Classroom): TemplateResult {
+  // A lecturer who "leads" the class is presenting: the students' devices can follow this view.
+  const { isLeading } = view.following;
+  return html`<div class="projector-actions">
+    ${renderButton(view, {
+      label: "Ask a question",
+      command: { type: "open-dialog", name: "question" },
+      disabled: classroom.question?.open === true,
+    })}
+    ${renderButton(view, {
+      label: isLeading ? "Stop presenting" : "Start presenting",
+      command: { type: "lead-class", on: !isLeading },
+      tooltip: "Let students follow this view on their own devices",
+    })}
+    ${renderAdmissionButton(view, classroom)}
+    ${renderButton(view, {
+      label: html`${icon("i-out")}End the class`,
+      command: { type: "classroom-action", act: "end" },
+    })}
+  </div>`;
+}
+
+function renderAdmissionButton(view: ViewState, { admission }: Classroom): TemplateResult {
+  const isOpen = admission === "open";
+  return renderButton(view, {
+    label: isOpen ? "Lock joining" : "Allow joining",
+    command: { type: "classroom-action", act: isOpen ? "close" : "open" },
+  });
+}
+
+function renderButton(
+  view: ViewState,
+  options: { label: unknown; command: Command; disabled?: boolean; tooltip?: string },
+): TemplateResult {
+  return html`<button
+    type="button"
+    class="btn-quiet"
+    data-tooltip=${options.tooltip ?? nothing}
+    ?disabled=${options.disabled || view.connection.stale}
+    @click=${() => view.dispatch(options.command)}
+  >
+    ${options.label}
+  </button>`;
 }

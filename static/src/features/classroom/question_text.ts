@@ -7,3 +7,7 @@ import type { Question } from "../../live/protocol";
 export function getQuestionText({ introduction, text, open }: Question): string {
   return open && introduction ? `${introduction} ${text}` : text;
 }
+
+export function countVotes({ answers = {} }: Question): number {
+  return Object.values(answers).reduce((sum, count) => sum + count, 0);
+}

@@ -1,15 +1,163 @@
+// Lays out the classroom's queue: the students' phones, in the order of their znodes in a leader election.
+// Draws a student's phone in the top row of the classroom's election queue. Lengths are in SVG units.
+// Draws the watches in the classroom's election queue, a row of circles in which each stands for a student's phone.
+// A watch is an arc from the top of the watcher's circle to the top of a circle on its left. Lengths are in SVG units.
 // Draws the classroom's leader election for the projector. Each student takes part from a phone, and the phones form a
 // queue in the order of their sequence numbers. The front of the queue is featured in the top row, with names and
 // watches. The other phones are dots below that row. Lengths are in SVG units.
-import { html, nothing, svg, type TemplateResult } from "lit";
+import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
+import { classMap } from "lit/directives/class-map.js";
 import { guard } from "lit/directives/guard.js";
 import { repeat } from "lit/directives/repeat.js";
 import { formatCount, formatOrdinal } from "../../format/numbers";
-import type { Classroom } from "../../live/protocol";
-import { type DiagramEntry, FIRST_SLOT_X, getSlotX, renderFeaturedPhone } from "./featured_phone";
-import { getQueue } from "./queue";
-import { fitDotGrid, splitQueue } from "./queue_layout";
-import { renderWatches } from "./queue_watches";
+import type { Classroom, Phone } from "../../live/protocol";
+import { styles } from "../../ui/styles_directive";
+import { formatPhoneZnode, getQueue, hasRecentlyDeparted } from "./queue";
+import "./queue_diagram.css";
+
+const MAX_FEATURED_DEPARTURES = 2;
+const MAX_DOT_SPACING = 56;
+const MIN_DOT_SPACING = 14;
+
+/**
+ * Splits the phones into the `featured` ones at the front of the queue, which are drawn in detail, and the `others`,
+ * which become dots. At most `featuredSlots` phones are featured.
+ *
+ * Both lists are in znode order and include phones that have recently departed.
+ */
+export function splitQueue(
+  classroom: Classroom,
+  now: number,
+  featuredSlots: number,
+): { featured: string[]; others: string[] } {
+  const { phones = {} } = classroom;
+  const bySequenceNumber = (a: string, b: string) => phones[a]!.number - phones[b]!.number;
+  const queue = getQueue(classroom);
+  const departed = Object.keys(phones).filter((name) => hasRecentlyDeparted(phones[name], now));
+  // The front of the queue is its first `featuredSlots` phones. If the queue is shorter, every position counts.
+  const lastAtFront = queue[featuredSlots - 1];
+  const wasAtFront = (name: string) => lastAtFront === undefined || phones[name]!.number < phones[lastAtFront]!.number;
+  const byLatestDeparture = (a: string, b: string) => phones[b]!.since - phones[a]!.since;
+  // Phones that have just departed from the front keep a slot, and the queue fills the remaining slots.
+  const featuredDepartures = departed.filter(wasAtFront).sort(byLatestDeparture).slice(0, MAX_FEATURED_DEPARTURES);
+  const remainingSlots = featuredSlots - featuredDepartures.length;
+  const featured = [...featuredDepartures, ...queue.slice(0, remainingSlots)];
+  const others = [...queue, ...departed].filter((name) => !featured.includes(name));
+  return { featured: featured.sort(bySequenceNumber), others: others.sort(bySequenceNumber) };
+}
+
+/** Returns the widest grid spacing with which all dots fit into the area. If none does, uses `MIN_DOT_SPACING`. */
+export function fitDotGrid(dotCount: number, width: number, height: number): { columns: number; spacing: number } {
+  for (let spacing = MAX_DOT_SPACING; spacing > MIN_DOT_SPACING; spacing--) {
+    const columns = Math.floor(width / spacing);
+    const rows = Math.floor(height / spacing);
+    if (columns * rows >= dotCount) return { columns, spacing };
+  }
+  return { columns: Math.floor(width / MIN_DOT_SPACING), spacing: MIN_DOT_SPACING };
+}
+
+const SLOT_SPACING = 145;
+const FIRST_SLOT_X = 60;
+const CIRCLE_RADIUS = 36;
+const CIRCLE_Y = 116;
+
+interface DiagramEntry {
+  name: string;
+  /** Its state is "gone" once its znode has been deleted. */
+  phone: Phone;
+  /** The position in the queue, starting at 1. Undefined for departed phones and during an open quiz question. */
+  position: number | undefined;
+  /** The number of the step in the diagram's caption that mentions this phone. */
+  step: number | undefined;
+  /** Whether this is the viewer's phone. */
+  isOwn: boolean;
+  isLeader: boolean;
+}
+
+/** Returns the center of a slot, which is a position in the top row. The leftmost slot is 0. */
+function getSlotX(slot: number): number {
+  return FIRST_SLOT_X + slot * SLOT_SPACING;
+}
+
+/** Draws a phone as a circle, or as a tombstone once it is gone. Its parts are placed relative to its center. */
+function renderFeaturedPhone(entry: DiagramEntry, slot: number): SVGTemplateResult {
+  const { name, phone, step, isOwn, isLeader } = entry;
+  const hasDeparted = phone.state === "gone";
+  const classes = classMap({
+    "is-gone": hasDeparted,
+    "is-unresponsive": phone.state === "unresponsive",
+    // The state "in" means that the phone has a znode and a live session.
+    "is-leader": isLeader && phone.state === "in",
+    "is-own": isOwn,
+  });
+  const transform = `translate(${getSlotX(slot)}px, ${CIRCLE_Y}px)`;
+  // The step number goes at the top right of a tombstone, and at the bottom right of a circle.
+  const stepTransform = hasDeparted ? "translate(30 -32)" : "translate(32 30)";
+  return svg`<g class="queued-phone ${classes}" style=${styles({ transform })}>
+    ${hasDeparted ? renderTombstone() : renderCircle(entry)}
+    <text class="name" y="64">${name}${isOwn ? " (you)" : nothing}</text>
+    <text class="znode" y="87">${phone.state === "unresponsive" ? "unresponsive" : formatPhoneZnode(phone)}</text>
+    ${step ? renderStepMarker(step, stepTransform) : nothing}
+  </g>`;
+}
+
+function renderTombstone(): SVGTemplateResult {
+  return svg`<path class="disc" d="M-31 36V-7a31 31 0 0 1 62 0V36Z"></path>
+    <path class="ground-line" d="M-42 36h84"></path>`;
+}
+
+function renderCircle({ position, isLeader }: DiagramEntry): SVGTemplateResult {
+  const crown = svg`<circle class="halo" r="41"></circle>
+    <use class="crown" href="#i-crown" x="-26" y="-77" width="52" height="34"></use>`;
+  return svg`${isLeader ? crown : nothing}
+    <circle class="disc" r=${CIRCLE_RADIUS}></circle>
+    <text class="queue-position" y="11">${position ? formatOrdinal(position) : nothing}</text>`;
+}
+
+function renderStepMarker(step: number, transform: string): SVGTemplateResult {
+  return svg`<g class="queue-step" transform=${transform}><circle r="13"></circle><text y="6">${step}</text></g>`;
+}
+
+const START_Y = CIRCLE_Y - 44;
+/** The height of an arc between neighbors. Each skipped slot raises it, but not beyond the top of the diagram. */
+const PEAK_Y = CIRCLE_Y - 84;
+const RISE_PER_SKIPPED_SLOT = 12;
+const MIN_PEAK_Y = 4;
+
+/** An arc starts left of a circle's center and ends right of it, so that two arcs at the same circle do not touch. */
+const START_OFFSET_X = -12;
+const END_OFFSET = { x: 14, y: 0 };
+/** The leader has a crown above its circle, so an arc ends further to the right and lower. */
+const END_OFFSET_BESIDE_CROWN = { x: 42, y: 14 };
+
+/** Draws the current watch of the phone at index `slot`, and the watch that fired when its predecessor departed. */
+function renderWatches(row: readonly DiagramEntry[], slot: number): SVGTemplateResult[] {
+  const { watches: watchedName, fired_by: departedName, state } = row[slot]!.phone;
+  const arcs = [];
+  // A phone is "gone" once its znode has been deleted.
+  const departedSlot = row.findIndex(({ name, phone }) => name === departedName && phone.state === "gone");
+  if (departedSlot >= 0 && departedSlot < slot) arcs.push(renderArc(slot, departedSlot, { hasFired: true }));
+  if (state === "gone") return arcs;
+  const watchedSlot = row.findIndex(({ name }) => name === watchedName);
+  if (watchedSlot >= 0) arcs.push(renderArc(slot, watchedSlot, { endsAtLeader: row[watchedSlot]!.isLeader }));
+  return arcs;
+}
+
+/** Draws an arc with an arrowhead or, if the watch has fired, with a label instead. */
+function renderArc(fromSlot: number, toSlot: number, { hasFired = false, endsAtLeader = false }): SVGTemplateResult {
+  const endOffset = endsAtLeader ? END_OFFSET_BESIDE_CROWN : END_OFFSET;
+  const startX = getSlotX(fromSlot) + START_OFFSET_X;
+  const endX = getSlotX(toSlot) + endOffset.x;
+  const endY = START_Y + endOffset.y;
+  const skippedSlots = fromSlot - toSlot - 1;
+  const peakY = Math.max(MIN_PEAK_Y, PEAK_Y - RISE_PER_SKIPPED_SLOT * skippedSlots);
+  // A Bézier curve with both control points at `peakY`. It stops short of the end, to leave room for the arrowhead.
+  const curve = `M${startX} ${START_Y}C${startX - 8} ${peakY} ${endX + 8} ${peakY} ${endX + 1} ${endY - 8}`;
+  const labelOrArrowhead = hasFired
+    ? svg`<text class="fired" x=${(startX + endX) / 2} y=${peakY + 2}>fired</text>`
+    : svg`<path class="tip" d="M${endX} ${endY}l-6 -13l12 1z"></path>`;
+  return svg`<path class="watch ${hasFired ? "fired" : ""}" d=${curve}></path>${labelOrArrowhead}`;
+}
 
 // The grid of dots is shorter while a quiz question shares the screen.
 const WIDE_LAYOUT = { maxWidth: 1130, featuredSlots: 8, gridHeight: 300, gridHeightWithQuestion: 190 };

@@ -1,6 +1,10 @@
 // A scenario is a scripted experiment in the demo lab, and a run is one execution of a scenario.
-import type { ScenarioRun, Scenarios } from "../../live/protocol";
+// A scenario is a scripted experiment in the lab. It can report its measurements as tables.
+import { html, type TemplateResult } from "lit";
+import { escapeInvisible } from "../../format/names";
+import type { ScenarioRun, Scenarios, Table } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
+import "./scenario_run.css";
 
 /** How long pages other than the lab page keep showing a run after it has ended. */
 export const RECENT_RUN_MS = 12_000;
@@ -33,4 +37,46 @@ export function getRecentRun(view: ViewState): ScenarioRun | null {
 export function describeRun(run: ScenarioRun): string {
   const step = run.steps?.at(-1);
   return step && (run.state === "running" || run.state === "resetting") ? step.description : (run.message ?? "");
+}
+
+/** Matches cells without a result, such as "–" or "(cannot be set)". */
+const EMPTY_CELL_PATTERN = /^[–(]/;
+
+/** Renders a table of results that a scenario has measured. */
+export function renderScenarioTable(table: Table): TemplateResult {
+  const title = escapeInvisible(table.title);
+  return html`<div class="scenario-table" tabindex="0" role="region" aria-label=${title}>
+    <table>
+      <caption>
+        ${title}
+      </caption>
+      <thead>
+        <tr>
+          ${table.columns.map((column) => html`<th scope="col">${escapeInvisible(column)}</th>`)}
+        </tr>
+      </thead>
+      <tbody>
+        ${table.rows.map(
+          (row) =>
+            html`<tr>
+              ${row.map(renderCell)}
+            </tr>`,
+        )}
+      </tbody>
+    </table>
+  </div>`;
+}
+
+/**
+ * Renders the featured tables of the current scenario, or returns null if there are none. A table is featured if its
+ * `shown` flag is set, and then takes the place of the diagram.
+ */
+export function renderFeaturedTables(view: ViewState): TemplateResult | null {
+  const tables = getRecentRun(view)?.tables?.filter((table) => table.shown) ?? [];
+  return tables.length ? html`<div class="featured-tables">${tables.map(renderScenarioTable)}</div>` : null;
+}
+
+function renderCell(cell: string, columnIndex: number): TemplateResult {
+  if (columnIndex === 0) return html`<th scope="row">${escapeInvisible(cell)}</th>`;
+  return html`<td class=${EMPTY_CELL_PATTERN.test(cell) ? "none" : ""}>${escapeInvisible(cell)}</td>`;
 }

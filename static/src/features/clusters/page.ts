@@ -13,7 +13,7 @@ import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { PROBLEM_PARAM, renderStatusLabel } from "../health";
-import { describeQuorum } from "../production_overview";
+import { describeQuorum } from "../overview";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 

@@ -1,8 +1,38 @@
 // A canvas cannot use CSS custom properties. The charts therefore render a hidden "probe" element for each color, and
 // read its computed style.
-import { html, type TemplateResult } from "lit";
-import { HUE_COUNT } from "./line_styles";
+import { html, type ReactiveController, type TemplateResult } from "lit";
+import { compareServerIds } from "../../format/servers";
+import type { Component } from "../../ui/component";
+import type { ChartData } from "./chart_data";
 import "./chart_colors.css";
+
+export interface LineStyle {
+  /** The index of a color in chart_colors.css. */
+  hue: number;
+  /** The dash pattern in pixels. It is empty for a solid line. */
+  dash: readonly number[];
+}
+
+export const HUE_COUNT = 5;
+const DASH_PATTERNS = [[], [7, 3], [2, 3], [9, 3, 2, 3], [14, 4]] as const;
+
+/**
+ * Assigns each server a style that is the same in all charts.
+ *
+ * The first five servers differ in both color and dash pattern, so the charts are readable without color. Further
+ * servers reuse the colors with other patterns, which gives 25 distinct styles.
+ */
+export function getLineStyles({ metrics }: ChartData): Map<string, LineStyle> {
+  // A series that describes the whole ensemble has an empty server ID, and gets no style.
+  const serverIds = new Set(metrics.flatMap(({ series }) => series.map(({ serverId }) => serverId)).filter(Boolean));
+  return new Map([...serverIds].sort(compareServerIds).map((serverId, index) => [serverId, getLineStyle(index)]));
+}
+
+function getLineStyle(index: number): LineStyle {
+  // Each time the colors repeat, the dash patterns shift by one.
+  const cycle = Math.floor(index / HUE_COUNT);
+  return { hue: index % HUE_COUNT, dash: DASH_PATTERNS[(index + cycle) % DASH_PATTERNS.length]! };
+}
 
 /** The indexes of the hues that distinguish the lines of a chart. */
 const HUES = Array.from({ length: HUE_COUNT }, (_, hue) => hue);
@@ -25,7 +55,35 @@ export function renderColorProbes(): TemplateResult[] {
 }
 
 /** Returns the current colors of the probes in `container`. */
-export function readChartColors(container: Element): ChartColors {
+function readChartColors(container: Element): ChartColors {
   const probes = [...container.querySelectorAll<HTMLElement>(".chart-color")];
   return Object.fromEntries(probes.map((probe) => [probe.dataset["color"], getComputedStyle(probe).color]));
+}
+
+/**
+ * Provides the theme's chart colors, and updates them when the theme changes. The colors are read from the hidden
+ * elements of `renderColorProbes()`, which the host must include in its template.
+ */
+export class ChartColorsController implements ReactiveController {
+  /** Null until the host has rendered. */
+  value: ChartColors | null = null;
+  private readonly themeObserver = new MutationObserver(() => this.read());
+
+  constructor(private readonly host: Component) {
+    host.addController(this);
+  }
+
+  hostConnected(): void {
+    this.themeObserver.observe(document.documentElement, { attributeFilter: ["data-theme"] });
+    void this.host.updateComplete.then(() => this.read());
+  }
+
+  hostDisconnected(): void {
+    this.themeObserver.disconnect();
+  }
+
+  private read(): void {
+    this.value = readChartColors(this.host);
+    this.host.requestUpdate();
+  }
 }

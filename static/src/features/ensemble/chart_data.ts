@@ -1,6 +1,8 @@
+// Statistics of a time series, which has a minimum, a mean and a maximum for each bucket (interval) of time.
 import type { IncidentReport } from "../../api/endpoints";
+import { formatBytes, formatCount } from "../../format/numbers";
+import { compareServerIds } from "../../format/servers";
 import type { Charts } from "../../live/protocol";
-import { compareServerIds } from "./server_id";
 
 export type MetricKind = NonNullable<Charts["lines"]>[number]["kind"];
 
@@ -134,4 +136,49 @@ export function findGaps(hasData: readonly boolean[]): { start: number; end: num
     else gaps.push({ start: index, end: index + 1 });
   }
   return gaps;
+}
+
+interface SeriesSummary {
+  min: number;
+  mean: number;
+  max: number;
+  /** Null if the series has no recent value. */
+  current: number | null;
+}
+
+/** A value is current if it is within this many buckets of the end. The very last buckets may not have arrived yet. */
+export const RECENT_BUCKET_COUNT = 3;
+
+/** Returns the minimum, mean, maximum and current value of a series, or null if it has no values. */
+export function summarizeSeries(series: TimeSeries): SeriesSummary | null {
+  const means = withoutNulls(series.mean);
+  if (!means.length) return null;
+  return {
+    min: Math.min(...withoutNulls(series.min)),
+    mean: means.reduce((sum, value) => sum + value, 0) / means.length,
+    max: Math.max(...withoutNulls(series.max)),
+    current: getCurrentValue(series),
+  };
+}
+
+export function getCurrentValue(series: TimeSeries): number | null {
+  return withoutNulls(series.mean.slice(-RECENT_BUCKET_COUNT)).at(-1) ?? null;
+}
+
+function withoutNulls(values: readonly (number | null)[]): number[] {
+  return values.filter((value) => value !== null);
+}
+
+/** Formats a value with few digits: "0.42", "12.5", "1,203". */
+export function formatMetricValue(value: number | null | undefined): string {
+  if (value === null || value === undefined) return "–";
+  if (Number.isInteger(value) || Math.abs(value) >= 100) return formatCount(Math.round(value));
+  const significantDigits = Math.abs(value) >= 10 ? 3 : 2;
+  // The conversion to a number removes trailing zeros.
+  return String(Number(value.toPrecision(significantDigits)));
+}
+
+export function getValueFormatter(kind: MetricKind): typeof formatMetricValue {
+  if (kind !== "data_size") return formatMetricValue;
+  return (value) => (typeof value === "number" ? formatBytes(Math.round(value)) : formatMetricValue(value));
 }

@@ -1,10 +1,10 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
+import { compareServerIds, isNumericServerId } from "../../format/servers";
 import { formatPointInTime } from "../../format/times";
 import type { ServerConfiguration, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { renderMissingSource } from "./missing_metrics";
-import { compareServerIds, isNumericServerId } from "./server_id";
 import "./configuration_table.css";
 
 type Configurations = NonNullable<Servers["configurations"]>;

@@ -1,11 +1,8 @@
-export { renderColorProbes } from "./chart_colors";
-export { ChartColorsController } from "./chart_colors_controller";
+export { ChartColorsController, renderColorProbes } from "./chart_colors";
 export { type ChartData, type MetricKind, parseChartData } from "./chart_data";
-export { ReconfigButton } from "./reconfig_button";
-export { ReconfigDialog } from "./reconfig_dialog";
+export { ReconfigButton, ReconfigDialog } from "./reconfig_dialog";
 export { SERVER_COLUMNS } from "./server_columns";
 export { renderServerPane, ServerPane } from "./server_pane";
-export { getServerState, isServing } from "./server_state";
 export type { TimeSeriesChart } from "./time_series_chart";
 
 /** Defines `<zs-servers-page>`. Its code is loaded on demand, because the overview does not need it. */

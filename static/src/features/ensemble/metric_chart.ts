@@ -6,14 +6,18 @@ import { customElement, property, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { ref } from "lit/directives/ref.js";
 import { escapeInvisible } from "../../format/names";
+import { isNumericServerId } from "../../format/servers";
 import { Component } from "../../ui/component";
-import type { ChartColors } from "./chart_colors";
-import type { ChartData, ChartMetric, MetricKind, TimeSeries } from "./chart_data";
-import { getValueFormatter } from "./metric_format";
-import { getCurrentValue, summarizeSeries } from "./series_summary";
-import { getLineStyles, type LineStyle } from "./line_styles";
-import { METRIC_LABELS } from "./metric_labels";
-import { isNumericServerId } from "./server_id";
+import { type ChartColors, getLineStyles, type LineStyle } from "./chart_colors";
+import {
+  type ChartData,
+  type ChartMetric,
+  getCurrentValue,
+  getValueFormatter,
+  type MetricKind,
+  summarizeSeries,
+  type TimeSeries,
+} from "./chart_data";
 import type { TimeSeriesChart } from "./time_series_chart";
 
 const MIN_CHART_WIDTH_PX = 80;
@@ -131,4 +135,94 @@ function describeMetric(metric: ChartMetric): string {
     return `${subject} ${current}, from ${formatValue(summary.min)} to ${formatValue(summary.max)}`;
   });
   return `${title}${unit ? `, ${unit}` : ""}: ${descriptions.join("; ")}.`;
+}
+
+const METRIC_LABELS: Record<MetricKind, { title: string; unit: string; description: string }> = {
+  rate: { title: "Changes", unit: "per second", description: "Znode changes per second." },
+  latency: {
+    title: "Latency",
+    unit: "ms, 5 s average",
+    description: "Average request latency over the last 5 seconds, from mntr or the AdminServer.",
+  },
+  average: {
+    title: "Latency",
+    unit: "ms, average since the last role change",
+    description:
+      "Average latency since the server became leader, follower or observer, from srvr. Short spikes barely show. " +
+      "The 5-second average requires the readlatency and updatelatency metrics from mntr or the AdminServer.",
+  },
+  lag: { title: "Lag", unit: "transactions", description: "How far each server is behind the leader." },
+  connections: {
+    title: "Connections",
+    unit: "",
+    description:
+      "Client connections per server. Without cons or the AdminServer, this can include other monitoring tools.",
+  },
+  outstanding: {
+    title: "Outstanding",
+    unit: "requests",
+    description: "Requests that each server has received but not yet processed.",
+  },
+  session_count: { title: "Sessions", unit: "", description: "Open sessions. Requires cons or the AdminServer." },
+  sessions: {
+    title: "Session churn",
+    unit: "sessions ended per minute",
+    description: "Sessions that were closed or expired in the preceding minute. Local sessions are estimated.",
+  },
+  fsync: {
+    title: "Fsync time",
+    unit: "ms, 5 s average",
+    description: "Average time to flush the transaction log to disk. There is no value while nothing is written.",
+  },
+  request_rate: {
+    title: "Requests",
+    unit: "per second",
+    description: "Reads, writes and pings from the clients of each server.",
+  },
+  connection_rate: {
+    title: "New connections",
+    unit: "per second",
+    description: "Requests to open or resume a session. Four-letter commands are not counted.",
+  },
+  watches: { title: "Watches", unit: "", description: "Watches set by the clients of each server." },
+  znodes: { title: "Znodes", unit: "", description: "The number of znodes on each server, ignoring any chroot." },
+  data_size: { title: "Data size", unit: "", description: "Approximate size of all paths and data." },
+};
+
+const COLUMNS = ["Metric", "Server", "Last", "Min", "Mean", "Max"];
+
+/** Renders a table that summarizes each series, as an accessible alternative to the charts. */
+export function renderMetricTable(data: ChartData, rangeDescription: string): TemplateResult {
+  return html`<details class="charts-table">
+    <summary>Show as table</summary>
+    <table>
+      <caption class="visually-hidden">
+        Metrics for ${rangeDescription}
+      </caption>
+      <thead>
+        <tr>
+          ${COLUMNS.map((label) => html`<th scope="col">${label}</th>`)}
+        </tr>
+      </thead>
+      ${data.metrics.map(renderRowGroup)}
+    </table>
+  </details>`;
+}
+
+/** Renders one row for each series of a metric. A series without a server ID describes the whole ensemble. */
+function renderRowGroup(metric: ChartMetric): TemplateResult {
+  const { title, unit } = METRIC_LABELS[metric.kind];
+  const groupHeader = html`<th scope="rowgroup" rowspan=${metric.series.length}>${title} <small>${unit}</small></th>`;
+  const rows = metric.series.map((series, index) => {
+    const summary = summarizeSeries(series);
+    const values = [summary?.current, summary?.min, summary?.mean, summary?.max];
+    return html`<tr>
+      ${index === 0 ? groupHeader : nothing}
+      <th scope="row">${escapeInvisible(series.serverId) || "all"}</th>
+      ${values.map((value) => html`<td>${getValueFormatter(metric.kind)(value)}</td>`)}
+    </tr>`;
+  });
+  return html`<tbody>
+    ${rows}
+  </tbody>`;
 }

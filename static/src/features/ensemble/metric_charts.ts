@@ -1,5 +1,6 @@
 // The "Charts" section of the Servers page. Its data comes from the `charts` topic, a value that the server keeps up to
 // date. The data is divided into time buckets that are `step` milliseconds long.
+// The notes below the charts of the Servers page.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
@@ -11,14 +12,18 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
-import { renderColorProbes } from "./chart_colors";
-import { ChartColorsController } from "./chart_colors_controller";
-import { type ChartData, type ChartMetric, type MetricPeriod, parseChartData, parsePeriod } from "./chart_data";
-import { isEmptyRequestQueue, renderEmptyQueueNote, renderMissingChartNotes, renderStorageNote } from "./chart_notes";
-import { fitTimeRange } from "./fit_time_range";
-import "./metric_chart";
-import type { MetricChart } from "./metric_chart";
-import { renderMetricTable } from "./metric_table";
+import { ChartColorsController, renderColorProbes } from "./chart_colors";
+import {
+  type ChartData,
+  type ChartMetric,
+  getLastBucket,
+  type MetricKind,
+  type MetricPeriod,
+  parseChartData,
+  parsePeriod,
+} from "./chart_data";
+import { type MetricChart, renderMetricTable } from "./metric_chart";
+import { renderMissingSource } from "./missing_metrics";
 import "./metric_charts.css";
 
 const RANGES = ["10m", "2h", "24h"] as const;
@@ -212,4 +217,55 @@ export class MetricCharts extends AppComponent {
 
 function renderMessage(text: string): TemplateResult {
   return html`<p class="charts-message">${text}</p>`;
+}
+
+/** Explains why charts or lines are missing. `range` is a phrase such as "the last 2 hours". */
+export function renderMissingChartNotes(data: ChartData, details: Servers["details"], range: string): unknown[] {
+  const serverIds = Object.keys(details);
+  const hasKind = (kind: MetricKind): boolean => data.metrics.some((metric) => metric.kind === kind);
+  // Both metrics come from ZooKeeper's `mntr` command. If only the fsync time is missing, there were no fsyncs.
+  const hasNoFsyncs = hasKind("request_rate") && !hasKind("fsync");
+  const notes = [
+    renderMissingSource(serverIds, details, "mntr", "No fsync time, rates, watches or data size"),
+    // If Zooscope is configured to hide some znodes, it withholds the totals that would include them.
+    renderMissingSource(serverIds, details, "hidden", "No watches, znodes or data size"),
+    hasNoFsyncs ? html`No fsyncs were observed in ${range}: nothing was written, or forceSync is off.` : nothing,
+  ];
+  return notes.map((note) => (note === nothing ? nothing : html`<div class="charts-note">${note}</div>`));
+}
+
+/** Returns whether a metric counts outstanding requests and is always zero. A note then replaces its chart. */
+export function isEmptyRequestQueue({ kind, series }: ChartMetric): boolean {
+  return kind === "outstanding" && series.every(({ max }) => !max.some(Boolean));
+}
+
+export function renderEmptyQueueNote(data: ChartData, range: string): unknown {
+  if (!data.metrics.some(isEmptyRequestQueue)) return nothing;
+  return html`<p class="charts-note">No outstanding requests were observed in ${range}.</p>`;
+}
+
+/** Warns if the backend has a problem with storing the chart data, or keeps it only in memory. */
+export function renderStorageNote({ problem, persistent }: Charts): unknown {
+  if (problem) return html`<p class="charts-note" data-tone="problem"><b>${problem.message}</b> ${problem.hint}</p>`;
+  if (persistent) return nothing;
+  return html`<p class="charts-note">Chart data is stored in memory and is lost when Zooscope restarts.</p>`;
+}
+
+/** The shortest time axis. It is 1 minute or 10 minutes, depending on the selected range. */
+const MIN_BUCKET_COUNT = 60;
+
+/**
+ * Shortens the time range to start at the first value, so that the charts of a new installation are not mostly empty.
+ * The range still ends at `now`, so gaps after the first value remain visible.
+ */
+export function fitTimeRange(charts: Charts, now: number): Charts {
+  const { step, length, rows = {} } = charts;
+  const rowKeys = Object.keys(rows);
+  // If there is older data, an empty start is an outage, which must stay visible. Nothing older than 24 hours is
+  // retained, so for that range an outage cannot be ruled out.
+  const mayStartWithOutage = charts.has_older_data || charts.span === "24h";
+  if (mayStartWithOutage || rowKeys.length === 0) return charts;
+  const firstBucket = Math.min(...rowKeys.map(Number).filter(Number.isFinite));
+  const collectedBucketCount = getLastBucket(rowKeys, step, now) - firstBucket + 1;
+  return { ...charts, length: Math.min(length, Math.max(collectedBucketCount, MIN_BUCKET_COUNT) * step) };
 }

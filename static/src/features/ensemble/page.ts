@@ -1,18 +1,17 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { isServing } from "../../format/servers";
+import { overviewHooks } from "../../live/overview";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
-import { overviewHooks } from "../overview";
 import { renderConfiguration } from "./configuration_table";
 import { renderLeaderHistory } from "./leader_history";
 import "./metric_charts";
 import { renderQuorumSummary } from "./quorum_summary";
-import { canReconfigure } from "./reconfig_button";
+import { canReconfigure } from "./reconfig_dialog";
 import { renderRollingRestart, renderRollingRestartButton } from "./rolling_restart";
-import { renderServerCards } from "./server_cards";
-import { isServing } from "./server_state";
-import { renderServerTable } from "./server_table";
+import { renderServerCards, renderServerTable } from "./server_table";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 

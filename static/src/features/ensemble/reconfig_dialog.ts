@@ -1,19 +1,30 @@
+// The part of the reconfiguration dialog that adds a server. The draft holds the dialog's unsaved edits, and every
+// change calls `onEdit` with a new copy of it.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
-import type { Preview, ReconfigRequest } from "../../api/endpoints";
+import type { Preview, ReconfigRequest, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { ErrorInfo, Quorum } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
+import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
-import { FormController, messageDialog, problemNote } from "../../ui/form";
-import { checkbox } from "../../ui/form_fields";
+import { FormController, messageDialog, note, problemNote } from "../../ui/form";
+import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
-import { ReconfigDraft } from "./reconfig_draft";
-import { renderMember } from "./reconfig_member";
-import { renderNewServer } from "./reconfig_new_server";
+import {
+  createNewServer,
+  getFieldError,
+  type MemberChange,
+  type MemberRole,
+  type NewServerField,
+  type NewServerInput,
+  ReconfigDraft,
+  withFieldValue,
+} from "./reconfig_draft";
 import "./reconfig_dialog.css";
 
 const TITLE = "Reconfigure the ensemble";
@@ -172,4 +183,134 @@ function renderQuorum(label: string, quorum: Quorum): TemplateResult {
     <dt>${label}</dt>
     <dd><b>${pluralize(quorum.size, "voter")}</b> ${escapeInvisible(quorum.message)}</dd>
   </div>`;
+}
+
+const CHANGE_LABELS: Record<MemberChange, string> = {
+  remove: "will be removed",
+  observer: "becomes an observer",
+  participant: "becomes a participant",
+};
+
+/** Renders a server in the reconfiguration dialog. Its buttons call `onEdit` with an edited copy of the draft. */
+function renderMember(
+  member: ServerSpec,
+  draft: ReconfigDraft,
+  preview: Preview,
+  onEdit: (draft: ReconfigDraft) => void,
+): TemplateResult {
+  const name = `server ${escapeInvisible(member.id)}`;
+  const change = draft.edits.memberChanges.get(member.id);
+  const isRemoved = change === "remove";
+  const configuredRole = member.role ?? "participant";
+  const changesRole = change === "observer" || change === "participant";
+  const role = changesRole ? change : configuredRole;
+  const otherRole = role === "observer" ? "participant" : "observer";
+  const status = escapeInvisible(preview.member_status[member.id]?.message ?? "");
+  const toggleRole = () => onEdit(draft.withMemberChange(member, otherRole));
+  const toggleRemoval = () => onEdit(draft.withMemberChange(member, isRemoved ? null : "remove"));
+  return html`<li data-change=${change ?? nothing}>
+    <p>
+      <b>${name}</b> ${change ? html`<em>${CHANGE_LABELS[change]}</em>` : html`<span>(${role}) ${status}</span>`}
+      <small class="mono">${renderAddresses(member)}</small>
+    </p>
+    <button type="button" class="btn-line" ?disabled=${isRemoved} @click=${toggleRole}>
+      Make ${otherRole}<span class="visually-hidden"> ${name}</span>
+    </button>
+    <button type="button" class="btn-line" aria-pressed=${isRemoved} @click=${toggleRemoval}>
+      ${isRemoved ? "Keep" : "Remove"}<span class="visually-hidden"> ${name}</span>
+    </button>
+  </li>`;
+}
+
+/** Renders "host:quorumPort:electionPort" as in zoo.cfg, followed by the client address if there is one. */
+function renderAddresses({
+  host,
+  quorum: quorumPort,
+  election: electionPort,
+  client: clientPort,
+  client_host: clientHost,
+}: ServerSpec): TemplateResult {
+  const peerAddress = html`<span>${escapeInvisible(formatHostPort(host, quorumPort))}:${electionPort}</span>`;
+  // The port is 0 if the server's entry in the configuration has no client address.
+  if (clientPort === 0) return peerAddress;
+  return html`${peerAddress} · <span>${escapeInvisible(formatHostPort(clientHost || host, clientPort))}</span>`;
+}
+
+/** Formats host:port as in a connect string, with brackets around an IPv6 address. */
+function formatHostPort(host: string, port: number): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+const ROLE_CHOICES: Choice<MemberRole>[] = [
+  { value: "participant", label: "Participant", description: "Votes and counts toward the quorum." },
+  { value: "observer", label: "Observer", description: "Serves clients but does not vote." },
+];
+
+/** Renders the fields of the draft's new server, or a button that adds one. */
+function renderNewServer(
+  draft: ReconfigDraft,
+  preview: Preview,
+  onEdit: (draft: ReconfigDraft) => void,
+): TemplateResult {
+  const { newServer } = draft.edits;
+  return newServer ? renderFields(newServer, draft, preview, onEdit) : renderAddButton(draft, onEdit);
+}
+
+function renderAddButton(draft: ReconfigDraft, onEdit: (draft: ReconfigDraft) => void): TemplateResult {
+  const add = () => onEdit(draft.with({ newServer: createNewServer(draft.members) }));
+  return html`<button type="button" class="btn-small reconfig-add" @click=${add}>${icon("i-plus")}Add server</button>`;
+}
+
+function renderFields(
+  server: NewServerInput,
+  draft: ReconfigDraft,
+  preview: Preview,
+  onEdit: (draft: ReconfigDraft) => void,
+): TemplateResult {
+  const update = (newServer: NewServerInput) => onEdit(draft.with({ newServer }));
+  // `force` is the "Add anyway" checkbox for a new server that does not respond. It is reset with the server.
+  const discard = () => onEdit(draft.with({ newServer: null, force: false }));
+  const renderField = (field: NewServerField, label: string, hint: string) =>
+    textField({
+      label,
+      hint,
+      value: server.values[field],
+      error: server.editedFields.has(field) ? getFieldError(server, field) : "",
+      autofocus: field === "host",
+      onInput: (value) => update(withFieldValue(server, field, value)),
+    });
+  // The backend previews only a valid draft. The new server's status has a message such as "is a follower, in sync".
+  const status = draft.isValid ? preview.member_status[server.values.id] : undefined;
+  const statusNote = status
+    ? html`<p class="reconfig-status">
+        ${icon(status.in_sync ? "i-check" : "i-warn")}It ${escapeInvisible(status.message)}.
+      </p>`
+    : note("plain", "Start the new server first. Its configuration must list the current members and itself.");
+  return html`<fieldset class="reconfig-new-server">
+    <legend>New server</legend>
+    <div class="reconfig-fields">
+      ${renderField("host", "Host", "Must be reachable from the other servers.")}
+      ${renderField("id", "Server ID", "The value in myid.")} ${renderField("client", "Client port", "For clients.")}
+      ${renderField("quorum", "Quorum port", "For followers.")}
+      ${renderField("election", "Election port", "For elections.")}
+    </div>
+    ${radioGroup("role", "Role", server.role, ROLE_CHOICES, (role) => update({ ...server, role }))} ${statusNote}
+    <button type="button" class="btn-text" @click=${discard}>Discard new server</button>
+  </fieldset>`;
+}
+
+export function canReconfigure(view: ViewState): boolean {
+  return view.permissions.has("ensemble.reconfig") && !view.readOnly;
+}
+
+/** The button that opens the reconfiguration dialog. It renders nothing if the user cannot reconfigure. */
+@customElement("zs-reconfig-button")
+export class ReconfigButton extends AppComponent {
+  protected override render(): unknown {
+    if (!canReconfigure(this.view)) return nothing;
+    const open = () => this.services.dialogs.open(new ReconfigDialog());
+    return html`<button class="btn-small" ?disabled=${this.view.connection.stale} @click=${open}>
+      ${icon("i-servers")}Reconfigure…
+    </button>`;
+  }
 }

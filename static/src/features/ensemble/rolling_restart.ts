@@ -1,12 +1,12 @@
 import { html, nothing, type TemplateResult } from "lit";
 import type { RollingRestartRequest } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
+import { formatShortServerId } from "../../format/servers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
 import type { RestartedServer, RollingRestart } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { ROLLING_RESTART } from "../overview";
-import { formatShortServerId } from "./server_id";
+import { ROLLING_RESTART } from "../actions";
 import "./rolling_restart.css";
 
 interface RestartRequest {

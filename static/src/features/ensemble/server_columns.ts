@@ -1,7 +1,7 @@
 import { formatBytes, formatCount, formatDecimal, formatZxid } from "../../format/numbers";
+import { getServerState } from "../../format/servers";
 import { formatAge, formatTimeOfDay } from "../../format/times";
 import type { Server, ServerDetail } from "../../live/protocol";
-import { getServerState } from "./server_state";
 
 /** An invisible character that prevents a line break. */
 const WORD_JOINER = "\u2060";

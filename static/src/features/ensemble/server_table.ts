@@ -2,14 +2,24 @@ import { html, nothing, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
-import type { Server, ServerDetail, Servers } from "../../live/protocol";
+import { formatCount, pluralize } from "../../format/numbers";
+import {
+  formatRole,
+  formatRoleDuration,
+  formatServerAddress,
+  formatShortServerId,
+  getServerState,
+  isNumericServerId,
+  isServing,
+  ROLE_LABELS,
+  sortServers,
+} from "../../format/servers";
+import type { Quorum, Server, ServerDetail, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { sortServers } from "../overview";
+import { icon } from "../../ui/icons";
 import { renderMissingMetrics } from "./missing_metrics";
 import { SERVER_COLUMNS, type ServerColumn } from "./server_columns";
-import { formatServerProblem, isServerSelected, renderServerName } from "./server_name";
-import { getServerState } from "./server_state";
+import { renderLastSeen } from "./server_pane";
 import "./server_table.css";
 
 /** Renders a table with the role and metrics of each server, followed by a note about missing metrics. */
@@ -120,4 +130,92 @@ function renderCell(column: ServerColumn, server: Server, detail: ServerDetail, 
     >
     ${secondLine ? html`<span class="metric-detail">${secondLine}</span>` : nothing}
   </td>`;
+}
+
+/** Renders a compact list of the servers, for the top of the page while the charts push the table out of view. */
+export function renderServerCards(view: ViewState): TemplateResult {
+  const cards = repeat(
+    sortServers(view.ensemble?.servers ?? {}),
+    (server) => server.id,
+    (server) => renderCard(view, server),
+  );
+  return html`<ul class="server-cards" aria-label="Servers">
+    ${cards}
+  </ul>`;
+}
+
+function renderCard(view: ViewState, server: Server): TemplateResult {
+  const select = () => view.dispatch({ type: "select", selection: { kind: "server", id: server.id } });
+  const status = formatServerProblem(server, view.now) || renderLag(server);
+  return html`<li
+    class="is-${getServerState(server)}"
+    ?data-selected=${isServerSelected(view, server)}
+    @click=${select}
+  >
+    ${renderServerName(view, server, status)}
+  </li>`;
+}
+
+function renderLag(server: Server): TemplateResult | string {
+  // Lag is measured against the leader.
+  if (getServerState(server) === "leader") return "";
+  if (server.lag === undefined) return "lag unknown";
+  return server.lag > 0 ? html`<b class="server-lag-warning">lag ${formatCount(server.lag)}</b>` : "lag 0";
+}
+
+/**
+ * Renders a button with the server's ID, role and address, and `status` below them. The enclosing table row or card
+ * handles the click, and has the class for the server's state.
+ */
+function renderServerName(
+  view: ViewState,
+  server: Server,
+  status: unknown,
+  { showsVersion = false } = {},
+): TemplateResult {
+  const version = showsVersion && server.version ? ` · ${escapeInvisible(server.version)}` : "";
+  const vote = formatVote(server, view.ensemble?.quorum.unit);
+  const { last_seen: lastSeen } = server;
+  return html`<button class="server-name" aria-pressed=${isServerSelected(view, server)}>
+    ${renderServerIcon(server)}
+    <span class="server-text">
+      <span class="server-title">
+        ${isNumericServerId(server.id) ? html`<span>server ${server.id}</span>` : nothing}
+        <b>${formatRole(server, ROLE_LABELS)}</b>
+        ${vote ? html`<span class="server-vote">${vote}</span>` : nothing}
+      </span>
+      <span class="server-address">${formatServerAddress(server)}${version}</span>
+      ${status ? html`<span class="server-status">${status}</span>` : nothing}
+      ${lastSeen ? html`<span class="server-last-seen">last seen zxid ${renderLastSeen(lastSeen, view.now)}</span>` : nothing}
+    </span>
+  </button>`;
+}
+
+function isServerSelected({ selection }: ViewState, server: Server): boolean {
+  return selection?.kind === "server" && selection.id === server.id;
+}
+
+/** Describes what is wrong with a server and, unless it is serving, for how long. Returns "" for a healthy server. */
+function formatServerProblem(server: Server, now: number): string {
+  const reason = escapeInvisible(server.reason ?? "");
+  return isServing(server) ? reason : [reason, formatRoleDuration(server, now)].filter(Boolean).join(", ");
+}
+
+function renderServerIcon(server: Server): TemplateResult {
+  const state = getServerState(server);
+  return html`<span class="server-icon is-${state}" aria-hidden="true">
+    ${formatShortServerId(server.id)}${state === "leader" ? icon("i-flag") : nothing}
+    ${state === "down" ? icon("i-x") : nothing}
+  </span>`;
+}
+
+/**
+ * Describes the server's vote, such as "no vote" or "weight 2". `unit` is what the quorum counts. For a simple
+ * majority of servers, a voter needs no description, so the result is "".
+ */
+function formatVote(server: Server, unit: Quorum["unit"] = "servers"): string {
+  if (server.voter === false) return "no vote";
+  if (unit === "servers") return "";
+  const weight = `weight ${server.weight ?? 1}`;
+  return unit === "groups" ? `group ${escapeInvisible(server.group ?? "")}, ${weight}` : weight;
 }

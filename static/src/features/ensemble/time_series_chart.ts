@@ -1,15 +1,19 @@
 // Draws a time series chart on a canvas. This module is loaded on demand, to keep uPlot out of the main bundle.
+// The range and the tick labels of a chart's vertical axis.
 import uPlot from "uplot";
-import "uplot/dist/uPlot.min.css";
 import { timeZone } from "../../format/time_zone";
-import { buildAxes, TIME_AXIS_HEIGHT_PX } from "./chart_axes";
-import type { ChartColors } from "./chart_colors";
-import type { ChartData, TimeSeries } from "./chart_data";
-import { drawGapCaptions, hatchGaps } from "./chart_gaps";
-import { drawLimitLine } from "./draw_limit_line";
-import { drawLineLabels, LABEL_WIDTH_PX } from "./draw_line_labels";
-import { HUE_COUNT, type LineStyle } from "./line_styles";
-import { getAxisMax } from "./value_axis";
+import { formatTimeOfDay } from "../../format/times";
+import {
+  drawGapCaptions,
+  drawLimitLine,
+  drawLineLabels,
+  getChartFont,
+  hatchGaps,
+  LABEL_WIDTH_PX,
+} from "./chart_annotations";
+import { type ChartColors, HUE_COUNT, type LineStyle } from "./chart_colors";
+import { type ChartData, formatMetricValue, type TimeSeries } from "./chart_data";
+import "uplot/dist/uPlot.min.css";
 
 const PLOT_HEIGHT_PX = 82;
 const TOP_PADDING_PX = 8;
@@ -162,4 +166,82 @@ export class TimeSeriesChart {
 function findIsolated(values: ArrayLike<number | null | undefined>): number[] {
   const hasValue = Array.from(values, (value) => typeof value === "number");
   return [...hasValue.keys()].filter((index) => hasValue[index] && !hasValue[index - 1] && !hasValue[index + 1]);
+}
+
+export const TIME_AXIS_HEIGHT_PX = 26;
+const TIME_LABEL_GAP_PX = 6;
+const MIN_TIME_TICK_SPACING_PX = 70;
+const VALUE_AXIS_WIDTH_PX = 52;
+const VALUE_LABEL_GAP_PX = 8;
+const MIN_VALUE_TICK_SPACING_PX = 26;
+/** If the data points are at least this far apart, the time axis omits the seconds. */
+const MIN_STEP_MS_WITHOUT_SECONDS = 5_000;
+/** The tick intervals 1, 2, 5, 10, 20, 50 and so on, for counts, which must not have fractional ticks. */
+const INTEGER_STEPS = [...Array(12).keys()].flatMap((power) => [1, 2, 5].map((factor) => factor * 10 ** power));
+/** The tick intervals of the time axis. uPlot's own skip from 1 to 5 minutes, which leaves a short period one label. */
+const TIME_STEPS_SECONDS = [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200, 86_400];
+
+interface AxisState {
+  /** `stepMs` is the time between two data points. */
+  data: { stepMs: number };
+  /** Whether the value axis may have ticks between integers. */
+  isFractional: boolean;
+  colors: ChartColors;
+}
+
+/** Returns uPlot's options for both axes. `getState` is called on every redraw, to pick up new colors and data. */
+export function buildAxes(getState: () => AxisState): uPlot.Axis[] {
+  const { isFractional } = getState();
+  const axisStyle: uPlot.Axis = {
+    // uPlot scales this font to canvas pixels itself.
+    font: getChartFont(1),
+    stroke: () => getState().colors.text,
+    grid: { stroke: () => getState().colors.grid, width: 1 },
+    ticks: { show: false },
+  };
+  const timeAxis: uPlot.Axis = {
+    ...axisStyle,
+    size: TIME_AXIS_HEIGHT_PX,
+    gap: TIME_LABEL_GAP_PX,
+    incrs: TIME_STEPS_SECONDS,
+    space: MIN_TIME_TICK_SPACING_PX,
+    values: (_, ticks) => ticks.map((seconds) => formatTimeTick(seconds, getState().data.stepMs)),
+  };
+  const valueAxis: uPlot.Axis = {
+    ...axisStyle,
+    ...(!isFractional && { incrs: INTEGER_STEPS }),
+    size: VALUE_AXIS_WIDTH_PX,
+    gap: VALUE_LABEL_GAP_PX,
+    space: MIN_VALUE_TICK_SPACING_PX,
+    values: (_, ticks) => ticks.map(formatAxisValue),
+  };
+  return [timeAxis, valueAxis];
+}
+
+function formatTimeTick(seconds: number, stepMs: number): string {
+  const showsSeconds = stepMs < MIN_STEP_MS_WITHOUT_SECONDS && seconds % 60 !== 0;
+  const format = showsSeconds ? "hh:mm:ss" : "hh:mm";
+  return formatTimeOfDay(seconds * 1000).slice(0, format.length);
+}
+
+const AXIS_HEADROOM_FACTOR = 1.05;
+/** An axis ends at one of these multiples of a power of ten. */
+const ROUND_FACTORS = [1, 2, 4, 6, 8, 10, 20];
+
+const COMPACT_FORMAT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+const MIN_COMPACT_VALUE = 10_000;
+
+/** Formats a tick so that it fits the axis: "0.5", "2,000", "1.5M". */
+export function formatAxisValue(value: number): string {
+  // "G" rather than "B" for billions, which would be read as bytes.
+  return value < MIN_COMPACT_VALUE ? formatMetricValue(value) : COMPACT_FORMAT.format(value).replace("B", "G");
+}
+
+/** Returns a round number at least 5% above `dataMax`, so that the axis does not change with every value. */
+export function getAxisMax(dataMax: number | null | undefined): number {
+  if (!dataMax || dataMax <= 0) return 1;
+  const magnitude = 10 ** Math.floor(Math.log10(dataMax));
+  const minAxisMax = dataMax * AXIS_HEADROOM_FACTOR;
+  const factor = ROUND_FACTORS.find((candidate) => candidate * magnitude >= minAxisMax) ?? ROUND_FACTORS.at(-1)!;
+  return factor * magnitude;
 }

@@ -1,1 +1,2 @@
+export { ChangeTable } from "./change_table";
 export { EventFeed, formatInterval, isBurst, renderEvents } from "./event_feed";

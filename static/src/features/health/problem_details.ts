@@ -25,7 +25,7 @@ import type { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
 import { TopicController } from "../../ui/topic_controller";
 import { ChartColorsController, loadTimeSeriesChart, renderColorProbes, type TimeSeriesChart } from "../ensemble";
-import { renderAcceptButton } from "../overview";
+import { renderAcceptButton } from "../actions";
 import { renderSnippet } from "./fragments";
 import { INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
 import "./trend_chart.css";

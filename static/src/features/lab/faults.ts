@@ -3,19 +3,33 @@
 // A fault affects its `subject`, which is a node (a client process) or a server. A link fault affects the packets from
 // `subject` to `to`, and also those in the other direction if `both` is true. `undo` names the action that ends the
 // fault.
+// Lists the active faults of the demo lab, such as a network partition or a paused process. A "node" is one of the
+// lab's client processes.
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { join } from "lit/directives/join.js";
+import { repeat } from "lit/directives/repeat.js";
 import type { ActionMethod } from "../../api/client";
 import type { ActionResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import { formatAge } from "../../format/times";
+import { formatAge, formatTimeAgo } from "../../format/times";
 import type { Fault, Lab } from "../../live/protocol";
-import type { LabAction } from "./action_button";
-import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, stripServerPrefix } from "./endpoints";
+import type { ViewState } from "../../live/view";
+import { AppComponent } from "../../ui/app_component";
+import { ClockController } from "../../ui/clock";
+import { icon } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
+import { HEAL_ALL } from "../actions";
+import { isScenarioActive } from "../classroom";
+import { type LabAction, NO_TARGET, renderActionButton } from "./action_button";
+import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, stripServerPrefix } from "./links";
+import "./faults.css";
 
 /**
  * For each action that undoes a fault: the label of its button, and the verb in countdowns such as "heals in 42 s".
  */
-export const UNDO_LABELS: Record<string, { button: string; verb: string }> = {
+const UNDO_LABELS: Record<string, { button: string; verb: string }> = {
   "link.heal": { button: "Heal", verb: "heals" },
   "node.resume": { button: "Resume", verb: "resumes" },
   "server.resume": { button: "Resume", verb: "resumes" },
@@ -88,7 +102,7 @@ export function describeHealResult(result: ActionResult, lab: Lab | null): [titl
 }
 
 /** Returns a sentence that names the exited nodes, or "" if there are none. */
-export function describeExitedNodes(lab: Lab | null, { canRestart }: { canRestart: boolean }): string {
+function describeExitedNodes(lab: Lab | null, { canRestart }: { canRestart: boolean }): string {
   const names = Object.keys(lab?.ended ?? {});
   if (!names.length) return "";
   const isSingular = names.length === 1;
@@ -101,4 +115,127 @@ export function formatShortList(names: readonly string[]): string {
   if (names.length <= 2) return names.join(" and ");
   const remainder = names.length === 3 ? names[2] : `${names.length - 2} more`;
   return `${names[0]}, ${names[1]} and ${remainder}`;
+}
+
+const TOOLTIP = "Heals all links, resumes all paused processes and starts all servers. Exited nodes are not restarted.";
+
+/** Renders the button that ends every fault that was injected in the lab. It is disabled if there is none. */
+export function renderHealAllButton(view: ViewState): TemplateResult | typeof nothing {
+  if (!view.permissions.has(HEAL_ALL.method)) return nothing;
+  return renderActionButton(
+    view,
+    {
+      method: HEAL_ALL.method,
+      id: NO_TARGET,
+      className: "heal-button",
+      tooltip: TOOLTIP,
+      disabled: !getFaults(view.lab).length,
+    },
+    html`${icon(HEAL_ALL.icon)}${HEAL_ALL.label}`,
+  );
+}
+
+const MAX_LISTED_FAULTS = 2;
+
+/** A banner above the diagram that lists the demo lab's most recent faults, such as network partitions. */
+@customElement("zs-fault-banner")
+export class FaultBanner extends AppComponent {
+  constructor() {
+    super();
+    new ClockController(this);
+  }
+
+  protected override render(): TemplateResult {
+    const { view } = this;
+    const faults = getFaults(view.lab);
+    const items = faults
+      .slice(-MAX_LISTED_FAULTS)
+      .reverse()
+      .map(
+        (fault) => html`<b>${describeFaultBriefly(fault)}</b> <span>${formatFaultCountdown(fault, view.now)}</span>`,
+      );
+    const separator = html`<i aria-hidden="true">·</i>`;
+    const unlistedCount = faults.length - items.length;
+    return html`<div class="fault-banner">
+      ${icon("i-lab")}
+      <p>
+        ${join(items, separator)}
+        ${unlistedCount > 0 ? html`${separator} <span>and ${unlistedCount} more</span>` : nothing}
+      </p>
+      <button class="name plain" @click=${() => view.dispatch({ type: "navigate", page: "lab" })}>All faults</button>
+      ${renderHealAllButton(view)}
+    </div>`;
+  }
+}
+
+/** Renders the banner if there are faults, except during a scripted scenario, which heals its own faults. */
+export function renderFaultBanner(view: ViewState): TemplateResult | typeof nothing {
+  if (!getFaults(view.lab).length || isScenarioActive(view)) return nothing;
+  return html`<zs-fault-banner></zs-fault-banner>`;
+}
+
+const FAULT_ICONS: Record<Fault["kind"], string> = {
+  "link.cut": "i-cut",
+  "link.slow": "i-slow",
+  "node.pause": "i-pause",
+  "server.pause": "i-pause",
+  "server.stop": "i-stop",
+  "server.kill": "i-x",
+  "server.exit": "i-x",
+};
+
+/** Renders the section of the lab page that lists the active faults, each with a countdown and an undo button. */
+export function renderFaultList(view: ViewState): TemplateResult {
+  const faults = getFaults(view.lab);
+  const exitedNodes = describeExitedNodes(view.lab, { canRestart: view.permissions.has("node.start") });
+  const items = repeat(
+    faults,
+    (fault) => fault.id,
+    (fault) => renderFault(view, fault),
+  );
+  return html`<section class="lab-section" aria-label="Active faults">
+    <h2>${faults.length ? pluralize(faults.length, "fault") : "No faults"}</h2>
+    ${
+      faults.length
+        ? html`<ul class="fault-list">
+            ${items}
+          </ul>`
+        : renderEmptyHint(view)
+    }
+    ${exitedNodes ? html`<p class="lab-hint">${exitedNodes}</p>` : nothing}
+  </section>`;
+}
+
+function renderEmptyHint(view: ViewState): TemplateResult | typeof nothing {
+  if (!view.permissions.has("link.cut")) return nothing;
+  return html`<p class="lab-hint">
+    To inject a fault, partition a link below, or select a node or server and pause it. These faults heal automatically.
+  </p>`;
+}
+
+function renderFault(view: ViewState, fault: Fault): TemplateResult {
+  const author = fault.user ? `by ${escapeInvisible(fault.user)}, ` : "";
+  return html`<li>
+    ${icon(FAULT_ICONS[fault.kind])}
+    <p><b>${describeFault(fault)}</b><span>${author}${formatTimeAgo(view.now - fault.since)}</span></p>
+    <div class="fault-countdown">
+      <span>${formatFaultCountdown(fault, view.now) || "no time limit"}</span>
+      ${renderCountdownBar(fault, view.now)}
+    </div>
+    ${renderUndoButton(view, fault)}
+  </li>`;
+}
+
+/** Renders a bar that shrinks until the fault heals at the time `until`. A fault without a time limit has no bar. */
+function renderCountdownBar({ since, until }: Fault, now: number): TemplateResult | typeof nothing {
+  if (until === undefined) return nothing;
+  const fraction = Math.min(1, Math.max(0, (until - now) / Math.max(1, until - since)));
+  return html`<s aria-hidden="true" style=${styles({ "--remaining": `${(fraction * 100).toFixed(1)}%` })}></s>`;
+}
+
+function renderUndoButton(view: ViewState, fault: Fault): TemplateResult | typeof nothing {
+  const action = getUndoAction(fault);
+  if (!view.permissions.has(action.method)) return nothing;
+  const label = UNDO_LABELS[action.method]?.button ?? "Undo";
+  return renderActionButton(view, { ...action, ariaLabel: `${label}: ${describeFault(fault)}` }, label);
 }

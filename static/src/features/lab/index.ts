@@ -1,9 +1,6 @@
 import "./overview_extension";
 
-export { formatEndpoint, formatPeer } from "./endpoints";
-export { renderFaultBanner } from "./fault_banner";
-export { describeHealResult } from "./faults";
+export { formatEndpoint, formatPeer, getPartitionConfirmation, getQuorumWarning, type PartitionRequest } from "./links";
+export { describeHealResult, renderFaultBanner } from "./faults";
 export { renderLabPage } from "./lab_page";
-export { getPartitionConfirmation, getQuorumWarning, type PartitionRequest } from "./partitions";
-export { renderScenarioBar } from "./scenario_bar";
-export { getHeldRun } from "./scenario_controls";
+export { getHeldRun, renderScenarioBar } from "./scenario_bar";

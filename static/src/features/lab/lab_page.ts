@@ -1,22 +1,29 @@
-import "./lab_page.css";
-import "./fault_list.css";
-import "./resource_usage.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { repeat } from "lit/directives/repeat.js";
+import { escapeInvisible } from "../../format/names";
+import { formatBytes, pluralize } from "../../format/numbers";
+import { formatTimeAgo } from "../../format/times";
+import type { Lab } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { Draft } from "../../ui/draft";
 import { ClockController } from "../../ui/clock";
+import { Draft } from "../../ui/draft";
+import { icon } from "../../ui/icons";
+import { styles } from "../../ui/styles_directive";
 import { TopicController } from "../../ui/topic_controller";
+import { ADD_NODE, findAction } from "../actions";
 import { isScenarioActive } from "../classroom";
 import "../tracing";
-import { renderFaultList } from "./fault_list";
-import { renderHealAllButton } from "./heal_all_button";
+import { type LabAction, NO_TARGET, renderActionButton } from "./action_button";
+import { renderFaultList, renderHealAllButton } from "./faults";
 import "./link_panel";
+import { isNode, isServer } from "./links";
 import { renderMembership } from "./membership";
-import { renderProcesses } from "./processes";
-import { renderRunButton } from "./scenario_controls";
+import { renderRunButton } from "./scenario_bar";
 import { renderScenarioList } from "./scenario_list";
 import "./workload_panel";
+import "./lab_page.css";
 
 /** While a scenario runs, the page is rendered more often, because it shows the elapsed time in tenths of a second. */
 const SCENARIO_CLOCK_INTERVAL_MS = 250;
@@ -79,3 +86,138 @@ export class LabPage extends AppComponent {
 }
 
 export const renderLabPage = (): TemplateResult => html`<zs-lab-page></zs-lab-page>`;
+
+const START_NODE = findAction("node.start")!;
+
+const BULK_ADD_COUNT = 10;
+
+/**
+ * Renders the section of the lab page that adds and restarts nodes and shows resource usage. A node is a ZooKeeper
+ * client process that the demo lab runs.
+ */
+function renderProcesses(view: ViewState): TemplateResult {
+  const { lab } = view;
+  const capacity = lab ? `${lab.nodes ?? 0} of at most ${lab.max_nodes ?? 0} nodes are running` : "";
+  return html`<section class="lab-section" aria-label="Processes">
+    <h2>Processes</h2>
+    <div class="lab-toolbar">
+      ${renderAddButton(view, 1)} ${renderAddButton(view, BULK_ADD_COUNT)}<span>${capacity}</span>
+    </div>
+    ${renderExitedNodes(view)} ${renderResourceUsage(lab)}
+  </section>`;
+}
+
+function renderAddButton(view: ViewState, count: number): TemplateResult | typeof nothing {
+  const { method } = ADD_NODE;
+  if (!view.permissions.has(method)) return nothing;
+  const remainingCapacity = (view.lab?.max_nodes ?? 0) - (view.lab?.nodes ?? 0);
+  const disabled = remainingCapacity < count;
+  // The action has no target. The two buttons use different IDs only so that each has its own busy state.
+  const action: LabAction = count === 1 ? { method, id: NO_TARGET } : { method, id: `x${count}`, body: { count } };
+  return renderActionButton(
+    view,
+    { ...action, disabled, tooltip: disabled ? `Only ${remainingCapacity} more can be added` : "" },
+    html`${icon(ADD_NODE.icon)}${count === 1 ? "Add node" : `Add ${count} nodes`}`,
+  );
+}
+
+function renderExitedNodes(view: ViewState): TemplateResult | typeof nothing {
+  const exits = Object.entries(view.lab?.ended ?? {}).sort(([, a], [, b]) => b.at - a.at);
+  if (!exits.length) return nothing;
+  const canStart = view.permissions.has(START_NODE.method);
+  const items = repeat(
+    exits,
+    ([name]) => name,
+    ([name, { at, reason }]) =>
+      html`<li>
+        <p><b>${escapeInvisible(name)}</b> <span>${escapeInvisible(reason)}, ${formatTimeAgo(view.now - at)}</span></p>
+        ${canStart ? renderStartButton(view, name) : nothing}
+      </li>`,
+  );
+  return html`<h3>Exited nodes</h3>
+    ${canStart ? html`<p class="lab-hint">“Heal everything” does not restart them.</p>` : nothing}
+    <ul class="exited-nodes">
+      ${items}
+    </ul>`;
+}
+
+function renderStartButton(view: ViewState, name: string): TemplateResult {
+  // A node can restart only after its session has expired. The page knows that only for the nodes in the diagram. For
+  // other nodes the button stays enabled, and the backend rejects a start that is too early.
+  const node = view.diagram?.nodes[name];
+  const hasSession = node !== undefined && !node.actions?.includes("start");
+  return renderActionButton(
+    view,
+    {
+      method: START_NODE.method,
+      id: name,
+      ariaLabel: `Start ${name}`,
+      tooltip: hasSession ? "Available after its session expires" : "",
+      disabled: hasSession,
+    },
+    html`${icon(START_NODE.icon)}Start`,
+  );
+}
+
+interface ResourceTotals {
+  processCount: number;
+  memoryBytes: number;
+  cpuCores: number;
+}
+
+/** Renders the memory and CPU usage of the demo lab: its servers, its nodes (client processes) and Zooscope itself. */
+function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
+  if (!lab?.machine) return nothing;
+  const { free, total } = lab.machine;
+  const servers = sumUsage(lab, isServer);
+  const nodes = sumUsage(lab, isNode);
+  const rows = [
+    { label: pluralize(servers.processCount, "server"), ...servers },
+    { label: pluralize(nodes.processCount, "node"), ...nodes },
+    { label: "Zooscope", ...sumUsage(lab, (name) => !isServer(name) && !isNode(name)) },
+  ];
+  const usedBytes = rows.reduce((sum, row) => sum + row.memoryBytes, 0);
+  // An empty `<s>` is drawn as a colored block. `data-kind` selects the color, and is the index in `rows` or "free".
+  const renderSegment = (kind: number | "free", bytes: number) =>
+    html`<s data-kind=${kind} style=${styles({ width: `${((bytes / total) * 100).toFixed(2)}%` })}></s>`;
+
+  return html`<div class="memory">
+    <p>Memory: <b>${formatBytes(free)} free</b> of ${formatBytes(total)}; the lab uses ${formatBytes(usedBytes)}.</p>
+    <div class="memory-bar" aria-hidden="true">
+      ${rows.map((row, index) => renderSegment(index, row.memoryBytes))}${renderSegment("free", free)}
+    </div>
+    <table class="memory-table">
+      <thead>
+        <tr>
+          <th scope="col">Process</th>
+          <th scope="col">Memory</th>
+          <th scope="col">Per process</th>
+          <th scope="col">CPU</th>
+        </tr>
+      </thead>
+      <tbody>
+        ${rows.map(renderRow)}
+      </tbody>
+    </table>
+  </div>`;
+}
+
+function sumUsage(lab: Lab, matches: (name: string) => boolean): ResourceTotals {
+  const totals = { processCount: 0, memoryBytes: 0, cpuCores: 0 };
+  for (const [name, process] of Object.entries(lab.processes)) {
+    if (!matches(name)) continue;
+    totals.processCount += 1;
+    totals.memoryBytes += process.memory;
+    totals.cpuCores += process.cpu ?? 0;
+  }
+  return totals;
+}
+
+function renderRow(row: ResourceTotals & { label: string }, index: number): TemplateResult {
+  return html`<tr>
+    <th scope="row"><s data-kind=${index} aria-hidden="true"></s>${row.label}</th>
+    <td>${formatBytes(row.memoryBytes)}</td>
+    <td>${row.processCount > 0 ? formatBytes(row.memoryBytes / row.processCount) : nothing}</td>
+    <td>${(row.cpuCores * 100).toFixed(0)}% of a core</td>
+  </tr>`;
+}

@@ -1,3 +1,4 @@
+// The form fields that set how much a simulated network link is slowed down.
 // The form that injects faults into a simulated network link of the lab. A link connects a node (a client process) or a
 // server to a server. It is "open" if it is healthy, and "cut" if it is partitioned.
 import { html, nothing, type TemplateResult } from "lit";
@@ -8,18 +9,46 @@ import { formatCount } from "../../format/numbers";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
-import { findAction } from "../overview";
+import { findAction } from "../actions";
 import { type LabAction, renderActionButton } from "./action_button";
-import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, getPeers, getServerEndpoints, isNode } from "./endpoints";
-import { getLinkState, LINK_STATE_LABELS } from "./link_state";
-import { getQuorumWarning } from "./partitions";
 import {
-  isFieldValid,
-  SLOWDOWN_FIELDS,
-  type SlowdownField,
-  type SlowdownParameters,
-  toSlowdownParameters,
-} from "./slowdown_fields";
+  ALL_SERVERS,
+  formatEndpoint,
+  formatPeer,
+  getLinkId,
+  getLinkState,
+  getPeers,
+  getQuorumWarning,
+  getServerEndpoints,
+  isNode,
+  LINK_STATE_LABELS,
+} from "./links";
+
+/** The parameters of the `link.slow` action. */
+const SLOWDOWN_FIELDS = [
+  { name: "latency", label: "Latency", unit: "ms", max: 60_000 },
+  { name: "jitter", label: "Jitter", unit: "ms", max: 60_000 },
+  { name: "rate", label: "Bandwidth", unit: "kB/s", max: 1_000_000 },
+  { name: "loss", label: "Packet loss", unit: "%", max: 90 },
+] as const;
+
+type SlowdownField = (typeof SLOWDOWN_FIELDS)[number];
+
+/** The text that the user has typed into each field. */
+type SlowdownInputs = Record<SlowdownField["name"], string>;
+
+type SlowdownParameters = Partial<Record<SlowdownField["name"], number>>;
+
+function isFieldValid({ name, max }: SlowdownField, inputs: SlowdownInputs): boolean {
+  const input = inputs[name];
+  return input.trim() !== "" && Number(input) >= 0 && Number(input) <= max;
+}
+
+/** Converts valid inputs to numbers, and omits those that are zero. */
+function toSlowdownParameters(inputs: SlowdownInputs): SlowdownParameters {
+  const entries = SLOWDOWN_FIELDS.map(({ name }) => [name, Number(inputs[name])] as const);
+  return Object.fromEntries(entries.filter(([, value]) => value > 0));
+}
 
 /** Each end is a node ("node-3"), a server ("server-2") or `ALL_SERVERS`. */
 export interface SelectedLink {

@@ -6,10 +6,18 @@ import type { Node } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { QueryParam } from "../../ui/query_param";
-import { ALL_SERVERS, formatEndpoint, getLinkId, getServerEndpoints, stripServerPrefix } from "./endpoints";
-import type { SelectedLink } from "./link_form";
 import "./link_form";
-import { getLinkState, LINK_STATE_LABELS, type LinkState } from "./link_state";
+import type { SelectedLink } from "./link_form";
+import {
+  ALL_SERVERS,
+  formatEndpoint,
+  getLinkId,
+  getLinkState,
+  getServerEndpoints,
+  LINK_STATE_LABELS,
+  type LinkState,
+  stripServerPrefix,
+} from "./links";
 import "./link_panel.css";
 
 const MAX_NODE_NAME_LENGTH = 12;

@@ -1,11 +1,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
+import { describeVoters, getVoters } from "../../format/quorum";
+import { ROLE_LABELS } from "../../format/servers";
 import type { Ensemble, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
+import { ADD_SERVER, getRemovalBlocker } from "../actions";
 import { isQuestionOpen } from "../classroom";
 import "../ensemble";
-import { ADD_SERVER, describeVoters, getRemovalBlocker, getVoters, ROLE_LABELS } from "../overview";
 import { isActionRunning, NO_TARGET, renderActionButton } from "./action_button";
 import "./membership.css";
 

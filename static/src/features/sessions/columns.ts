@@ -1,19 +1,48 @@
-import { html } from "lit";
+// Renders the cells of the sessions table that are too long to be written inline in `columns.ts`.
+//
+// A group is an election, a lock or a registry, and a role is a session's part in a group. `ended` is null while a
+// session is alive.
+import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, formatDecimal } from "../../format/numbers";
-import type { Session, Status } from "../../live/protocol";
+import { parseSequentialName } from "../../format/sequential_names";
+import { formatCountdown, formatDuration } from "../../format/times";
+import type { EndedSession, GroupRole, Session, Sessions, Status } from "../../live/protocol";
 import type { SessionOrder } from "../../live/topics";
+import type { ViewState } from "../../live/view";
+import { glyph, icon } from "../../ui/icons";
+import { renderProblemMarker } from "../health";
 import {
-  type CellContext,
-  ephemeralCountCell,
-  expiryCell,
-  nameCell,
-  NO_VALUE,
-  rolesCell,
-  serverCell,
-  timeoutCell,
-} from "./cells";
-import { formatAge } from "./labels";
+  formatAge,
+  formatEndCause,
+  formatServer,
+  renderInspectLink,
+  renderOmittedCount,
+  renderRowToggle,
+} from "./labels";
+import "./columns.css";
+
+export interface SessionRow {
+  session: Session;
+  /** How the session ended, or null while it is open. The row remains for a few seconds after the end. */
+  ended: EndedSession | null;
+}
+
+/**
+ * Returns the rows of the table. A session that has just ended keeps its row, so that the user can see why it ended.
+ */
+export function buildSessionRows(sessions: Sessions, previousRows: readonly SessionRow[]): SessionRow[] {
+  const rows: SessionRow[] = sessions.order.flatMap((id) => {
+    const session = sessions.sessions[id];
+    return session ? [{ session, ended: null }] : [];
+  });
+  // Put each session that has just ended back at its previous position.
+  previousRows.forEach(({ session }, index) => {
+    const ended = sessions.ended?.[session.id];
+    if (ended && !sessions.sessions[session.id]) rows.splice(index, 0, { session, ended });
+  });
+  return rows;
+}
 
 export interface SessionColumn {
   label: string;
@@ -111,4 +140,149 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
 export function getSessionColumns(status: Status | null): SessionColumn[] {
   const isViewingDataFiles = Boolean(status?.data_directory);
   return SESSION_COLUMNS.filter((column) => !isViewingDataFiles || !column.needsServers);
+}
+
+export const NO_VALUE = "—";
+
+/** Everything that a cell can show. */
+export interface CellContext extends SessionRow {
+  view: ViewState;
+  /** Whether the ensemble has a leader. Without one, sessions cannot expire. */
+  hasLeader: boolean;
+  isNew: boolean;
+  isExpanded: boolean;
+  onToggle: () => void;
+}
+
+/** The labels for a session that does not lead its group, by kind of group. The kind "" is an unrecognized group. */
+const ROLE_LABELS: Record<GroupRole["kind"], string> = {
+  "": "ephemeral in",
+  election: "candidate in",
+  lock: "waiting for lock",
+  membership: "member of",
+  registry: "registered in",
+};
+
+function nameCell({ view, session, ended, isNew, isExpanded, onToggle }: CellContext): TemplateResult {
+  const name = session.name ? escapeInvisible(session.name) : `Session ${session.id}`;
+  return html`${renderRowToggle(name, isExpanded, onToggle, ended !== null)}
+    <small class="sessions-id">
+      <span class="mono">${session.name ? session.id : nothing}</span>
+      ${session.own ? html`<em>Zooscope’s own</em>` : nothing} ${isNew ? html`<em>new</em>` : nothing}
+    </small>
+    ${renderProblemMarker(view, "session", session.id)}`;
+}
+
+function expiryCell({ session, ended, view, hasLeader }: CellContext): TemplateResult {
+  if (ended) return html`<span class="sessions-end">${formatEndCause(ended)}</span>`;
+  return renderExpiryCountdown(session, view.now, hasLeader);
+}
+
+function serverCell({ session, view }: CellContext): unknown {
+  const { server: id = "" } = session;
+  const server = view.ensemble?.servers[id]
+    ? renderInspectLink(view, { kind: "server", id }, formatServer(id))
+    : escapeInvisible(id);
+  // `connected` is undefined if the servers do not list their connections.
+  if (session.connected !== false) return server || NO_VALUE;
+  return html`<span class="sessions-disconnected">${icon("i-warn")}disconnected</span>
+    ${server ? html`<small>was on ${server}</small>` : nothing}`;
+}
+
+function timeoutCell({ session }: CellContext): unknown {
+  const { timeout, requested_timeout: requested } = session;
+  const negotiated = timeout ? formatDuration(timeout) : NO_VALUE;
+  if (!requested || requested === timeout) return negotiated;
+  return html`${negotiated}<small>requested ${formatDuration(requested)}</small>`;
+}
+
+function ephemeralCountCell({ session, ended, view }: CellContext): unknown {
+  if (ended || view.status?.state === "connecting" || view.status?.state === "servers-only") return NO_VALUE;
+  return session.ephemeral_count ? formatCount(session.ephemeral_count) : html`<span class="none">none</span>`;
+}
+
+function rolesCell({ session, view }: CellContext): unknown {
+  // `roles` has only the first few roles, and `roleCount` is their total number.
+  const { roles = [], role_count: roleCount = 0 } = session;
+  return [...roles.map((role) => renderRoleLink(view, role)), renderOmittedCount(roleCount - roles.length)];
+}
+
+function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
+  const { path, group, kind, leads, znodes: znodeCount = 1 } = role;
+  const symbol = leads
+    ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`
+    : glyph("ephemeral", { sequential: parseSequentialName(path) !== null });
+  // The count is a suffix in "member of /a (3 znodes)", but part of the label in "3 ephemerals in /a".
+  const isRecognizedGroup = Boolean(kind);
+  const countSuffix = isRecognizedGroup && znodeCount > 1 ? ` (${formatCount(znodeCount)} znodes)` : nothing;
+  const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
+  return html`<button type="button" class="sessions-role" data-tooltip=${escapeInvisible(path)} @click=${select}>
+    ${symbol}<span>${formatRole(role)} <b>${escapeInvisible(group)}</b>${countSuffix}</span>
+  </button>`;
+}
+
+function formatRole({ kind, leads, znodes: znodeCount = 1 }: GroupRole): string {
+  if (leads) return kind === "lock" ? "holds lock" : "leader of";
+  const isRecognizedGroup = Boolean(kind);
+  return !isRecognizedGroup && znodeCount > 1 ? `${formatCount(znodeCount)} ephemerals in` : ROLE_LABELS[kind];
+}
+
+/** A client that sends nothing for this fraction of its timeout considers its own connection lost. */
+const AT_RISK_TIMEOUT_FRACTION = 2 / 3;
+
+/** Renders the time until a session expires: a ring that empties, the seconds, and the source of the value. */
+function renderExpiryCountdown(session: Session, now: number, hasLeader: boolean): TemplateResult {
+  const remaining = getRemainingTime(session, now);
+  if (!remaining) {
+    // Only the ensemble's leader expires sessions, so the countdown is suspended while there is no leader.
+    return html`<span class="sessions-countdown">
+      ${renderRing(null)}<span><b>—</b><small>${hasLeader ? "unknown" : "suspended"}</small></span>
+    </span>`;
+  }
+  // `expiry` is the source of the expiry time. "server" means the ensemble's leader.
+  const isExact = session.expiry === "server";
+  const source = isExact
+    ? "as reported by the leader. The leader rounds up to the next tick, so this can exceed the timeout"
+    : "estimated from its last heartbeat";
+  const countdown = formatCountdown(remaining.ms);
+  return html`<span
+    class="sessions-countdown"
+    data-at-risk=${isAtRisk(session, now)}
+    data-exact=${isExact}
+    data-tooltip="Expires in ${countdown} without a heartbeat, ${source}."
+  >
+    ${renderRing(remaining.fraction)}
+    <span><b>${remaining.ms > 0 ? countdown : "due"}</b><small>${isExact ? "from leader" : "estimated"}</small></span>
+  </span>`;
+}
+
+/** Returns the time until expiry, also as a fraction of the timeout, or null if it is unknown. */
+export function getRemainingTime(session: Session, now: number): { ms: number; fraction: number } | null {
+  if (session.expires_at === undefined) return null;
+  const ms = Math.max(0, session.expires_at - now);
+  if (ms === 0) return { ms, fraction: 0 };
+  // If the timeout is unknown, the fraction is 1.
+  const timeoutMs = session.timeout || ms;
+  return { ms, fraction: Math.min(1, ms / timeoutMs) };
+}
+
+function isAtRisk({ connected, last_seen_at: lastSeenAt, timeout }: Session, now: number): boolean {
+  if (connected === false) return true;
+  return lastSeenAt !== undefined && !!timeout && now - lastSeenAt > timeout * AT_RISK_TIMEOUT_FRACTION;
+}
+
+/**
+ * Renders a ring that is filled to `fraction`, or an empty ring for null. `pathLength` makes the dash lengths
+ * percentages of the circle. The gap of 101% after the dash keeps the pattern from repeating.
+ */
+function renderRing(fraction: number | null): TemplateResult {
+  const arc =
+    fraction === null
+      ? nothing
+      : svg`<circle class="remaining" cx="12" cy="12" r="9" pathLength="100"
+          stroke-dasharray="${(fraction * 100).toFixed(1)} 101" transform="rotate(-90 12 12)"></circle>`;
+  return html`<svg class="sessions-ring" viewBox="0 0 24 24" aria-hidden="true">
+    <circle cx="12" cy="12" r="9"></circle>
+    ${arc}
+  </svg>`;
 }

@@ -5,6 +5,7 @@ import { repeat } from "lit/directives/repeat.js";
 import type { EndedSession } from "../../api/endpoints";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { pluralize } from "../../format/numbers";
+import { ROLE_LABELS } from "../../format/servers";
 import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime } from "../../format/times";
 import { timeTravelLink } from "../../playback/point_in_time";
@@ -14,9 +15,7 @@ import { problemNote } from "../../ui/form";
 import { renderLink } from "../../ui/links";
 import { QueryParam } from "../../ui/query_param";
 import { formatInterval, renderEvents } from "../events";
-import { ROLE_LABELS } from "../overview";
-import { renderMutedNote, renderRowToggle } from "./fragments";
-import { formatEndCause, formatServer } from "./labels";
+import { formatEndCause, formatServer, renderMutedNote, renderRowToggle } from "./labels";
 
 const REFRESH_INTERVAL_MS = 5_000;
 const COLUMNS = ["Session", "Ended", "Cause", "Last contact", "Client", "Server", "Ensemble"];

@@ -2,16 +2,19 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { ExpiredSession } from "../../api/endpoints";
-import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { formatCount, pluralize } from "../../format/numbers";
+import { parseSequentialName } from "../../format/sequential_names";
 import { formatDuration } from "../../format/times";
-import type { ExpiryPreview } from "../../live/protocol";
+import type { ExpiryPreview, Node } from "../../live/protocol";
 import { sessionTopic } from "../../live/topics";
+import type { ViewState } from "../../live/view";
 import { Dialog } from "../../ui/dialog";
 import { FormController, messageDialog, note } from "../../ui/form";
 import { checkbox, textField } from "../../ui/form_fields";
+import { glyph, icon, severityMeter } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
-import { renderPreview } from "./expiry_preview";
+import { formatServer } from "./labels";
 import "./expire_dialog.css";
 
 // Beyond either limit, the user must confirm by typing the end of the session ID.
@@ -142,4 +145,116 @@ export class ExpireDialog extends Dialog {
       (isChecked) => (this.isForced = isChecked),
     );
   }
+}
+
+const MAX_LISTED_ITEMS = 8;
+
+/** Renders what expiring a session would do: the znodes that it deletes, and the groups that it affects. */
+function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResult {
+  const { warnings = [], close_bytes_is_lower_bound: isTreePartial } = preview;
+  const partialTreeNote = html`<p>
+    Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing
+    the session.
+  </p>`;
+  // The backend's first warning always states the number of ephemeral znodes, which `renderDeletions` already shows.
+  const otherWarnings = warnings.slice(1);
+  return html`<p class="dialog-subject">${describeSession(sessionId, preview)}</p>
+    <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
+    ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing} ${renderImpacts(preview)}
+    ${otherWarnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}`;
+}
+
+/** Returns the session's ID, followed by its client and its server if they are known. */
+function describeSession(sessionId: string, { session }: ExpiryPreview): string {
+  const details = [
+    escapeInvisible(sessionId),
+    session?.client && `client ${escapeInvisible(session.client)}`,
+    session?.server && `on ${formatServer(session.server)}`,
+  ];
+  return details.filter(Boolean).join(", ");
+}
+
+/** Lists the session's ephemeral znodes, and the size of the transaction that deletes them. */
+function renderDeletions(preview: ExpiryPreview): TemplateResult {
+  // If Zooscope cannot see the whole tree, the count and the size are only lower bounds.
+  const { ephemerals = [], close_bytes: transactionBytes = 0, close_bytes_is_lower_bound: isTreePartial } = preview;
+  const count = preview.session?.ephemeral_count ?? ephemerals.length;
+  if (count === 0 && isTreePartial) return html`<p>It owns no visible ephemeral znodes.</p>`;
+  if (count === 0) return html`<p>It owns no ephemeral znodes, so the tree does not change.</p>`;
+  const items = ephemerals
+    .slice(0, MAX_LISTED_ITEMS)
+    .map(
+      (path) =>
+        html`<li>
+          ${glyph("ephemeral", { sequential: parseSequentialName(path) !== null })}${renderZnodePath(path)}
+        </li>`,
+    );
+  return html`<h3 class="sessions-subheading">${pluralize(count, "ephemeral znode")} will be deleted</h3>
+    <ul class="sessions-deletions">
+      ${items}${renderOverflowItem({ total: count, listed: items.length })}
+    </ul>
+    <p>Transaction size: ${isTreePartial ? "at least " : ""}${formatCount(transactionBytes)} bytes.</p>`;
+}
+
+/** Lists the effects on the groups (elections, locks and registries) in which the session takes part. */
+function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPreview): unknown {
+  if (!impacts.length) return nothing;
+  const listedImpacts = impacts.slice(0, MAX_LISTED_ITEMS);
+  const overflowItem = renderOverflowItem({ total: groupCount, listed: listedImpacts.length });
+  return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
+    ${renderImpactList(listedImpacts, overflowItem)}`;
+}
+
+/** Renders the last item of a list that was too long to show in full. */
+function renderOverflowItem({ total, listed }: { total: number; listed: number }): unknown {
+  return total > listed ? html`<li class="more">and ${formatCount(total - listed)} more</li>` : nothing;
+}
+
+/** Lists what the expiry of a session would do to elections, locks and other groups. */
+export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>, footer?: unknown): TemplateResult {
+  // `led` is true if the session is the group's leader or holds its lock.
+  const items = impacts.map(
+    ({ led = false, message = "" }) => html`<li data-leader=${led}>${escapeInvisible(message)}</li>`,
+  );
+  return html`<ul class="sessions-impacts">
+    ${items}${footer}
+  </ul>`;
+}
+
+/** The highest level of the meter that shows how disruptive an action is. */
+const MAX_SEVERITY = 3;
+
+/** Renders the "Expire session" action in the panel with the details of a node, which is a client process. */
+export function renderExpireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
+  const { session } = node;
+  if (!view.permissions.has("session.expire") || !session) return nothing;
+  const disabledReason = getDisabledReason(view, node);
+  const isDisabled = disabledReason !== "";
+  return html`<div class="action-group" data-impact="destructive">
+    <h3>${severityMeter(MAX_SEVERITY)}Bypasses the session timeout</h3>
+    <div class="action-row" aria-disabled=${isDisabled}>
+      <button
+        class="btn-line"
+        aria-label="Expire the session of ${node.id}"
+        ?disabled=${isDisabled}
+        @click=${() => view.dispatch({ type: "expire-session", sessionId: session })}
+      >
+        ${icon("i-bolt")}Expire…
+      </button>
+      <span>${disabledReason || describeEffect(node)}</span>
+    </div>
+  </div>`;
+}
+
+/** Returns why the action is unavailable, or "" if it is available. */
+function getDisabledReason(view: ViewState, node: Node): string {
+  if (node.state === "dead") return "Its session has ended.";
+  if (view.diagram?.leaderless) return "Sessions cannot expire while there is no quorum.";
+  return view.connection.stale ? "Unavailable while disconnected." : "";
+}
+
+function describeEffect(node: Node): string {
+  const effect = "Closes its session and deletes its ephemeral znodes immediately.";
+  const isRunning = node.ended_at === undefined && node.state !== "unresponsive";
+  return isRunning ? `${effect} Its process keeps running.` : effect;
 }

@@ -1,5 +1,4 @@
-export { renderExpireAction } from "./expire_action";
-export { ExpireDialog } from "./expire_dialog";
+export { ExpireDialog, renderExpireAction } from "./expire_dialog";
 
 /** Defines `<zs-sessions-page>`. Its code is loaded on demand, because other pages need only the exports above. */
 export const loadSessionsPage = (): Promise<unknown> => import("./page");

@@ -9,16 +9,10 @@ import "../tracing";
 import { renderWatchesPanel, WatchQuery } from "../znodes";
 import "./ended_sessions";
 import { formatChurn, formatSessionTotals } from "./labels";
-import { SessionListParams } from "./list_params";
-import { SessionListToolbar } from "./list_toolbar";
-import { SessionList } from "./session_list";
+import { SessionList, SessionListParams, SessionListToolbar } from "./session_list";
 import { filterTopWriters } from "./top_writers";
-import "./page.css";
-import "./sessions_table.css";
-import "./cells.css";
-import "./expiry_countdown.css";
 import "./session_details";
-import "./cards.css";
+import "./page.css";
 
 const TABS = ["sessions", "ended", "writers", "watches", "tracing"] as const;
 type SessionsTab = (typeof TABS)[number];

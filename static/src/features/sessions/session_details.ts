@@ -11,10 +11,8 @@ import { glyph, icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import "../health";
 import { renderSessionWatches, WatchQuery } from "../znodes";
-import { ExpireDialog } from "./expire_dialog";
-import { renderInspectLink, renderMutedNote, renderOmittedCount } from "./fragments";
-import { renderImpactList } from "./impact_list";
-import { formatAge, formatClientAddress } from "./labels";
+import { ExpireDialog, renderImpactList } from "./expire_dialog";
+import { formatAge, formatClientAddress, renderInspectLink, renderMutedNote, renderOmittedCount } from "./labels";
 import "./session_details.css";
 
 const MAX_LISTED_EPHEMERALS = 24;

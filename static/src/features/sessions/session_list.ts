@@ -1,14 +1,82 @@
 import { html, nothing, type TemplateResult } from "lit";
+import { classMap } from "lit/directives/class-map.js";
+import { live } from "lit/directives/live.js";
+import { repeat } from "lit/directives/repeat.js";
 import { formatCount } from "../../format/numbers";
 import type { ErrorInfo, Sessions } from "../../live/protocol";
-import { type SessionOrder, SESSIONS_PER_PAGE, sessionsTopic, type SessionSubset } from "../../live/topics";
-import type { AppComponent } from "../../ui/app_component";
+import {
+  SESSION_ORDERS,
+  SESSION_SUBSETS,
+  type SessionOrder,
+  SESSIONS_PER_PAGE,
+  type SessionsQuery,
+  sessionsTopic,
+  type SessionSubset,
+} from "../../live/topics";
+import type { ViewState } from "../../live/view";
+import { AppComponent } from "../../ui/app_component";
+import "../../ui/filter_field";
 import { icon } from "../../ui/icons";
+import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
-import { renderMissingDataNotice } from "./fragments";
-import type { SessionListParams } from "./list_params";
-import { buildSessionRows, type SessionRow } from "./session_rows";
-import { renderSessionsTable } from "./sessions_table";
+import type { WatchQuery } from "../znodes";
+import { buildSessionRows, type CellContext, getSessionColumns, type SessionColumn, type SessionRow } from "./columns";
+import { formatAge, renderMissingDataNotice } from "./labels";
+import "./session_list.css";
+
+/** The state of the session list, which is stored in the URL. */
+export class SessionListParams {
+  readonly filter: QueryParam;
+  readonly subset: QueryParam<SessionSubset>;
+  readonly order: QueryParam<SessionOrder>;
+  /** The ID of the session whose details are shown, or "". */
+  readonly expandedId: QueryParam;
+  private readonly reverse: QueryParam<"no" | "yes">;
+  private readonly pageNumber: QueryParam;
+
+  constructor(host: AppComponent) {
+    this.filter = new QueryParam<string>(host, "filter", "");
+    this.subset = new QueryParam<SessionSubset>(host, "show", "all", SESSION_SUBSETS);
+    this.order = new QueryParam<SessionOrder>(host, "sort", "name", SESSION_ORDERS);
+    this.reverse = new QueryParam(host, "reverse", "no", ["no", "yes"]);
+    this.pageNumber = new QueryParam<string>(host, "page", "1");
+    this.expandedId = new QueryParam<string>(host, "session", "");
+  }
+
+  /** The page number, starting at 1. An invalid value in the URL selects the first page. */
+  get currentPage(): number {
+    return Math.max(1, Number.parseInt(this.pageNumber.value) || 1);
+  }
+
+  get query(): SessionsQuery {
+    return {
+      offset: (this.currentPage - 1) * SESSIONS_PER_PAGE,
+      order: this.order.value,
+      reverse: this.reverse.value === "yes",
+      filter: this.filter.value.trim(),
+      show: this.subset.value,
+    };
+  }
+
+  goToPage(pageNumber: number): void {
+    this.pageNumber.value = String(Math.max(1, pageNumber));
+  }
+
+  /** Sets a parameter that changes which sessions are listed, and returns to the first page. */
+  changeQuery<Value extends string>(param: QueryParam<Value>, value: Value): void {
+    param.value = value;
+    this.goToPage(1);
+  }
+
+  setFilter(text: string): void {
+    this.changeQuery(this.filter, text);
+  }
+
+  sortBy(order: SessionOrder, { reverse }: { reverse: boolean }): void {
+    this.reverse.value = reverse ? "yes" : "no";
+    this.changeQuery(this.order, order);
+  }
+}
 
 const EMPTY_MESSAGES: Record<SessionSubset, string> = {
   all: "No sessions found.",
@@ -131,4 +199,175 @@ function renderLimitations(sessions: Sessions): unknown {
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.missing) : nothing;
+}
+
+const NEW_SESSION_HIGHLIGHT_MS = 6_000;
+
+interface SessionsTableOptions {
+  view: ViewState;
+  rows: readonly SessionRow[];
+  query: SessionsQuery;
+  hasLeader: boolean;
+  /** The ID of the session whose row is expanded, or "" if there is none. */
+  expandedId: string;
+  /** Renders the content below the expanded row. */
+  renderDetails: (row: SessionRow) => unknown;
+  onToggle: (sessionId: string) => void;
+  onSort: (order: SessionOrder) => void;
+}
+
+/** Renders one page of sessions. On phones, CSS turns each row into a card. */
+function renderSessionsTable(options: SessionsTableOptions): TemplateResult {
+  const { rows, view } = options;
+  // A column that defines `hasValue` is optional. It appears only if some row has a value for it.
+  const columns = getSessionColumns(view.status).filter(
+    ({ hasValue }) => !hasValue || rows.some(({ session }) => hasValue(session)),
+  );
+  return html`<table class="sessions-table">
+    <caption class="visually-hidden">
+      Sessions
+    </caption>
+    <thead>
+      <tr>
+        ${columns.map((column) => renderHeader(column, options))}
+      </tr>
+    </thead>
+    <tbody>
+      ${repeat(
+        rows,
+        (row) => row.session.id,
+        (row) => renderRow(row, columns, options),
+      )}
+    </tbody>
+  </table>`;
+}
+
+function renderHeader(column: SessionColumn, { query, onSort }: SessionsTableOptions): TemplateResult {
+  const { label, sort, isNumeric = false } = column;
+  const classes = classMap(getLayoutClasses(column));
+  if (!sort) return html`<th scope="col" class=${classes}>${label}</th>`;
+  const isSorted = query.order === sort.order;
+  // Numbers are sorted in descending order by default, and text in ascending order.
+  const isAscending = isNumeric ? query.reverse : !query.reverse;
+  const direction = isAscending ? "ascending" : "descending";
+  const arrow = html`<svg class="icon" aria-hidden="true"><use href="#i-down"></use></svg>`;
+  return html`<th scope="col" class=${classes} aria-sort=${isSorted ? direction : "none"}>
+    <button type="button" @click=${() => onSort(sort.order)}>${label}${isSorted ? arrow : nothing}</button>
+  </th>`;
+}
+
+function renderRow(row: SessionRow, columns: readonly SessionColumn[], options: SessionsTableOptions): TemplateResult {
+  // A session's row remains for a few seconds after the session has ended. `ended` is null while it is open.
+  const { session, ended } = row;
+  const { view, hasLeader } = options;
+  const isExpanded = !ended && options.expandedId === session.id;
+  const isNew = !ended && session.since !== undefined && view.now - session.since < NEW_SESSION_HIGHLIGHT_MS;
+  const cell = { ...row, view, hasLeader, isNew, isExpanded, onToggle: () => options.onToggle(session.id) };
+  const details = isExpanded
+    ? html`<tr class="sessions-detail">
+        <td colspan=${columns.length}>${options.renderDetails(row)}</td>
+      </tr>`
+    : nothing;
+  return html`<tr
+      class="sessions-row"
+      data-ended=${ended !== null}
+      data-new=${isNew}
+      data-open=${isExpanded}
+      data-disconnected=${session.connected === false}
+    >
+      ${columns.map((column, index) => renderCell(column, cell, index === 0))}
+    </tr>
+    ${details}`;
+}
+
+function renderCell(column: SessionColumn, cell: CellContext, isRowHeader: boolean): TemplateResult {
+  const { label, className, hidesLabelInCard } = column;
+  const classes = classMap({ ...getLayoutClasses(column), ...(className ? { [className]: true } : {}) });
+  if (isRowHeader) return html`<th scope="row" class=${classes}>${column.render(cell)}</th>`;
+  // Cards have no header row, so CSS prefixes each value with `data-name`.
+  return html`<td class=${classes} data-name=${hidesLabelInCard ? nothing : label}>${column.render(cell)}</td>`;
+}
+
+function getLayoutClasses({ isNumeric = false, isSecondary = false }: SessionColumn): Record<string, boolean> {
+  return { "sessions-number": isNumeric, "sessions-secondary": isSecondary };
+}
+
+const SUBSET_LABELS: Record<SessionSubset, string> = {
+  all: "All",
+  owning: "With ephemerals",
+  members: "In groups",
+  unconnected: "Disconnected",
+};
+
+/** The controls above the session list, which search, filter and sort it. */
+export class SessionListToolbar {
+  constructor(
+    private readonly host: AppComponent,
+    private readonly params: SessionListParams,
+    private readonly watchQuery: WatchQuery,
+  ) {}
+
+  /** `sessions` is undefined until the list has loaded. */
+  render(sessions: Sessions | undefined): TemplateResult {
+    const canReadWatches = this.host.view.permissions.has("watches.read");
+    const isDataDirectory = Boolean(this.host.view.status?.data_directory);
+    // When Zooscope reads a data directory instead of a live cluster, no session is connected and every listed session
+    // has ephemeral znodes, so those two filters would be useless.
+    const subsets = isDataDirectory ? (["all", "members"] as const) : SESSION_SUBSETS;
+    return html`<div class="sessions-tools">
+      <zs-filter-field
+        .label=${"Search sessions"}
+        .placeholder=${isDataDirectory ? "Name, session ID or path" : "Name, address, session ID or path"}
+        .value=${this.params.filter.value}
+        .onChange=${(text: string) => this.params.setFilter(text)}
+      ></zs-filter-field>
+      <div class="segments sessions-segments" role="group" aria-label="Session filter">
+        ${subsets.map((subset) => this.renderSubsetButton(subset, sessions))}
+      </div>
+      ${this.renderSortMenu()} ${canReadWatches ? this.renderCountWatchesButton(sessions) : nothing}
+    </div>`;
+  }
+
+  private renderSubsetButton(subset: SessionSubset, sessions: Sessions | undefined): TemplateResult {
+    const count = subset === "unconnected" ? sessions?.unconnected : undefined;
+    const select = (): void => this.params.changeQuery(this.params.subset, subset);
+    return html`<button type="button" aria-pressed=${this.params.subset.value === subset} @click=${select}>
+      ${SUBSET_LABELS[subset]} ${count ? html`<b class="count">${count}</b>` : nothing}
+    </button>`;
+  }
+
+  /** Renders the "Sort by" menu, which replaces the column headers on phones. */
+  private renderSortMenu(): TemplateResult {
+    const current = this.params.order.value;
+    const columnOrders = getSessionColumns(this.host.view.status).flatMap(({ sort }) => sort ?? []);
+    const options = [...columnOrders, { order: "newest", label: "newest" }].map(
+      ({ order, label }) => html`<option value=${order} ?selected=${order === current}>${label}</option>`,
+    );
+    const handleChange = (event: Event): void =>
+      this.params.sortBy((event.target as HTMLSelectElement).value as SessionOrder, { reverse: false });
+    return html`<label class="sessions-sort">
+      <span>Sort by</span>
+      <select .value=${live(current)} @change=${handleChange}>
+        ${options}
+      </select>
+    </label>`;
+  }
+
+  /** Renders the "Count watches" button. Counting is manual, because each server has to scan all of its watches. */
+  private renderCountWatchesButton(sessions: Sessions | undefined): TemplateResult {
+    const { isLoading } = this.watchQuery;
+    const countedAt = sessions?.watches_counted_at;
+    const age = countedAt === undefined ? "" : formatAge(countedAt, this.host.view.now);
+    return html`<button
+        type="button"
+        class="btn-quiet"
+        data-tooltip="Queries each server once. This is expensive on servers with many watches."
+        ?disabled=${this.host.view.connection.stale}
+        aria-busy=${isLoading}
+        @click=${() => void this.watchQuery.load(this.host.services.api)}
+      >
+        ${icon("i-bolt")}${isLoading ? "Counting…" : "Count watches"}
+      </button>
+      ${age ? html`<small class="sessions-note">counted ${age}</small>` : nothing}`;
+  }
 }

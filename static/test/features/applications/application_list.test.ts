@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
 import "../../../src/features/applications";
 import { getLeaderBarHours } from "../../../src/features/applications/leader_history";
-import { hasApplicationList } from "../../../src/features/overview";
+import { hasApplicationList } from "../../../src/live/overview";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
 

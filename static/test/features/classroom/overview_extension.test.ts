@@ -5,8 +5,8 @@ import { expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
 // Installs the hook through which `withGroupSummary` gets the classroom's summary.
 import "../../../src/features/classroom/overview_extension";
-import { withGroupSummary } from "../../../src/features/overview/group_summary";
-import { renderSummary } from "../../../src/features/overview/summary_panel";
+import { withGroupSummary } from "../../../src/features/summary/entries";
+import { renderSummary } from "../../../src/features/summary/panel";
 import type { Classroom, Diagram, Node, Summary } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 

@@ -1,8 +1,7 @@
 // Tests the page on a student's phone. Each phone has a ZooKeeper session and takes part in a leader election.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
-import { renderPhonePage } from "../../../src/features/classroom/phone_page";
-import type { PhoneView } from "../../../src/features/classroom/phone_view";
+import { type PhoneView, renderPhonePage } from "../../../src/features/classroom/phone_page";
 import type { Classroom, Departure, Phone } from "../../../src/live/protocol";
 
 const NOW = 1_000_000;

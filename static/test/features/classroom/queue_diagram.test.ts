@@ -1,9 +1,44 @@
+// The queue shows the students' phones in the order of their znodes in a leader election. The phones at the front are
+// "featured", which means drawn in detail. The others are dots in a grid.
 // The diagram of the students' phones, which are candidates in a leader election.
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
-import { renderQueueDiagram } from "../../../src/features/classroom/queue_diagram";
+import { fitDotGrid, renderQueueDiagram, splitQueue } from "../../../src/features/classroom/queue_diagram";
+import type { Classroom, Phone } from "../../../src/live/protocol";
 import { renderToText } from "../../support/render_to_text";
-import type { Phone } from "../../../src/live/protocol";
+
+describe("splitQueue", () => {
+  const featuredSlots = 3;
+  const phones: Record<string, Phone> = {
+    fern: { state: "gone", since: NOW, number: 0 },
+    otter: { state: "in", since: NOW, number: 1 },
+    maple: { state: "in", since: NOW, number: 2 },
+    heron: { state: "in", since: NOW, number: 3 },
+    birch: { state: "in", since: NOW, number: 4 },
+  };
+  const classroom: Classroom = { admission: "open", phones };
+
+  it("features the first phones, including one that has just departed", () => {
+    const { featured, others } = splitQueue(classroom, NOW, featuredSlots);
+    expect(featured).toEqual(["fern", "otter", "maple"]);
+    expect(others).toEqual(["heron", "birch"]);
+  });
+
+  it("drops a departed phone after 10 s", () => {
+    const { featured, others } = splitQueue(classroom, NOW + 10_000, featuredSlots);
+    expect(featured).toEqual(["otter", "maple", "heron"]);
+    expect(others).toEqual(["birch"]);
+  });
+});
+
+it("fits any number of dots into the grid", () => {
+  for (const dots of [1, 32, 192, 350]) {
+    const [width, height] = [1130, 190];
+    const { columns, spacing } = fitDotGrid(dots, width, height);
+    expect(columns * spacing).toBeLessThanOrEqual(width);
+    expect(Math.ceil(dots / columns) * spacing).toBeLessThanOrEqual(height);
+  }
+});
 
 it("names at most two departed phones, and only counts the others", () => {
   const phones: Record<string, Phone> = {

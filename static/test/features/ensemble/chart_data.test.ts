@@ -2,11 +2,12 @@ import { describe, expect, it } from "vitest";
 import {
   type ChartData,
   findGaps,
+  formatMetricValue,
   type MetricKind,
   parseChartData,
+  summarizeSeries,
   type TimeSeries,
 } from "../../../src/features/ensemble/chart_data";
-import { summarizeSeries } from "../../../src/features/ensemble/series_summary";
 import type { Charts } from "../../../src/live/protocol";
 
 /**
@@ -107,4 +108,9 @@ it("merges adjacent empty buckets into one gap", () => {
     { start: 5, end: 6 },
   ]);
   expect(findGaps([])).toEqual([]);
+});
+
+it("formats values with few digits", () => {
+  const values = [0, 0.4213, 3, 12.34, 99.96, 1234.5];
+  expect(values.map(formatMetricValue)).toEqual(["0", "0.42", "3", "12.3", "100", "1,235"]);
 });

@@ -2,11 +2,48 @@
 // from the backend, which `reconfigPreviewHandler` fakes.
 //
 // The submit button is labeled with the pending change, or with "Reconfigure" if there is none.
+import { html } from "lit";
 import { describe, expect, it, vi } from "vitest";
-import { reconfigPreviewHandler, MEMBERS } from "../../../gallery/reconfig_preview";
-import { type RequestHandler, FakeApi, type FakeRequest } from "../../../gallery/fake_api";
+import { FakeApi, type FakeRequest, type RequestHandler } from "../../../gallery/fake_api";
+import { MEMBERS, reconfigPreviewHandler } from "../../../gallery/reconfig_preview";
 import { ReconfigDialog } from "../../../src/features/ensemble";
-import { type Fixture, mountDialog } from "../../support/mount";
+import "../../../src/features/ensemble/reconfig_dialog";
+import { createNewServer, ReconfigDraft, toServerSpec } from "../../../src/features/ensemble/reconfig_draft";
+import { type Fixture, mount, mountDialog } from "../../support/mount";
+
+it("proposes the next ID and the ports of the other members for a new server", () => {
+  const ports = { client: 2181, quorum: 2888, election: 3888 };
+  const members = ["1", "2", "3"].map((id) => ({ id, host: `zk${id}.example.internal`, ...ports }));
+  expect(toServerSpec(createNewServer(members))).toEqual({ id: "4", host: "", role: "participant", ...ports });
+});
+
+const createMember = (id: string) => ({ id, host: `zk${id}`, client: 2181, quorum: 2888, election: 3888 });
+const server1 = createMember("1");
+const server2 = createMember("2");
+const server3 = createMember("3");
+const CONFIG_VERSION = "0x5";
+const emptyDraft = new ReconfigDraft(CONFIG_VERSION, [server1, server2, server3]);
+
+it("starts without changes", () => {
+  expect(emptyDraft.hasChanges).toBe(false);
+  expect(emptyDraft.describe()).toBe("Reconfigure");
+});
+
+it("combines changes to several members", () => {
+  const draft = emptyDraft.withMemberChange(server1, "remove").withMemberChange(server2, "observer");
+  expect(draft.describe()).toBe("Change 2 servers");
+  expect(draft.toRequest()).toMatchObject({ remove: ["1"], roles: { 2: "observer" } });
+});
+
+it("keeps only the last change to each member", () => {
+  const draft = emptyDraft
+    .withMemberChange(server1, "remove")
+    .withMemberChange(server2, "observer")
+    .withMemberChange(server2, "remove");
+  const { remove, roles } = draft.toRequest();
+  expect(remove).toEqual(["1", "2"]);
+  expect(roles).toEqual({});
+});
 
 const PREVIEW_URL = "/api/ensemble/preview";
 const RECONFIG_URL = "/api/ensemble/reconfig";
@@ -201,4 +238,14 @@ describe("ReconfigDialog", () => {
     expect(dialog.root.querySelector("img")).toBeNull();
     expect(dialog.text(".reconfig-members")).toContain(host);
   });
+});
+
+it.each([
+  { permissions: [], readOnly: false, isShown: false },
+  { permissions: ["ensemble.reconfig"], readOnly: false, isShown: true },
+  { permissions: ["ensemble.reconfig"], readOnly: true, isShown: false },
+])("shows the button only if the user can reconfigure: %j", async ({ permissions, readOnly, isShown }) => {
+  const view = { permissions: new Set(permissions), readOnly };
+  const page = await mount(html`<zs-reconfig-button></zs-reconfig-button>`, { view });
+  expect(page.text().includes("Reconfigure")).toBe(isShown);
 });

@@ -1,16 +1,16 @@
 // The demo lab injects faults into processes and into the network links between them. "node-1" is a client, and the
 // endpoint "ensemble" stands for all servers. "a>b" is the link that carries packets from a to b.
 import { describe, expect, it } from "vitest";
-import { formatPeer } from "../../../src/features/lab/endpoints";
 import {
   describeFault,
   describeFaultBriefly,
   formatFaultCountdown,
+  formatShortList,
   getFaults,
   getUndoAction,
 } from "../../../src/features/lab/faults";
 import { toLinkRequest } from "../../../src/features/lab/link_form";
-import { getLinkState } from "../../../src/features/lab/link_state";
+import { formatPeer, getLinkState, getPartitionConfirmation, getQuorumWarning } from "../../../src/features/lab/links";
 import type { Fault, Lab, Link } from "../../../src/live/protocol";
 
 const SERVERS = ["server-1", "server-2", "server-3"];
@@ -126,4 +126,66 @@ describe("a fault", () => {
     const faults = { f2: fault({ id: "f2", since: 5 }), f1: fault({ id: "f1", since: 9 }) };
     expect(getFaults({ ...lab(), faults }).map(({ id }) => id)).toEqual(["f2", "f1"]);
   });
+});
+
+const ISOLATION_WARNING = "Isolating server 1 loses the quorum.";
+const PAIR_WARNING = "Separating servers 1 and 2 loses the quorum.";
+
+/**
+ * `quorum_warnings` has a text for each network link whose partition would lose the quorum, keyed by "FROM>TO". For a
+ * server, "ensemble" means all other servers.
+ */
+const labWithWarnings: Lab = {
+  faults: {},
+  links: {},
+  processes: {},
+  quorum_warnings: {
+    "server-1>ensemble": ISOLATION_WARNING,
+    "server-1>server-2": PAIR_WARNING,
+    "server-2>server-1": PAIR_WARNING,
+  },
+};
+
+describe("a partition", () => {
+  it("has the same quorum warning in either direction", () => {
+    expect(getQuorumWarning(labWithWarnings, { from: "server-1", to: "ensemble" })).toBe(ISOLATION_WARNING);
+    // `both: false` is a one-way partition.
+    expect(getQuorumWarning(labWithWarnings, { from: "ensemble", to: "server-1", both: false })).toBe(
+      ISOLATION_WARNING,
+    );
+    expect(getQuorumWarning(labWithWarnings, { from: "server-2", to: "server-1" })).toBe(PAIR_WARNING);
+  });
+
+  it("has no quorum warning unless the labWithWarnings lists one for its link", () => {
+    expect(getQuorumWarning(labWithWarnings, { from: "server-3", to: "ensemble" })).toBe("");
+    expect(getQuorumWarning(labWithWarnings, { from: "node-1", to: "ensemble" })).toBe("");
+    expect(getQuorumWarning(null, { from: "server-1", to: "ensemble" })).toBe("");
+  });
+
+  it("names its endpoints in the confirmation", () => {
+    expect(
+      getPartitionConfirmation({ from: "server-1", to: "ensemble", seconds: 300 }, "Quorum warning."),
+    ).toMatchObject({
+      title: "Partition the link between server 1 and the other servers?",
+      paragraphs: [
+        "Quorum warning.",
+        "Sessions cannot expire without a quorum. The partition ends after 5 min, or when you heal it.",
+      ],
+    });
+    expect(getPartitionConfirmation({ from: "ensemble", to: "server-1", both: false }, "").title).toBe(
+      "Partition the link from the other servers to server 1?",
+    );
+    expect(getPartitionConfirmation({ from: "server-1", to: "server-2", both: false }, "").title).toBe(
+      "Partition the link from server 1 to server 2?",
+    );
+  });
+});
+
+it("abbreviates lists of more than three names", () => {
+  expect([1, 2, 3, 4].map((n) => formatShortList(["a", "b", "c", "d"].slice(0, n)))).toEqual([
+    "a",
+    "a and b",
+    "a, b and c",
+    "a, b and 2 more",
+  ]);
 });

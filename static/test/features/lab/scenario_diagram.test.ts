@@ -2,13 +2,11 @@
 import { expect, it } from "vitest";
 import { loadLab } from "../../../src/app/lab_loader";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";
-import { renderFeaturedTables } from "../../../src/features/classroom/scenario_table";
-import { renderDiagram } from "../../../src/features/overview/diagram_panel";
+import { renderFeaturedTables } from "../../../src/features/classroom/scenario_run";
+import { renderDiagram } from "../../../src/features/diagram/panel";
 import type { ScenarioRun, Write } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
-import { step, withKillLeaderRun } from "./scenario_builders";
-import { createView, renderToElement } from "./scenario_helpers";
-import { text } from "./scenario_queries";
+import { createView, renderToElement, step, text, withKillLeaderRun } from "./scenario_helpers";
 
 await loadLab();
 

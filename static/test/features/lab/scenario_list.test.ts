@@ -1,11 +1,20 @@
 // Tests the list of scenarios, which are scripted experiments in the demo lab.
+// Tests the details of a run, which is one execution of a scenario (a scripted experiment in the demo lab).
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { loadLab } from "../../../src/app/lab_loader";
 import type { Scenarios } from "../../../src/live/protocol";
-import { listScenarios, scenario } from "./scenario_builders";
-import { createView, renderScenarioSection } from "./scenario_helpers";
-import { button, text } from "./scenario_queries";
+import {
+  button,
+  createView,
+  listScenarios,
+  renderScenarioSection,
+  runState,
+  scenario,
+  step,
+  text,
+  withKillLeaderRun,
+} from "./scenario_helpers";
 
 await loadLab();
 
@@ -83,4 +92,108 @@ it("is empty outside the lab and before the scenarios have loaded", () => {
   const view = createView(listScenarios(scenario("quorum", "Quorum and consensus")));
   expect(renderScenarioSection({ ...view, status: { ...view.status!, lab: false } }).textContent).toBe("");
   expect(renderScenarioSection(createView(null)).textContent).toBe("");
+});
+
+await loadLab();
+
+it("marks the current step and shows how long it has been running", () => {
+  const steps = [
+    step("Kill node-2", "done"),
+    step("Wait for its session to expire", "running", { startedAt: NOW - 9_300 }),
+  ];
+  const root = renderScenarioSection(createView(withKillLeaderRun({ state: "running", steps })));
+  const items = [...root.querySelectorAll<HTMLElement>(".run-steps > li")];
+  expect(items.map((item) => item.dataset["state"])).toEqual(["done", "running"]);
+  expect(items[1]?.getAttribute("aria-current")).toBe("step");
+  expect([...items[1]!.querySelectorAll(".visually-hidden, .run-step-title > *")].map(text)).toEqual([
+    "running:",
+    "Wait for its session to expire",
+    "9.3 s",
+  ]);
+});
+
+it("shows a check under the step that made it", () => {
+  const steps = [step("Identify the leader", "done"), step("Stop node-1", "done")];
+  const checks = [
+    { step: 1, description: "Failover time", actual: "10 ms", expected: "under 500 ms", passed: true, at: NOW },
+  ];
+  const root = renderScenarioSection(createView(withKillLeaderRun({ state: "running", steps, checks })));
+  expect(text(root.querySelector(".run-steps > li:nth-child(2) .run-checks"))).toBe(
+    "Passed: Failover time: 10 ms (expected under 500 ms)",
+  );
+});
+
+it("cancels a run", () => {
+  const view = createView(withKillLeaderRun({ state: "running" }));
+  button(renderScenarioSection(view), "Cancel").click();
+  expect(view.commands).toEqual([{ type: "run-action", method: "scenario.cancel", id: "kill-leader" }]);
+});
+
+it("disables Cancel during the reset and while disconnected", () => {
+  expect(button(renderScenarioSection(createView(withKillLeaderRun({ state: "resetting" }))), "Cancel").disabled).toBe(
+    true,
+  );
+  const view = createView(withKillLeaderRun({ state: "running" }));
+  const disconnected = renderScenarioSection({ ...view, connection: { ...view.connection, stale: true } });
+  expect(button(disconnected, "Cancel").disabled).toBe(true);
+});
+
+it("shows which check of a failed run has failed", () => {
+  const scenarios = withKillLeaderRun({
+    state: "failed",
+    started_at: NOW - 5_200,
+    ended_at: NOW,
+    message: "A check failed.",
+    steps: [step("Kill node-2", "done")],
+    checks: [
+      { step: 0, description: "Leader", actual: "node-3", expected: "node-3", passed: true, at: NOW },
+      { step: 0, description: "Clients notified", actual: "2", expected: "1", passed: false, at: NOW },
+    ],
+  });
+  const root = renderScenarioSection(createView(scenarios));
+  expect(runState(root)).toEqual(["failed", "5.2 s"]);
+  expect(text(root.querySelector(".run-message"))).toBe("A check failed.");
+  expect(text(root.querySelector('.run-checks [data-passed="false"]'))).toBe(
+    "Failed: Clients notified: 2 (expected 1)",
+  );
+});
+
+it("shows the duration of a run that has passed", () => {
+  const scenarios = withKillLeaderRun({ state: "passed", started_at: NOW - 6_200, ended_at: NOW - 1_000 });
+  expect(runState(renderScenarioSection(createView(scenarios)))).toEqual(["passed", "5.2 s"]);
+});
+
+it("marks the interrupted step of a canceled run as failed, and offers no action", () => {
+  const steps = [step("Wait for its session to expire", "failed")];
+  const canceled = renderScenarioSection(createView(withKillLeaderRun({ state: "canceled", steps })));
+  expect(text(canceled.querySelector('.run-steps > [data-state="failed"]'))).toContain(
+    "failed: Wait for its session to expire",
+  );
+  expect(canceled.querySelector(".run-details button")).toBeNull();
+});
+
+it("renders tables with column and row headers", () => {
+  const tables = [
+    {
+      step: 0,
+      title: "Cost of one failover",
+      columns: ["Election", "Notified"],
+      rows: [
+        ["chain", "1"],
+        ["herd", "4"],
+      ],
+    },
+  ];
+  const scenarios = withKillLeaderRun({ state: "passed", steps: [step("Compare the elections", "done")], tables });
+  const table = renderScenarioSection(createView(scenarios)).querySelector("table")!;
+  expect([...table.querySelectorAll("thead th")].map(text)).toEqual(["Election", "Notified"]);
+  expect([...table.querySelectorAll("tbody th")].map(text)).toEqual(["chain", "herd"]);
+  expect(table.closest("[tabindex]")?.getAttribute("aria-label")).toBe("Cost of one failover");
+});
+
+it("escapes text from the cluster", () => {
+  const steps = [{ description: "<img src=x onerror=alert(1)>\u202e", at: NOW }];
+  const root = renderScenarioSection(createView(withKillLeaderRun({ state: "running", steps })));
+  expect(root.querySelector("img")).toBeNull();
+  expect(text(root.querySelector(".run-step-title"))).toContain("<img src=x onerror=alert(1)>\\u202E");
 });

@@ -3,10 +3,20 @@
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";
+import "../../../src/features/lab/workload_form";
 import "../../../src/features/lab/workload_panel";
 import type { Workload } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 import { type Fixture, mount } from "../../support/mount";
+
+it("keeps its input while the user visits another page", async () => {
+  const form = html`<zs-workload-form></zs-workload-form>`;
+  const page = await mount(form);
+  await page.fill("Tasks", "77");
+  await page.render(null);
+  await page.render(form);
+  expect(page.find<HTMLInputElement>(".workload-field input").value).toBe("77");
+});
 
 /**
  * A workload of 5,000 tasks that take 20 ms each and finish at 142 per second. So far, 2,310 tasks have been created

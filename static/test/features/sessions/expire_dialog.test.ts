@@ -1,11 +1,13 @@
 // `new SessionsBackend(n)` is a fake backend with n client sessions, in addition to Zooscope's own.
 import { expect, it } from "vitest";
-import type { RequestHandler } from "../../../gallery/fake_api";
+import { node } from "../../../gallery/builders/node";
 import { previewExpiry } from "../../../gallery/expiry_preview";
+import type { RequestHandler } from "../../../gallery/fake_api";
+import { renderExpireAction } from "../../../src/features/sessions";
 import { ExpireDialog } from "../../../src/features/sessions/expire_dialog";
-import { type Fixture, mountDialog } from "../../support/mount";
-import { SessionsBackend } from "./backend";
 import { waitFor } from "../../support/clock";
+import { type Fixture, mount, mountDialog } from "../../support/mount";
+import { SessionsBackend } from "./backend";
 
 /** Opens the dialog. The server answers its requests with `responses`, in order. */
 async function openDialog(
@@ -112,4 +114,15 @@ it("reports a session that no longer exists", async () => {
   const unknownId = "0x1234";
   const page = await openDialog(new SessionsBackend(3), unknownId);
   expect(page.text()).toContain("no longer exists");
+});
+
+const ACTION_HEADING = "Bypasses the session timeout";
+
+it("offers to expire a client's session only with the session.expire permission", async () => {
+  const page = await mount(null);
+  const client = node(0, { session: "0x7" });
+  await page.render(renderExpireAction({ ...page.view, permissions: new Set(["session.expire"]) }, client));
+  expect(page.text()).toContain(ACTION_HEADING);
+  await page.render(renderExpireAction({ ...page.view, permissions: new Set(["node.kill"]) }, client));
+  expect(page.text()).not.toContain(ACTION_HEADING);
 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
+import { NOW } from "../../../gallery/samples";
 import { querySessions } from "../../../gallery/session_query";
 import { session } from "../../../gallery/sessions";
-import { formatChurn, formatSessionTotals } from "../../../src/features/sessions/labels";
+import { formatActivityState, formatChurn, formatSessionTotals } from "../../../src/features/sessions/labels";
 import type { Session } from "../../../src/live/protocol";
 
 /** Returns the backend's unfiltered list of these sessions, with its totals. */
@@ -32,4 +33,16 @@ describe("formatSessionTotals", () => {
     expect(formatSessionTotals(sessions)).toContain("1 session has no connection and will expire");
     expect(formatSessionTotals({ ...sessions, has_leader: false })).toMatch(/1 session has no connection\.$/);
   });
+});
+
+it("gives no cause if the end of the session was not recorded", () => {
+  expect(formatActivityState({ id: "0x1" }, NOW)).toBe("unknown");
+  expect(formatActivityState({ id: "0x1", exists: false }, NOW)).toBe("ended");
+});
+
+it("names the Zooscope user who expired the session, if that is known", () => {
+  // The cause "ended" means that a Zooscope user expired the session.
+  const session = { id: "0x1", ended_at: NOW, cause: "ended" } as const;
+  expect(formatActivityState(session, NOW)).toMatch(/^expired from Zooscope, /);
+  expect(formatActivityState({ ...session, user: "ann" }, NOW)).toMatch(/^expired by ann, /);
 });

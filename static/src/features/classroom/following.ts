@@ -1,0 +1,109 @@
+// In the classroom, the lecturer can present their view of the dashboard, and students' browsers can follow it.
+import { html, nothing, type TemplateResult } from "lit";
+import { clusterUrl } from "../../api/urls";
+import type { Classroom } from "../../live/protocol";
+import type { Command, ViewState } from "../../live/view";
+import "./following.css";
+
+const PUBLISH_DEBOUNCE_MS = 200;
+
+interface LecturerSyncOptions {
+  /** Sends the lecturer's URL to the class. An empty URL ends the presentation. */
+  publish(url: string): void;
+  navigate(url: string): void;
+}
+
+/**
+ * Keeps students on the lecturer's page. The lecturer's browser, which is "leading", publishes its URL, and the
+ * browsers that are "following" navigate to it.
+ */
+export class LecturerSync {
+  isLeading = false;
+  isFollowing = false;
+  /** The lecturer's URL, or "" if there is no presentation. */
+  url = "";
+  /** The URL that this browser displays, or "" until the app first calls `setLocalUrl` during startup. */
+  private localUrl = "";
+  /** The URL that the class is assumed to have, so that it is not sent twice. */
+  private publishedUrl = "";
+  private debounceTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(private readonly options: LecturerSyncOptions) {}
+
+  /** Handles an update of the classroom's state. Pass the live state, even while the page shows an earlier time. */
+  update(classroom: Classroom | null): void {
+    const url = classroom?.follow_url ?? "";
+    if (url === this.url) return;
+    this.url = url;
+    if (url && this.isFollowing && !this.isLeading) this.options.navigate(url);
+  }
+
+  setLocalUrl(url: string): void {
+    if (url === this.localUrl) return;
+    this.localUrl = url;
+    if (!this.isLeading) return;
+    clearTimeout(this.debounceTimer);
+    this.debounceTimer = setTimeout(() => this.publishIfChanged(this.localUrl), PUBLISH_DEBOUNCE_MS);
+  }
+
+  setLeading(isLeading: boolean): void {
+    this.isLeading = isLeading;
+    this.isFollowing = false;
+    clearTimeout(this.debounceTimer);
+    if (isLeading) this.startPresentation();
+    else this.endPresentation();
+  }
+
+  setFollowing(isFollowing: boolean): void {
+    this.isFollowing = isFollowing;
+    if (isFollowing && this.url) this.options.navigate(this.url);
+  }
+
+  private startPresentation(): void {
+    // Compare with the class's actual URL, because another lecturer may have published one since this browser did.
+    this.publishedUrl = this.url;
+    this.publishIfChanged(this.localUrl);
+  }
+
+  private endPresentation(): void {
+    this.publishedUrl = "";
+    // Publish even if another browser started the presentation. A browser that is still starting up sends nothing.
+    const hasStartedUp = this.localUrl !== "";
+    if (hasStartedUp) this.options.publish("");
+  }
+
+  private publishIfChanged(url: string): void {
+    if (url === this.publishedUrl) return;
+    this.publishedUrl = url;
+    this.options.publish(url);
+  }
+}
+
+/**
+ * Renders the controls for presenting and following. A student who has joined the class's leader election also gets a
+ * link back to the phone page, on which they take part in it.
+ */
+export function renderFollowBar(view: ViewState): TemplateResult | typeof nothing {
+  if (view.following.isLeading) {
+    const stopButton = renderButton(view, "Stop", { type: "lead-class", on: false });
+    return html`<p class="follow"><span>You are presenting to the class.</span>${stopButton}</p>`;
+  }
+  // `phone` is the student's name in the election, or "" if they have not joined.
+  const { phone } = view.participation;
+  const isLecturerPresenting = Boolean(view.following.url);
+  if (!isLecturerPresenting && !phone) return nothing;
+  return html`<p class="follow">
+    ${isLecturerPresenting ? renderFollowControls(view) : nothing}
+    ${phone ? html`<a class="btn-small" href=${clusterUrl("/phone")}>Back to ${phone}</a>` : nothing}
+  </p>`;
+}
+
+function renderFollowControls(view: ViewState): TemplateResult {
+  if (!view.following.isFollowing) return renderButton(view, "Follow the lecturer", { type: "follow-class", on: true });
+  const stopButton = renderButton(view, "Stop following", { type: "follow-class", on: false });
+  return html`<span>You are following the lecturer.</span>${stopButton}`;
+}
+
+function renderButton(view: ViewState, label: string, command: Command): TemplateResult {
+  return html`<button type="button" class="btn-small" @click=${() => view.dispatch(command)}>${label}</button>`;
+}

@@ -1,0 +1,107 @@
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { escapeInvisible } from "../../format/names";
+import { truncateName } from "../../format/truncated_names";
+import type { ViewState } from "../../live/view";
+import { AppComponent } from "../../ui/app_component";
+import { ClockController } from "../../ui/clock";
+import { icon } from "../../ui/icons";
+import {
+  type Action,
+  describeNodeAction,
+  describeServerAction,
+  isAvailable,
+  NODE_ACTIONS,
+  SERVER_ACTIONS,
+} from "../actions";
+import { getClockIntervalMs } from "../../live/nodes";
+import { getNodeStatusLines } from "./node_status";
+import { formatRole } from "../../format/servers";
+import "./node_bar.css";
+
+/** The bar has space only for the common actions. */
+const OMITTED_METHODS = new Set(["server.wipe", "server.remove"]);
+
+interface ToolbarTarget {
+  id: string;
+  name: string;
+  status: string;
+  availableActions: Action[];
+  describe: (action: Action) => string;
+}
+
+/**
+ * The toolbar for the selected server or node (client process). In presentation mode, which is meant for projectors, it
+ * replaces the details pane.
+ */
+@customElement("zs-node-bar")
+export class NodeBar extends AppComponent {
+  constructor() {
+    super();
+    // An interval of 0 stops the clock while the toolbar is hidden.
+    new ClockController(this, () => (this.view.presentationMode ? getClockIntervalMs(this.view) : 0));
+  }
+
+  protected override render(): TemplateResult | typeof nothing {
+    return renderNodeBar(this.view);
+  }
+}
+
+export function renderNodeBar(view: ViewState): TemplateResult | typeof nothing {
+  const target = view.presentationMode ? getTarget(view) : null;
+  if (!target) return nothing;
+  const actions = target.availableActions.filter(
+    ({ method }) => view.permissions.has(method) && !OMITTED_METHODS.has(method),
+  );
+  return html`<div class="node-bar" role="toolbar" aria-label="Actions for ${target.name}">
+    <p><b>${target.name}</b> <span>${target.status}</span></p>
+    ${actions.map((action) => renderButton(view, target, action))}
+    <button
+      class="icon-btn"
+      aria-label="Close"
+      data-tooltip="Close (Esc)"
+      @click=${() => view.dispatch({ type: "close-inspector" })}
+    >
+      ${icon("i-x")}
+    </button>
+  </div>`;
+}
+
+function renderButton(view: ViewState, { id, describe }: ToolbarTarget, action: Action): TemplateResult {
+  const isBusy = view.runningActions.has(`${action.method} ${id}`);
+  return html`<button
+    class="btn-line"
+    data-impact=${action.impact}
+    data-tooltip=${describe(action)}
+    ?disabled=${view.connection.stale}
+    aria-busy=${isBusy}
+    @click=${() => isBusy || view.dispatch({ type: "run-action", method: action.method, id })}
+  >
+    ${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}
+  </button>`;
+}
+
+function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTarget | null {
+  const node = selection?.kind === "node" ? diagram?.nodes[selection.id] : undefined;
+  if (diagram && node)
+    return {
+      id: node.id,
+      name: truncateName(node.name),
+      // Each line has several wordings (`variants`), of which the first is the longest.
+      status: getNodeStatusLines(node, diagram, now)
+        .map(({ variants }) => variants[0])
+        .join(", "),
+      availableActions: NODE_ACTIONS.filter((action) => isAvailable(action, node.actions)),
+      describe: (action) => describeNodeAction(action, node, diagram),
+    };
+  const server = selection?.kind === "server" ? ensemble?.servers[selection.id] : undefined;
+  if (ensemble && server)
+    return {
+      id: server.id,
+      name: `server ${escapeInvisible(server.id)}`,
+      status: formatRole(server),
+      availableActions: SERVER_ACTIONS.filter((action) => isAvailable(action, server.actions)),
+      describe: (action) => describeServerAction(action, server, ensemble),
+    };
+  return null;
+}

@@ -1,0 +1,201 @@
+// Describes a node, which is a client process, in sentences: its role, what it waits for, and what would happen next.
+//
+// In an election, each candidate creates a sequential znode, and the lowest sequence number leads. `node.position` is
+// the rank in that order, starting at 1. A node is "dead" once its session has ended, even if its process still runs.
+// Describes a node (a client process) that does not lead its election. The candidates wait in line, ordered by the
+// sequence numbers of their znodes. `node.position` is the place in that line, where 1 is the front.
+// A node (a client process) reports its own view of the election, which can disagree with the tree of znodes.
+import { formatOrdinal } from "../../format/numbers";
+import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
+import {
+  claimsToLead,
+  getPartition,
+  getWatchedNodes,
+  hasUnknownWatches,
+  isMissingHeartbeats,
+  isPausedWithoutSession,
+  isRunningWithoutSession,
+} from "../../live/nodes";
+import type { Diagram, Node } from "../../live/protocol";
+
+/** Plain text, or a link to a node (a client process) in the diagram. */
+export type SentencePart = string | { id: string; name: string };
+
+function linkTo(id: string, diagram: Diagram): SentencePart {
+  return { id, name: getNodeName(id, diagram) };
+}
+
+function getNodeName(id: string, diagram: Diagram): string {
+  return diagram.nodes[id]?.name ?? id;
+}
+
+/** Returns a short label such as "leader" or "3rd in line". */
+export function formatNodeRole(node: Node): string {
+  if (isPausedWithoutSession(node) || isRunningWithoutSession(node)) return "no session";
+  if (node.state === "dead") return "down";
+  if (node.state === "starting") return "starting";
+  if (node.leads) return "leader";
+  if (node.position) return `${formatOrdinal(node.position)} in line`;
+  return node.znode ? "member" : "not a candidate";
+}
+
+/** Describes a node's situation according to the tree of znodes, in a few sentences. */
+export function describeNode(node: Node, diagram: Diagram, now: number): SentencePart[] {
+  const subject = linkTo(node.id, diagram);
+  if (node.state === "dead") return [subject, describeEndedSession(node)];
+  if (node.state === "starting") return [subject, " is starting. It has no session yet."];
+  const role = node.leads ? describeLeader(node, diagram) : describeFollower(node, diagram);
+  if (!isMissingHeartbeats(node)) return role;
+  return [subject, describeMissingHeartbeats(node), describeExpiry(node, diagram, now), ...role];
+}
+
+/** The text continues a sentence that starts with the node's name. */
+function describeMissingHeartbeats(node: Node): string {
+  if (node.state === "paused") return " is paused. It cannot send or receive anything. ";
+  // `ended_at` is the time at which the process exited.
+  return node.ended_at === undefined ? " is unresponsive. " : " has exited, but its session is still alive. ";
+}
+
+function describeExpiry(node: Node, diagram: Diagram, now: number): string {
+  // `leaderless` refers to the ZooKeeper ensemble, not to the application.
+  if (diagram.leaderless) return "Its session cannot expire while there is no quorum. ";
+  if (node.expires_at === undefined) return "";
+  const remainingMs = node.expires_at - now;
+  if (remainingMs <= 0) return "Its session is about to expire. ";
+  return `Its session expires in ${node.expiry === "estimated" ? "about " : ""}${formatCountdown(remainingMs)}. `;
+}
+
+function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
+  const isAlive = node.state === "alive";
+  const isChosenBySequenceNumber = Boolean(node.position);
+  // A leader that misses heartbeats keeps its znode, and therefore its role, until its session expires.
+  if (!isChosenBySequenceNumber) return [isAlive ? "It leads." : "According to the tree it still leads."];
+  const reason = isAlive ? "It leads, because its number is the lowest. " : "According to the tree it still leads. ";
+  const successorId = diagram.next;
+  if (!successorId) return [reason, "It has no successor."];
+  return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(successorId, diagram), " leads."];
+}
+
+/** Says which nodes the follower watches, and how it would move up if its predecessor failed. */
+function describeFollower(node: Node, diagram: Diagram): SentencePart[] {
+  if (!node.position && !node.znode) return ["It is not a candidate, so it cannot lead."];
+  const predecessor = findPredecessor(node, diagram);
+  const watches = describeWatchedNodes(node, diagram, predecessor);
+  return predecessor ? [...watches, ...describePromotion(node, diagram, predecessor)] : watches;
+}
+
+/** Returns the candidate that is directly ahead of `node` in line. */
+function findPredecessor({ position }: Node, diagram: Diagram): Node | undefined {
+  if (!position || position <= 1) return undefined;
+  return Object.values(diagram.nodes).find((other) => other.position === position - 1);
+}
+
+/** Returns a sentence such as "It watches node-1, the leader; not its predecessor, node-2." */
+function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | undefined): SentencePart[] {
+  const watchedNodes = getWatchedNodes(node, diagram);
+  if (!watchedNodes.length)
+    return [hasUnknownWatches(node) ? "It is not known which nodes it watches." : "It watches no other node."];
+  const parts: SentencePart[] = ["It watches "];
+  for (const [index, watched] of watchedNodes.entries()) {
+    if (index > 0) parts.push(index === watchedNodes.length - 1 ? " and " : ", ");
+    parts.push(linkTo(watched.id, diagram));
+    // The state is then "paused" or "unresponsive".
+    if (isMissingHeartbeats(watched)) parts.push(`, which is ${watched.state}`);
+    else if (watched.leads) parts.push(", the leader");
+  }
+  if (predecessor && !watchedNodes.includes(predecessor))
+    parts.push("; not its predecessor, ", linkTo(predecessor.id, diagram));
+  return [...parts, "."];
+}
+
+/** Predicts what a failure would change, as in "If node-3 fails, node-4 moves up to 3rd." */
+function describePromotion(node: Node, diagram: Diagram, predecessor: Node): SentencePart[] {
+  const subject = linkTo(node.id, diagram);
+  const newPosition = predecessor.position!;
+  const failure = isMissingHeartbeats(predecessor) ? " expires, " : " fails, ";
+  const promotion = newPosition === 1 ? " leads." : ` moves up to ${formatOrdinal(newPosition)}.`;
+  const parts = [" If ", linkTo(predecessor.id, diagram), failure, subject, promotion];
+  // In second place, the node would be one more failure away from leading, so that failure is described as well.
+  if (newPosition === 2 && diagram.leader && diagram.leader !== predecessor.id)
+    parts.push(" If ", linkTo(diagram.leader, diagram), " then fails, ", subject, " leads.");
+  return parts;
+}
+
+/** A shorter delay between a node's exit and the deletion of its znodes is described as simultaneous. */
+const SIMULTANEOUS_MS = 200;
+
+/**
+ * Describes a node (a client process) whose ZooKeeper session has ended. The text starts with a space, because it
+ * continues a sentence that starts with the node's name.
+ */
+function describeEndedSession(node: Node): string {
+  if (isPausedWithoutSession(node))
+    return " is paused. Its session has expired and its znodes are deleted. It will notice when it is resumed.";
+  return isRunningWithoutSession(node) ? describeRunningProcess(node) : describeExit(node);
+}
+
+function describeRunningProcess(node: Node): string {
+  // A phrase that describes the node's network partition, or "" if there is none.
+  const partition = getPartition(node);
+  const state = partition ? `running, ${partition}` : "running";
+  const recovery = partition ? "its link works again" : "it reaches a server again";
+  const belief = claimsToLead(node) ? "It may still believe that it leads." : `It will notice when ${recovery}.`;
+  return ` has lost its session and its znodes. The process is still ${state}. ${belief}`;
+}
+
+function describeExit({ ended_at: exitedAt, cause, detection_ms: deletionDelayMs }: Node): string {
+  const predicate = exitedAt === undefined ? "has left" : `exited at ${formatTimeOfDay(exitedAt)}`;
+  const causeSuffix = cause ? ` (${cause})` : "";
+  const exitSentence = ` ${predicate}${causeSuffix}. `;
+  if (deletionDelayMs === undefined) return exitSentence;
+  return deletionDelayMs < SIMULTANEOUS_MS
+    ? `${exitSentence}Its znodes were deleted at the same time.`
+    : `${exitSentence}ZooKeeper deleted its znodes ${formatDuration(deletionDelayMs)} later.`;
+}
+
+interface SelfReport {
+  /** What the node itself believes. */
+  report: string;
+  /** How the tree contradicts the report, or "" if they agree. */
+  conflict: string;
+}
+
+/** Returns what a node itself reports about the election and its connection, or null if it reports nothing. */
+export function getSelfReport(node: Node, diagram: Diagram): SelfReport | null {
+  // A node is "dead" once its session has ended, but it can still report while its process runs.
+  const hasStopped = node.state === "dead" && !isRunningWithoutSession(node);
+  if (hasStopped || node.state === "starting") return null;
+  const claims = [describeLeaderClaim(node, diagram), describeConnectionClaim(node)].filter(Boolean);
+  if (!claims.length) return null;
+  return {
+    report: claims.join("; "),
+    conflict: isContradictedByTree(node, diagram) ? describeActualLeader(diagram) : "",
+  };
+}
+
+function describeLeaderClaim(node: Node, diagram: Diagram): string {
+  const { elected_at: electedAt, acknowledges: believedLeaderId } = node;
+  if (electedAt !== undefined) return `“I am the leader”, since ${formatTimeOfDay(electedAt)}`;
+  return believedLeaderId ? `“${getNodeName(believedLeaderId, diagram)} leads”` : "";
+}
+
+function describeConnectionClaim({ connection }: Node): string {
+  if (connection === "suspended") return "connection suspended";
+  return connection === "lost" ? "session lost" : "";
+}
+
+function isContradictedByTree(node: Node, diagram: Diagram): boolean {
+  // `node.leads` and `diagram.leader` both come from the tree.
+  if (claimsToLead(node)) return !node.leads;
+  const actualLeaderId = diagram.leader;
+  const believedLeaderId = node.acknowledges;
+  if (!actualLeaderId || !believedLeaderId) return false;
+  // A node that has not noticed its own promotion yet does not count as a conflict.
+  if (actualLeaderId === node.id) return false;
+  return believedLeaderId !== actualLeaderId;
+}
+
+function describeActualLeader(diagram: Diagram): string {
+  const { leader } = diagram;
+  return leader ? `The tree shows that ${getNodeName(leader, diagram)} leads.` : "The tree shows no leader.";
+}

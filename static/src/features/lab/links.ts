@@ -1,0 +1,165 @@
+// An endpoint is one end of a network link in the demo lab: a client process ("node-3"), a server ("server-2") or all
+// servers ("ensemble").
+// Warns about simulated network partitions in the lab that would cost the ensemble its quorum.
+// The buttons that inject faults into the simulated network links of a node (a client process of the lab) or a server.
+// They appear in the inspector, the side panel for the selected item.
+//
+// An endpoint is a node or a server, and its peers are the servers to which it has network links. A link is "open" if
+// it is healthy, and "cut" if it is partitioned.
+import { html, nothing, type TemplateResult } from "lit";
+import type { LinkActionRequest } from "../../api/endpoints";
+import { escapeInvisible } from "../../format/names";
+import { formatDuration } from "../../format/times";
+import type { Lab } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
+import { icon, severityMeter } from "../../ui/icons";
+import { type Action, LINK_ACTIONS } from "../actions";
+import { renderActionButton } from "./action_button";
+
+export const ALL_SERVERS = "ensemble";
+
+export const isServer = (endpoint: string): boolean => endpoint.startsWith("server-");
+export const isNode = (endpoint: string): boolean => endpoint.startsWith("node-");
+
+/** Returns "2" for "server-2". Other names are unchanged. */
+export const stripServerPrefix = (endpoint: string): string => endpoint.replace(/^server-/, "");
+
+/** Returns the key under which the backend lists the link from one endpoint to another. */
+export const getLinkId = (from: string, to: string): string => `${from}>${to}`;
+
+export function formatEndpoint(endpoint: string): string {
+  return endpoint === ALL_SERVERS ? "all servers" : escapeInvisible(endpoint.replace(/^server-/, "server "));
+}
+
+/** Formats the far end (`peer`) of a link. If `origin` is a server, the ensemble is called "the other servers". */
+export function formatPeer(origin: string, peer: string): string {
+  return peer === ALL_SERVERS && isServer(origin) ? "the other servers" : formatEndpoint(peer);
+}
+
+export function getServerEndpoints(view: ViewState): string[] {
+  return Object.keys(view.ensemble?.servers ?? {}).map((id) => `server-${id}`);
+}
+
+/** Returns the servers to which an endpoint has links. */
+export function getPeers(view: ViewState, endpoint: string): string[] {
+  return getServerEndpoints(view).filter((server) => server !== endpoint);
+}
+
+/**
+ * The state of one or more network links in the demo lab. "open" means healthy, and "cut" means blocked in both
+ * directions. "partial" means that only some of the links are blocked.
+ */
+export type LinkState = "open" | "cut" | "slow" | "cut-outbound" | "cut-inbound" | "partial";
+
+export const LINK_STATE_LABELS: Record<LinkState, string> = {
+  open: "healthy",
+  cut: "partitioned",
+  slow: "slow",
+  "cut-outbound": "outbound blocked",
+  "cut-inbound": "inbound blocked",
+  partial: "partly blocked",
+};
+
+/** Returns the combined state of the links between an endpoint (a server or a client) and its peers. */
+export function getLinkState(lab: Lab | null, endpoint: string, peers: readonly string[]): LinkState {
+  if (!lab || !peers.length) return "open";
+  // `lab.links` has an entry for each direction that is cut or slow. A healthy direction is undefined.
+  const outbound = peers.map((peer) => lab.links[getLinkId(endpoint, peer)]);
+  const inbound = peers.map((peer) => lab.links[getLinkId(peer, endpoint)]);
+  const blockedOutbound = outbound.filter((link) => link?.state === "cut").length;
+  const blockedInbound = inbound.filter((link) => link?.state === "cut").length;
+
+  if (blockedOutbound === peers.length && blockedInbound === peers.length) return "cut";
+  if (blockedOutbound === peers.length && blockedInbound === 0) return "cut-outbound";
+  if (blockedInbound === peers.length && blockedOutbound === 0) return "cut-inbound";
+  if (blockedOutbound > 0 || blockedInbound > 0) return "partial";
+  return [...outbound, ...inbound].some(Boolean) ? "slow" : "open";
+}
+
+/** The body of the `link.cut` action, which blocks traffic from `from` to `to` or, with `both`, in both directions. */
+export type PartitionRequest = Pick<LinkActionRequest, "from" | "to" | "both" | "seconds">;
+
+const DEFAULT_PARTITION_SECONDS = 60;
+
+/** Explains why a partition would lose the quorum, or returns "" if it would not. The direction is ignored. */
+export function getQuorumWarning(lab: Lab | null, { from, to }: PartitionRequest): string {
+  // The warnings are keyed by link IDs in which `ALL_SERVERS` is always the second endpoint.
+  const linkId = from === ALL_SERVERS ? getLinkId(to, from) : getLinkId(from, to);
+  return lab?.quorum_warnings?.[linkId] ?? "";
+}
+
+/** Returns the content of the confirmation dialog for a partition that would lose the quorum. */
+export function getPartitionConfirmation({ from, to, both = true, seconds }: PartitionRequest, warning: string) {
+  // `formatPeer(a, b)` names `b` as seen from `a`, such as "the other servers" if `a` is a server.
+  const origin = formatPeer(to, from);
+  const target = formatPeer(from, to);
+  const duration = formatDuration((seconds ?? DEFAULT_PARTITION_SECONDS) * 1000);
+  return {
+    title: both
+      ? `Partition the link between ${origin} and ${target}?`
+      : `Partition the link from ${origin} to ${target}?`,
+    paragraphs: [
+      warning,
+      `Sessions cannot expire without a quorum. The partition ends after ${duration}, or when you heal it.`,
+    ],
+    buttonLabel: "Partition anyway",
+    losesQuorum: true,
+  };
+}
+
+/** The latency that the inspector's Slow button adds. The form on the lab page allows other values. */
+const LATENCY_MS = 200;
+/** Link faults can be undone, so they fill only one bar of the severity meter. */
+const REVERSIBLE_SEVERITY = 1;
+
+/** Renders the inspector's buttons that partition, slow down or heal all links of a node or server. */
+export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult | typeof nothing {
+  // `network` is true if the lab simulates the network.
+  if (!view.lab?.network) return nothing;
+  const peers = getPeers(view, endpoint);
+  const actions = LINK_ACTIONS.filter((action) => view.permissions.has(action.method));
+  if (!actions.length || !peers.length) return nothing;
+  const state = getLinkState(view.lab, endpoint, peers);
+  const title = isServer(endpoint) ? "Links to the other servers" : "Link to the ensemble";
+  return html`<div class="action-group" data-impact="undo">
+    <h3>${severityMeter(REVERSIBLE_SEVERITY)}${title}</h3>
+    ${actions.map((action) => renderAction(view, endpoint, action, state))}
+  </div>`;
+}
+
+function renderAction(view: ViewState, endpoint: string, action: Action, state: LinkState): TemplateResult {
+  const { method } = action;
+  const link = { from: endpoint, to: ALL_SERVERS, both: true }; // In both directions.
+  const disabled = (method === "link.heal" && state === "open") || (method === "link.cut" && state === "cut");
+  const warning = method === "link.cut" && !disabled ? getQuorumWarning(view.lab, link) : "";
+  // An action with a warning asks for confirmation, which the ellipsis in its label indicates.
+  const button = renderActionButton(
+    view,
+    {
+      method,
+      id: getLinkId(endpoint, ALL_SERVERS),
+      body: method === "link.slow" ? { ...link, latency: LATENCY_MS } : link,
+      className: "btn-line",
+      ariaLabel: `${action.label} the link of ${endpoint}`,
+      disabled,
+    },
+    html`${icon(action.icon)}${action.label}${warning ? "…" : nothing}`,
+  );
+  return html`<div class="action-row" aria-disabled=${disabled || view.connection.stale}>
+    ${button}
+    <span>${warning || describeEffect(endpoint, method, state)}</span>
+  </div>`;
+}
+
+function describeEffect(endpoint: string, method: string, state: LinkState): string {
+  if (method === "link.cut") return describePartition(endpoint, state);
+  if (method === "link.slow") return `Adds ${LATENCY_MS} ms of latency in each direction for one minute.`;
+  return state === "open" ? "The link is healthy." : "Heals the link and delivers delayed packets.";
+}
+
+function describePartition(endpoint: string, state: LinkState): string {
+  if (state === "cut") return "Already partitioned.";
+  return isServer(endpoint)
+    ? "Isolates it from the other servers for one minute. Clients can still reach it."
+    : "Blocks all traffic for one minute. Its session may expire.";
+}

@@ -1,0 +1,183 @@
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { escapeInvisible } from "../../format/names";
+import {
+  formatRole,
+  formatRoleDuration,
+  formatServerAddress,
+  getServerState,
+  isServing,
+  sortServers,
+} from "../../format/servers";
+import { formatList } from "../../format/text";
+import { formatTimeOfDay } from "../../format/times";
+import type { DataDirectory, Server, ServerDetail, Servers } from "../../live/protocol";
+import { AppComponent } from "../../ui/app_component";
+import { ClockController } from "../../ui/clock";
+import { openTarget, renderLink } from "../../ui/links";
+import { QueryParam } from "../../ui/query_param";
+import { TopicController } from "../../ui/topic_controller";
+import { renderDataDirectorySummary } from "../data_directory";
+import { SERVER_COLUMNS } from "../ensemble";
+import "../events";
+import { NO_VALUE } from "./key_metrics";
+import "../../ui/styles/status_page.css";
+import "./page.css";
+
+/** With at most this many applications, the page has space for the latest changes below the servers. */
+const FEW_APPLICATIONS = 2;
+const LATEST_CHANGES = html`<section class="latest-changes" aria-label="Latest changes">
+  <header class="status-header"><h2>Latest changes</h2></header>
+  <div class="overview-log"><zs-change-table></zs-change-table></div>
+</section>`;
+
+/**
+ * The Overview page of a production cluster. It shows key metrics, applications, servers and
+ * recent events. The demo lab has a different overview.
+ */
+@customElement("zs-production-overview")
+export class ProductionOverview extends AppComponent {
+  /** Subscribes to the server metrics. A data directory that is viewed offline has no servers to subscribe to. */
+  private readonly servers = new TopicController(this, () =>
+    this.view.status?.data_directory ? null : ("servers" as const),
+  );
+  /** The URL parameter `?changes=shown` replaces the tables and the recent events with the full change log. */
+  private readonly changeLogParam = new QueryParam(this, "changes", "hidden", ["shown", "hidden"]);
+
+  constructor() {
+    super();
+    // Renders the page every second, so that ages and durations stay current.
+    new ClockController(this);
+  }
+
+  protected override render(): TemplateResult {
+    const directory = this.view.status?.data_directory;
+    return directory ? this.renderDataDirectory(directory) : this.renderCluster();
+  }
+
+  private get hasFewApplications(): boolean {
+    // The protocol calls an application a group. `groups` is null until they have been loaded.
+    const { groups } = this.view;
+    return groups !== null && Object.keys(groups.groups).length <= FEW_APPLICATIONS;
+  }
+
+  private renderCluster(): TemplateResult {
+    const { ensemble, connection } = this.view;
+    // If the data is stale, the ensemble may have regained its quorum in the meantime.
+    const isOutage = !connection.stale && ensemble?.quorum.has_quorum === false;
+    const serverDetails = this.servers.value?.details ?? {};
+    const showsChangeLog = this.changeLogParam.value === "shown";
+    const toggleChangeLog = () => (this.changeLogParam.value = showsChangeLog ? "hidden" : "shown");
+    const title = showsChangeLog ? "Change log" : "Recent events";
+    const tables = html`<div class="overview-tables">
+      <zs-application-list></zs-application-list>${renderServerList(this, serverDetails)}
+      ${this.hasFewApplications ? LATEST_CHANGES : nothing}
+    </div>`;
+    const events = showsChangeLog
+      ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>`
+      : html`<zs-event-feed></zs-event-feed>`;
+    // CSS shows this only on narrow screens, where the list of events is far down the page.
+    const latestEvent = showsChangeLog || isOutage ? nothing : html`<zs-event-feed latestOnly></zs-event-feed>`;
+    return html`<div class="production-overview ${isOutage ? "is-outage" : ""}">
+      <h1 class="visually-hidden">Overview</h1>
+      <zs-key-metrics .details=${serverDetails}></zs-key-metrics>
+      ${latestEvent}
+      <div class="overview-columns">
+        ${showsChangeLog ? nothing : tables}
+        <section class="overview-events" aria-label=${title}>
+          <header class="status-header">
+            <h2>${title}</h2>
+            <button class="text-link" @click=${toggleChangeLog}>
+              ${showsChangeLog ? "Close change log" : "Change log"}
+            </button>
+          </header>
+          ${events}
+        </section>
+      </div>
+    </div>`;
+  }
+
+  /** Renders the overview of snapshot and log files viewed offline. There are no servers, metrics or events. */
+  private renderDataDirectory(directory: DataDirectory): TemplateResult {
+    return html`<div class="production-overview is-directory">
+      <h1 class="visually-hidden">Overview</h1>
+      ${renderDataDirectorySummary(this.view, directory)}
+      <zs-application-list></zs-application-list>
+      <section aria-label="Change log">
+        <header class="status-header"><h2>Change log</h2></header>
+        <div class="overview-log"><zs-change-table></zs-change-table></div>
+      </section>
+    </div>`;
+  }
+}
+
+/** The overview shows only these columns of the table on the Servers page. */
+const COLUMN_KEYS = ["lag", "latency", "outstanding", "connections", "watches", "uptime"];
+const COLUMNS = SERVER_COLUMNS.filter(({ key }) => COLUMN_KEYS.includes(key));
+
+/** Renders one row per server. A click anywhere in a row opens the server's details. */
+function renderServerList(host: AppComponent, details: Servers["details"]): TemplateResult {
+  const { ensemble, connection, now } = host.view;
+  const servers = sortServers(ensemble?.servers ?? {});
+  const versions = getDistinctVersions(servers).map(escapeInvisible);
+  const versionNote = versions.length ? `ZooKeeper ${formatList(versions)}` : "";
+  return html`<section class="server-list ${connection.stale ? "is-stale" : ""}" aria-label="Servers">
+    <header class="status-header">
+      <h2>Servers</h2>
+      <p>${connection.stale ? `As of ${formatTimeOfDay(now)}` : versionNote}</p>
+      ${renderLink(host, { page: "servers" }, "All metrics", "text-link")}
+    </header>
+    <table>
+      <thead>
+        <tr>
+          <th scope="col">Server</th>
+          <th scope="col">Role</th>
+          ${COLUMNS.map(({ key, label }) => html`<th scope="col" data-column=${key}>${label}</th>`)}
+        </tr>
+      </thead>
+      <tbody>
+        ${servers.map((server) => renderRow(host, server, details[server.id] ?? {}))}
+      </tbody>
+    </table>
+  </section>`;
+}
+
+/** Returns the versions without their build suffix, so "3.9.4-7246445" becomes "3.9.4". */
+function getDistinctVersions(servers: readonly Server[]): string[] {
+  const versions = servers.map(({ version }) => version?.split("-")[0] ?? "");
+  return [...new Set(versions.filter(Boolean))];
+}
+
+function renderRow(host: AppComponent, server: Server, detail: ServerDetail): TemplateResult {
+  const { now, selection } = host.view;
+  const linkTarget = { server: server.id };
+  const state = getServerState(server);
+  const name = renderName(server);
+  const hasFailed = state === "down" || state === "not-serving";
+  // `formatRole` returns the longer "quorum leader".
+  const role = server.role === "leading" ? "leader" : formatRole(server);
+  // The reason, such as "connection refused", is also shown if the state is unknown, which is not a failure.
+  const reason = isServing(server) ? "" : escapeInvisible(server.reason ?? "");
+  const cells = COLUMNS.map(({ key, getCell }) => {
+    const { value, isWarning } = getCell(server, detail, now);
+    return html`<td data-column=${key} class=${isWarning ? "is-warning" : ""}>${value || NO_VALUE}</td>`;
+  });
+  const open = (event: Event): void => {
+    // The link handles its own clicks, including those that open a new tab.
+    if (!(event.target as Element).closest("a")) openTarget(host, linkTarget);
+  };
+  return html`<tr data-selected=${selection?.kind === "server" && selection.id === server.id} @click=${open}>
+    <th scope="row">${renderLink(host, linkTarget, name)}</th>
+    <td class="is-${state}">
+      ${role} ${hasFailed ? html`<small>${formatRoleDuration(server, now)}</small>` : nothing}
+      ${reason ? html`<small class="server-list-reason">${reason}</small>` : nothing}
+    </td>
+    ${cells}
+  </tr>`;
+}
+
+/** Renders the ID and the address. A server whose `myid` is unknown has its address as its ID, which is shown once. */
+function renderName(server: Server): TemplateResult {
+  const id = server.id === server.address ? nothing : html`<b>${escapeInvisible(server.id)}</b>`;
+  return html`${id} <span class="mono">${formatServerAddress(server)}</span>`;
+}

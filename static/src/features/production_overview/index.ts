@@ -1,2 +1,0 @@
-export { ProductionOverview } from "./page";
-export { describeQuorum } from "./quorum_tile";

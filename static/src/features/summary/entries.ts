@@ -1,0 +1,126 @@
+// Selects the entry of the summary that the overview shows. Each entry is a sentence about one chain of events.
+// The summary lists recent events above the diagram. The diagram displays one group, such as an election: a znode whose
+// children represent an application's processes, which are called nodes.
+// Adds a caption to the replay of a highlight, which is the key moment of a scripted experiment (a scenario).
+//
+// Captions come from the summary, a list of entries that describe events. Playback shows the summary as it was
+// recorded, but the entry about a highlight was published only after the highlight, too late for its replay.
+import { hasApplicationList, overviewHooks } from "../../live/overview";
+import type { Diagram, ScenarioRun, Summary, SummaryEntry, Timeline } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
+import { anchorSteps } from "./steps";
+
+export interface SummaryPosition {
+  entry: SummaryEntry;
+  index: number;
+  count: number;
+  previousId: string | null;
+  nextId: string | null;
+}
+
+/** Returns the entry with the given id, or the latest entry if `entryId` is null. */
+export function getSelectedEntry(summary: Summary | null, entryId: string | null): SummaryEntry | null {
+  const latestId = summary?.order.at(-1) ?? "";
+  return summary?.entries[entryId ?? latestId] ?? null;
+}
+
+/** Returns the selected entry, or else the latest, with the IDs of its neighbors. Null if there are no entries. */
+export function getSummaryPosition({ summary, eventChainId: selectedId }: ViewState): SummaryPosition | null {
+  if (!summary) return null;
+  const { order } = summary;
+  const selectedIndex = selectedId === null ? -1 : order.indexOf(selectedId);
+  const index = selectedIndex < 0 ? order.length - 1 : selectedIndex;
+  const entry = summary.entries[order[index] ?? ""];
+  if (!entry) return null;
+  return { entry, index, count: order.length, previousId: order[index - 1] ?? null, nextId: order[index + 1] ?? null };
+}
+
+/**
+ * Returns the id to select when stepping forward. Stepping to the latest entry returns null, which clears the
+ * selection so that the summary follows new entries again.
+ */
+export function getNextEntryId(view: ViewState): string | null {
+  const position = getSummaryPosition(view);
+  if (!position) return null;
+  const latestIndex = position.count - 1;
+  return position.index + 1 < latestIndex ? position.nextId : null;
+}
+
+/**
+ * The backend's summary is about one main group, but the user can display any other group in the diagram. In that case,
+ * this returns a copy of the view whose summary fits the displayed group.
+ */
+export function withGroupSummary<View extends ViewState>(view: View): View {
+  const { diagram, summary, timeline } = view;
+  if (!diagram?.group || !summary) return view;
+  const { group: displayedGroup, followed: mainGroup } = diagram;
+  if (displayedGroup === mainGroup) return view;
+  // The list of all applications takes the place of the diagram, so no single group is displayed.
+  if (hasApplicationList(view)) return view;
+  // Another feature, such as the classroom, can supply its own summary.
+  return { ...view, summary: overviewHooks.getGroupSummary(view) ?? filterSummary(summary, diagram, timeline) };
+}
+
+/** Keeps the entries that involve a node in the diagram, and those that involve only servers. */
+function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | null): Summary {
+  const order = summary.order.filter((id) => {
+    const entry = summary.entries[id]!;
+    return involvesOnlyServers(entry) || involvesDisplayedNode(entry, diagram, timeline);
+  });
+  return { ...summary, order };
+}
+
+function involvesOnlyServers(entry: SummaryEntry): boolean {
+  const steps = entry.marks ?? [];
+  return steps.length > 0 && steps.every((step) => step.on === "server");
+}
+
+function involvesDisplayedNode(entry: SummaryEntry, diagram: Diagram, timeline: Timeline | null): boolean {
+  // `anchorSteps` sets each step's `targetId` to the node or server at which it happened. Given no servers, it finds
+  // only nodes.
+  const steps = anchorSteps(entry, diagram, timeline, /* serverIds */ []);
+  return steps.some(({ targetId }) => targetId);
+}
+
+/** The replay starts this long before the highlight. */
+export const HIGHLIGHT_LEAD_MS = 100;
+/** The summary entry about a highlight is published at most this long after it. */
+const MAX_HIGHLIGHT_DELAY_MS = 5_000;
+/** The highlight can be the last event of its entry. Times are fractional, so their comparison allows for rounding. */
+const ENTRY_END_TOLERANCE_MS = 1;
+
+/**
+ * Returns the summary to show while playback is at `playbackAt`. Near a highlight, adds the entry that describes it.
+ *
+ * @param recorded The summary as it was at `playbackAt`.
+ * @param present The summary as it is now, from which the entry is copied.
+ */
+export function getSummaryAt(
+  playbackAt: number,
+  recorded: Summary | null,
+  present: Summary | null,
+  scenario: ScenarioRun | null | undefined,
+): Summary | null {
+  if (!recorded || !present || scenario?.highlight_at === undefined) return recorded;
+  const highlightAt = scenario.highlight_at;
+  const isNearHighlight =
+    playbackAt >= highlightAt - HIGHLIGHT_LEAD_MS && playbackAt <= highlightAt + MAX_HIGHLIGHT_DELAY_MS;
+  if (!isNearHighlight) return recorded;
+
+  const entry = findHighlightEntry(present, scenario.run, highlightAt);
+  // If the recorded summary has the entry, it was already published at this time.
+  if (!entry || recorded.entries[entry.id]) return recorded;
+
+  // `marks` are the entry's numbered steps. Each appears when playback reaches it.
+  const stepsSoFar = (entry.marks ?? []).filter((step) => step.at <= playbackAt);
+  const entrySoFar = { ...entry, marks: stepsSoFar };
+  return { entries: { ...recorded.entries, [entry.id]: entrySoFar }, order: [...recorded.order, entry.id] };
+}
+
+/** Returns the first entry of a scenario run that ends at or after the highlight. */
+function findHighlightEntry(summary: Summary, runId: string, highlightAt: number): SummaryEntry | undefined {
+  // The IDs of a run's entries start with the ID of the run.
+  return summary.order
+    .map((id) => summary.entries[id]!)
+    .find(({ id, end = 0 }) => id.startsWith(runId) && end >= highlightAt - ENTRY_END_TOLERANCE_MS);
+}

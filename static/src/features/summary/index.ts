@@ -1,0 +1,13 @@
+export {
+  getNextEntryId,
+  getSelectedEntry,
+  getSummaryAt,
+  getSummaryPosition,
+  HIGHLIGHT_LEAD_MS,
+  withGroupSummary,
+} from "./entries";
+export { isStepNumber, toPlainText } from "./sentence";
+export { type AnchoredStep, anchorSteps, renderStepMarker, type SummaryStep } from "./steps";
+
+/** Defines `<zs-summary>`. Its code is loaded on demand, because only the lab has a summary. */
+export const loadSummary = (): Promise<unknown> => import("./panel");

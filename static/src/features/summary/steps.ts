@@ -1,0 +1,141 @@
+// A summary sentence describes a chain of events, such as a failover, in numbered steps. This module decides which part
+// of the diagram shows each number. That part is the step's anchor.
+import { svg, type SVGTemplateResult } from "lit";
+import { parentOf } from "../../format/paths";
+import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/protocol";
+
+/** One numbered step. `on` is the kind of its subject, such as "server", and `ref` is that subject's ID or path. */
+export type SummaryStep = Mark;
+
+type StepAnchor =
+  | "disc" // The disc that stands for a node, which is a client process.
+  | "status" // The first status line under the node.
+  | "detail" // The second status line.
+  | "znode" // The name of the node's znode.
+  | "watch" // The arc of the node's watch.
+  | "session" // The line from the node to its server.
+  | "storage" // The node's write to external storage, in the scenario about fencing tokens.
+  | "server"
+  | "ensemble"
+  | "none"; // The step is not shown.
+
+export interface AnchoredStep {
+  step: SummaryStep;
+  anchor: StepAnchor;
+  /** The id of the node or server, or "" for the anchors "ensemble" and "none". */
+  targetId: string;
+}
+
+/** These events concern a whole process, rather than its role in one group, such as an election. */
+const PROCESS_EVENT_KINDS = new Set([
+  "killed",
+  "stopped",
+  "exited",
+  "paused",
+  "resumed",
+  "cut",
+  "healed",
+  "started",
+  "suspended",
+  "expired",
+  "session",
+]);
+
+/** Anchors the steps of a summary entry. A step that concerns several nodes is anchored at each of them. */
+export function anchorSteps(
+  entry: SummaryEntry | null,
+  diagram: Diagram | null,
+  timeline: Timeline | null,
+  serverIds: readonly string[],
+): AnchoredStep[] {
+  const steps = entry?.marks ?? [];
+  const chainInvolvesServer = steps.some((step) => step.on === "server");
+  return steps.flatMap((step): AnchoredStep[] => {
+    // `event` is the ID of the timeline event that the step describes.
+    const eventKind = timeline?.events[step.event ?? ""]?.kind ?? "";
+    // `also` lists the further subjects of a step that has several.
+    const otherRefs = step.also ?? [];
+    // "reconnected" is reported for clients, and also for Zooscope's own connection. Only clients reconnect in numbers,
+    // which happens when their server fails. Show that step once, at the ensemble.
+    const isMassReconnect = chainInvolvesServer && eventKind === "reconnected" && otherRefs.length > 0;
+    if (isMassReconnect) return [{ step, anchor: "ensemble", targetId: "" }];
+
+    const stepsBySubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
+    if (step.on === "server") return stepsBySubject.map((copy) => anchorServerStep(copy, eventKind, serverIds));
+    return stepsBySubject.map((copy) => anchorNodeStep(copy, eventKind, diagram));
+  });
+}
+
+function anchorServerStep(step: SummaryStep, eventKind: string, serverIds: readonly string[]): AnchoredStep {
+  // In a server step, these events mean that Zooscope itself lost ("gap") or regained its connection to the ensemble.
+  const concernsOwnConnection = eventKind === "gap" || eventKind === "reconnected";
+  const concernsEnsemble = concernsOwnConnection || !serverIds.includes(step.ref);
+  return concernsEnsemble ? { step, anchor: "ensemble", targetId: "" } : { step, anchor: "server", targetId: step.ref };
+}
+
+function anchorNodeStep(step: SummaryStep, eventKind: string, diagram: Diagram | null): AnchoredStep {
+  const node = diagram && findStepNode(diagram, step);
+  if (!node) return { step, anchor: "none", targetId: "" };
+  // A process can belong to several groups. Steps about the process itself are shown in all of them.
+  const concernsProcess = step.on === "session" || PROCESS_EVENT_KINDS.has(eventKind);
+  if (!concernsProcess && isInOtherGroup(step, diagram)) return { step, anchor: "none", targetId: "" };
+  return { step, anchor: getNodeAnchor(node, step, eventKind), targetId: node.id };
+}
+
+/** The diagram shows one group of nodes at a time. A group is identified by the parent path of its members' znodes. */
+function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: defaultGroup }: Diagram): boolean {
+  // `path` is the znode that the step concerns. A step without one belongs to the group that is shown by default.
+  const stepGroup = step.path ? parentOf(step.path) : defaultGroup;
+  return Boolean(stepGroup && displayedGroup && stepGroup !== displayedGroup);
+}
+
+/** Finds the node that a step refers to, by node id, by session id or by a znode that the node owns. */
+function findStepNode(diagram: Diagram, step: SummaryStep): Node | undefined {
+  const nodes = Object.values(diagram.nodes);
+  const nodeById = diagram.nodes[step.ref];
+  if (nodeById) return nodeById;
+  const nodeBySession = nodes.find((node) => node.session && node.session === step.ref);
+  if (nodeBySession) return nodeBySession;
+  const path = step.path || (step.on === "znode" ? step.ref : "");
+  if (!path) return undefined;
+  // Prefer the znode that represents a node in its group to the node's other ephemeral znodes.
+  return nodes.find((node) => node.znode === path) ?? nodes.find((node) => node.ephemerals?.includes(path));
+}
+
+function getNodeAnchor(node: Node, step: SummaryStep, eventKind: string): StepAnchor {
+  if (step.on === "session") return getSessionAnchor(node, step);
+  if (step.on === "znode") return "znode";
+  // If several watches fired, their arcs converge and a marker on one arc would be ambiguous, so use the discs.
+  const hasSeveralSubjects = Boolean(step.also?.length);
+  if (eventKind === "watch") return hasSeveralSubjects ? "disc" : "watch";
+  if (step.on === "storage") return "storage";
+  // The first status line shows that a node has become the leader, or has acknowledged a new leader.
+  return eventKind === "leads" || eventKind === "acknowledged" ? "status" : "disc";
+}
+
+function getSessionAnchor(node: Node, step: SummaryStep): StepAnchor {
+  // The session has ended, so there is no session line. The second status line reports its end.
+  if (node.state === "dead") return "detail";
+  // The node has restarted since this step, so its session line shows a newer session.
+  if (node.joined_at !== undefined && step.at < node.joined_at) return "disc";
+  // If the node's server is unknown, there is no session line either.
+  return node.server ? "session" : "status";
+}
+
+/** The position and size of the number, relative to the radius of the disc. */
+const BASELINE_RATIO = 0.43;
+const FONT_SIZE_RATIO = 1.36;
+
+/**
+ * Renders a numbered disc in the diagram or the timeline. The summary above the diagram describes recent events in
+ * numbered steps, and the disc shows where a step happened.
+ */
+export function renderStepMarker(step: number, x: number, y: number, radius: number, label = ""): SVGTemplateResult {
+  const name = label ? `step ${step}: ${label}` : `step ${step}`;
+  // Without a label, a tooltip would only repeat the number, and cover the details that the timeline shows on hover.
+  return svg`<g class="step-marker" role="img" aria-label=${name} data-tooltip=${label && name}
+    transform="translate(${x} ${y})">
+    <circle r=${radius}></circle>
+    <text y=${radius * BASELINE_RATIO} font-size=${radius * FONT_SIZE_RATIO}>${step}</text>
+  </g>`;
+}

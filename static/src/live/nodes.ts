@@ -1,0 +1,83 @@
+// Derives facts about a node, which is a client process in the diagram, typically a candidate in a leader election.
+//
+// A node is "dead" once its session has ended, even if its process is still running or paused. An "orphaned" node is a
+// candidate whose znode is persistent, and which has neither a process nor a session.
+//
+// `node.lab` is true if the demo lab has started the process. `node.actions` then lists what the lab can do to the
+// process now. For example, "resume" implies that it is paused.
+import { clamp } from "../ui/geometry";
+import type { Diagram, Node } from "./protocol";
+import type { ViewState } from "./view";
+
+/** A node counts as having just joined for this long. */
+const NEW_NODE_MS = 10_000;
+const DEFAULT_SESSION_TIMEOUT_MS = 4_000;
+
+export function hasJustJoined(node: Node, now: number): boolean {
+  return node.state === "alive" && node.joined_at !== undefined && now - node.joined_at < NEW_NODE_MS;
+}
+
+/** Returns whether the node has stopped sending heartbeats, but its session has not expired yet. */
+export function isMissingHeartbeats(node: Node): boolean {
+  return node.state === "paused" || node.state === "unresponsive";
+}
+
+/** Returns whether the session expired while the process was paused. The process can still be resumed. */
+export function isPausedWithoutSession(node: Node): boolean {
+  return node.state === "dead" && (node.actions ?? []).includes("resume");
+}
+
+/** Returns whether the process is still running although its session has expired, for example during a partition. */
+export function isRunningWithoutSession(node: Node): boolean {
+  const hasProcess = node.ended_at === undefined && (node.actions ?? []).includes("kill");
+  return node.state === "dead" && hasProcess && !isPausedWithoutSession(node);
+}
+
+/** Returns the description of the node's network partition, or "" if its link works or is only slow. */
+export function getPartition(node: Node): string {
+  return node.link && node.link !== "slow" ? node.link : "";
+}
+
+/** Returns the fraction of the session timeout that is left, or null if no countdown is running. */
+export function getSessionFraction(node: Node, now: number): number | null {
+  if (node.expires_at === undefined || !isMissingHeartbeats(node)) return null;
+  return clamp((node.expires_at - now) / (node.timeout || DEFAULT_SESSION_TIMEOUT_MS), 0, 1);
+}
+
+export function getWatchedNodes(node: Node, diagram: Diagram): Node[] {
+  return node.state === "dead" ? [] : (node.watches ?? []).flatMap((id) => diagram.nodes[id] ?? []);
+}
+
+/**
+ * Returns whether a node may have watches that Zooscope cannot see. Watches are known only if a lab node reports them,
+ * Zooscope traces the node's requests (`traced`), or a server lists them.
+ */
+export function hasUnknownWatches(node: Node): boolean {
+  const hasSession = node.state !== "dead" && node.state !== "orphaned";
+  const areWatchesReported = node.lab || node.traced || Boolean(node.watches?.length);
+  return hasSession && Boolean(node.znode) && !areWatchesReported;
+}
+
+/**
+ * Returns whether the node itself reports that it leads. Only lab nodes report this. In contrast, `node.leads` is
+ * derived from the znodes, and the two can disagree.
+ */
+export function claimsToLead(node: Node): boolean {
+  return node.elected_at !== undefined;
+}
+
+const AGE_INTERVAL_MS = 1_000;
+const COUNTDOWN_INTERVAL_MS = 100;
+const PLAYBACK_INTERVAL_MS = 250;
+
+/**
+ * Returns how often to render a panel that shows ages and countdowns to session expiry. Returns 0, which stops the
+ * timer, while the displayed time is paused.
+ */
+export function getClockIntervalMs(view: ViewState): number {
+  if (view.frozen) return 0;
+  if (view.playback) return PLAYBACK_INTERVAL_MS;
+  const nodes = Object.values(view.diagram?.nodes ?? {});
+  const hasCountdown = nodes.some((node) => node.expires_at !== undefined && node.state !== "dead");
+  return hasCountdown ? COUNTDOWN_INTERVAL_MS : AGE_INTERVAL_MS;
+}

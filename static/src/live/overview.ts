@@ -1,0 +1,63 @@
+// Lets the demo lab and the classroom customize the overview, without the overview importing either of them.
+import type { Node, Summary, Write } from "./protocol";
+import type { ViewState } from "./view";
+
+/**
+ * Returns whether the overview has a list of the applications that use ZooKeeper, instead of the diagram. The list is
+ * the default. The diagram is shown in the demo lab, and for the selected application in presentation mode.
+ * The result does not depend on whether the list is currently on screen.
+ */
+export function hasApplicationList(view: ViewState): boolean {
+  // `view.group` is the path of the selected application, or "" if none is selected.
+  const isPresentingApplication = view.presentationMode && view.group !== "";
+  return view.status !== null && !view.status.lab && !isPresentingApplication;
+}
+
+/**
+ * Returns whether the page of the selected application takes the place of the overview. Only an application with tables
+ * of details, such as its members, has a page.
+ */
+export function showsApplicationPage(view: ViewState): boolean {
+  const group = view.groups?.groups[view.group];
+  return view.page === "overview" && hasApplicationList(view) && group?.has_tables === true;
+}
+
+/** A set of hooks that the overview calls while rendering. A "node" is a client process in the overview's diagram. */
+interface OverviewExtension {
+  /**
+   * Whether to omit the diagram's captions and the texts that predict an action's effect. They could reveal the answer
+   * to a quiz question that students are voting on.
+   */
+  hidesExplanations(view: ViewState): boolean;
+  /** Whether to omit the "Add node" button, which would compete with the controls of a running scenario. */
+  hidesAddButton(view: ViewState): boolean;
+  /**
+   * Returns each node's last write to the external storage of the fencing demonstration. If there are any writes, the
+   * diagram shows them instead of the ensemble.
+   */
+  getStorageWrites(view: ViewState): readonly Write[];
+  /**
+   * Returns a custom summary of recent events for the group (such as an election) that the diagram shows. With null,
+   * the overview picks that group's events from the summary of the whole cluster.
+   */
+  getGroupSummary(view: ViewState): Summary | null;
+  /** Renders more actions for a running lab node in the node pane. */
+  renderNodeActions(view: ViewState, node: Node): unknown;
+  /** Renders more actions for a lab server in the server pane. */
+  renderServerActions(view: ViewState, serverId: string): unknown;
+}
+
+/** The installed hooks. The defaults leave the overview unchanged. */
+export const overviewHooks: OverviewExtension = {
+  hidesExplanations: () => false,
+  hidesAddButton: () => false,
+  getStorageWrites: () => [],
+  getGroupSummary: () => null,
+  renderNodeActions: () => null,
+  renderServerActions: () => null,
+};
+
+/** Installs hooks, which take effect on the next render. Each one replaces the previous hook of that name. */
+export function extendOverview(extension: Partial<OverviewExtension>): void {
+  Object.assign(overviewHooks, extension);
+}

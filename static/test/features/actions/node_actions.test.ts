@@ -1,0 +1,132 @@
+// Tests the sentences that predict the effect of an action on a node, which is a ZooKeeper client process.
+// A node's `actions` are those that are currently available.
+// Dismissing a node (a client process) removes it from the diagram.
+import { render } from "lit";
+import { expect, it } from "vitest";
+import { buildDiagram, node, sample } from "../../../gallery/samples";
+import { type Action, findAction } from "../../../src/features/actions/actions";
+import {
+  describeNodeAction,
+  describeNodeKill,
+  describeNodeStop,
+  getDismissibleNodeIds,
+  renderDismissButton,
+} from "../../../src/features/actions/node_actions";
+import type { Node } from "../../../src/live/protocol";
+import type { Command, ViewState } from "../../../src/live/view";
+
+const action = (method: string) => findAction(method) as Action;
+const NOW = 1_000_000;
+
+// A leader election among three running nodes. `node` takes a zero-based index, so `node(0)` is named "node-1".
+const node1 = node(0, { position: 1, leads: true });
+const node2 = node(1, { position: 2, watches: ["node-1"] });
+const node3 = node(2, { position: 3, watches: ["node-2"] });
+// A session expires between `expiry_low` and `expiry_high` ms after its process is killed. 0 means unknown.
+const diagram = buildDiagram([node1, node2, node3], {
+  leader: "node-1",
+  next: "node-2",
+  expiry_low: 2700,
+  expiry_high: 6000,
+});
+
+it("states when a killed node's znodes are deleted", () => {
+  expect(describeNodeAction(action("node.kill"), node2, diagram)).toBe(
+    "Its znodes are deleted when its session expires, after 2.7–6 s.",
+  );
+  expect(describeNodeAction(action("node.kill"), node2, { ...diagram, expiry_high: 0 })).toBe(
+    "Its znodes are deleted when its session expires.",
+  );
+});
+
+it("names the successor", () => {
+  expect(describeNodeKill(node1, diagram)).toContain(
+    "stays alive for 2.7–6 s. Then its znodes are deleted. It is the leader. node-2 is next in line and " +
+      "will take over.",
+  );
+  expect(describeNodeStop(node3, diagram)).toContain("It is 3rd in line. The leader does not change.");
+});
+
+it("explains why an action is unavailable", () => {
+  expect(describeNodeAction(action("node.resume"), node2, diagram)).toBe("Only for a paused node.");
+  expect(describeNodeAction(action("node.pause"), { ...node2, state: "paused", actions: ["resume"] }, diagram)).toBe(
+    "It is already paused.",
+  );
+  expect(describeNodeAction(action("node.kill"), { ...node2, state: "dead", actions: [] }, diagram)).toBe(
+    "Its process has exited.",
+  );
+});
+
+it("explains when an exited node can be restarted", () => {
+  // A node is "dead" once its session has ended. Until then, an exited node is "unresponsive".
+  const dead: Node = { ...node2, state: "dead", ended_at: NOW, actions: ["start", "dismiss"] };
+  delete dead.pid;
+  expect(describeNodeAction(action("node.start"), dead, diagram)).toBe(
+    "Restarts it with the same name and a new session.",
+  );
+  expect(describeNodeAction(action("node.start"), { ...dead, state: "unresponsive", actions: [] }, diagram)).toBe(
+    "Available after its session has expired.",
+  );
+  expect(describeNodeAction(action("node.start"), node2, diagram)).toBe("It is still running.");
+});
+
+it("can kill but not stop a paused process whose session has expired", () => {
+  // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
+  const pausedNode: Node = { ...node2, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
+  expect(describeNodeAction(action("node.stop"), pausedNode, diagram)).toBe("A paused process cannot be stopped.");
+  expect(describeNodeAction(action("node.kill"), pausedNode, diagram)).toBe(
+    "Kills the paused process. Its znodes are already deleted.",
+  );
+});
+
+it("mentions that the node leads even if the group has no order", () => {
+  const { position: _leaderPosition, ...unorderedLeader } = node1;
+  const { position: _memberPosition, watches: _memberWatches, ...unorderedMember } = node3;
+  const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
+  expect(describeNodeKill(unorderedLeader, unordered)).toContain("It is the leader.");
+});
+
+it("does not predict the deletion of znodes when stopping a node whose session has expired", () => {
+  expect(describeNodeStop({ ...node2, state: "dead" }, diagram)).toBe(
+    "Its session has expired and its znodes are deleted. This stops the process.",
+  );
+});
+
+// A "dead" node has lost its session. If it offers "resume", its process is only paused and has not exited.
+const exited = node(0, { id: "node-1", state: "dead", actions: ["dismiss"] });
+const exitedRestartable = node(1, { id: "node-2", state: "dead", actions: ["dismiss", "start"] });
+const paused = node(2, { id: "node-3", state: "dead", actions: ["dismiss", "resume"] });
+const alive = node(3, { id: "node-4", state: "alive" });
+const diagramWithExits = buildDiagram([exited, exitedRestartable, paused, alive]);
+
+function renderButton(overrides: Partial<ViewState>): HTMLButtonElement | null {
+  const view: ViewState = {
+    ...sample("failover"),
+    diagram: diagramWithExits,
+    permissions: new Set(["node.dismiss"]),
+    ...overrides,
+  };
+  const root = document.createElement("div");
+  render(renderDismissButton(view), root);
+  return root.querySelector("button");
+}
+
+it("considers only exited nodes dismissible", () => {
+  expect(getDismissibleNodeIds(diagramWithExits.nodes)).toEqual([exited.id, exitedRestartable.id]);
+});
+
+it("dismisses all exited nodes at once", () => {
+  const commands: Command[] = [];
+  const button = renderButton({ dispatch: (command) => commands.push(command) })!;
+  expect(button.textContent.trim()).toBe("Dismiss 2 exited nodes");
+  button.click();
+  expect(commands).toEqual([{ type: "dismiss-nodes", ids: [exited.id, exitedRestartable.id] }]);
+});
+
+it("shows no button without the permission", () => {
+  expect(renderButton({ permissions: new Set() })).toBeNull();
+});
+
+it("shows no button if only one node has exited", () => {
+  expect(renderButton({ diagram: buildDiagram([exitedRestartable, paused, alive]) })).toBeNull();
+});

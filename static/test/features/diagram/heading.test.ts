@@ -1,0 +1,255 @@
+// Tests the text above the diagram of a group, such as an election, whose members are nodes (client processes).
+// Tests the menu that chooses which group of znodes, such as an election, the diagram shows.
+// Tests the caption that explains a group, such as an election or a service registry, and the watches between its nodes
+// (client processes).
+// A group is a set of znodes that an application uses together, such as an election. Its `layout` is the name of the
+// application that Zooscope has recognized, or "".
+import { render } from "lit";
+import { expect, it } from "vitest";
+import { rankCandidates } from "../../../gallery/builders/rank_candidates";
+import { buildDiagram, chain, node, NOW, sample } from "../../../gallery/samples";
+import { describeGroup, describeWatches, renderDiagramHeading } from "../../../src/features/diagram/heading";
+import { getNodeStatusLines } from "../../../src/features/diagram/node_status";
+import { renderDiagram } from "../../../src/features/diagram/panel";
+import { layoutSlots } from "../../../src/features/diagram/slot_grid";
+import { layoutWatchArcs } from "../../../src/features/diagram/watch_arcs";
+import { formatGroupKind } from "../../../src/format/groups";
+import type { Diagram, Failover, Group, Node, SummaryEntry } from "../../../src/live/protocol";
+import type { ViewState } from "../../../src/live/view";
+
+/** A height of 0 means that the height is not limited. */
+const SIZE = { width: 912, height: 0 };
+const ELECTION: Group = {
+  path: "/election",
+  kind: "election",
+  layout: "course", // The demo lab's naming scheme for znodes. No test depends on it.
+  line: true, // The members are ranked by sequence number.
+  members: [],
+  leader: "",
+};
+const REGISTRY: Group = { ...ELECTION, path: "/service_registry", kind: "registry" };
+
+function headingText(view: ViewState): string {
+  const root = document.createElement("div");
+  render(renderDiagramHeading(view, SIZE), root);
+  root.querySelectorAll(".visually-hidden").forEach((element) => element.remove());
+  return root.textContent!.replace(/\s+/g, " ").trim();
+}
+
+/** Returns a view whose diagram shows `ELECTION`, with one leader and two nodes that watch their predecessors. */
+function electionView(diagramOverrides: Partial<Diagram> = {}): ViewState {
+  const nodes = rankCandidates([node(0), node(1), node(2)]);
+  return {
+    ...sample("five"), // Provides the fields that these tests do not depend on.
+    now: NOW,
+    diagram: buildDiagram(nodes, { group: ELECTION.path, ...diagramOverrides }),
+    groups: { groups: { [ELECTION.path]: ELECTION, [REGISTRY.path]: REGISTRY } },
+  };
+}
+
+/** Returns a view of the election five seconds after a failover, which is a change of leader. */
+function viewWithFailover(details: Partial<Failover>): ViewState {
+  return electionView({ failover: { at: NOW - 5_000, before: "node-4", after: "node-1", ...details } });
+}
+
+it("shows the full caption and no timing if a failover has no detection time", () => {
+  const text = headingText(viewWithFailover({ election_ms: 3 }));
+  expect(text).toContain("Lowest number leads; each node watches its predecessor.");
+  expect(text).not.toContain("to detect");
+});
+
+it("shortens the caption to show the cause and duration of a failover", () => {
+  const text = headingText(viewWithFailover({ cause: "paused", detection_ms: 4_500, election_ms: 3 }));
+  expect(text).toContain("Lowest number leads.");
+  expect(text).toContain("leader paused 4.5 s to detect");
+  expect(text).toContain("3 ms to elect");
+});
+
+it("calls the delay a release instead of a detection if a user expired the leader's session", () => {
+  const expiredByUser = "ended"; // The protocol's name for this cause.
+  const text = headingText(viewWithFailover({ cause: expiredByUser, detection_ms: 20, election_ms: 3 }));
+  expect(text).toContain("session expired 20 ms to release");
+});
+
+it("notes that the diagram is current while an earlier event is selected in the summary", () => {
+  const earlier: SummaryEntry = { id: "earlier", at: NOW - 60_000, parts: [] };
+  const latest: SummaryEntry = { id: "latest", at: NOW - 5_000, parts: [] };
+  const summary = { entries: { earlier, latest }, order: [earlier.id, latest.id] };
+  // `eventChainId` is the selected entry. Null selects the latest.
+  const viewingEarlier = { ...electionView(), summary, eventChainId: earlier.id };
+  expect(headingText(viewingEarlier)).toMatch(/The diagram shows the current state, not \d\d:\d\d:\d\d\./);
+  const viewingLatest = { ...viewingEarlier, eventChainId: null };
+  expect(headingText(viewingLatest)).not.toContain("The diagram shows the current state");
+});
+
+it("keeps a removed group in the selector", () => {
+  // The view knows only /election and /service_registry.
+  const view = electionView({ group: "/election_herd" });
+  const root = document.createElement("div");
+  render(renderDiagramHeading(view, SIZE), root);
+  expect(root.querySelector("select")!.value).toBe("/election_herd");
+  expect(root.querySelector("option")!.textContent).toBe("/election_herd (removed)");
+});
+
+/** Returns the labels in the diagram's group menu, for one election at each path. */
+function renderGroupMenuLabels(paths: string[]): string[] {
+  const groups = paths.map((path): [string, Group] => [path, { path, kind: "election", layout: "", members: [] }]);
+  const root = document.createElement("div");
+  // Any sample of a running cluster would do, because its groups are replaced.
+  const view = { ...sample("five"), groups: { groups: Object.fromEntries(groups) } };
+  render(renderDiagram(view), root);
+  return [...root.querySelectorAll(".diagram-group-select option")].map((option) => option.textContent);
+}
+
+it("starts each label with the path, followed by the kind of group", () => {
+  expect(renderGroupMenuLabels(["/election", "/election_herd", "/election-ann"])).toEqual([
+    "/election (election)",
+    "/election_herd (election)",
+    "/election-ann (election)",
+  ]);
+});
+
+it("keeps the labels distinct even if the closed menu cuts off their ends", () => {
+  const visibleCharacters = 17;
+  const paths = ["/election", "/election_herd", "/election-ann", "/services/production/election"];
+  const visibleParts = renderGroupMenuLabels(paths).map((label) => label.slice(0, visibleCharacters));
+  expect(new Set(visibleParts).size).toBe(paths.length);
+});
+
+const CAPTIONED_ELECTION: Group = {
+  path: "/election",
+  kind: "election",
+  layout: "course", // The demo lab's naming scheme for znodes.
+  line: true, // The members are ranked by sequence number.
+  members: [],
+  leader: "",
+};
+
+function buildNode(id: `node-${number}`, overrides: Parameters<typeof node>[1] = {}): Node {
+  const slot = Number(id.replace("node-", "")) - 1;
+  return node(slot, overrides);
+}
+
+/** Returns the candidates of an election. The first one leads, and each of the others watches its predecessor. */
+function buildChain(...ids: `node-${number}`[]): Node[] {
+  return chain(ids.map((id) => buildNode(id)));
+}
+
+/** Replaces the watches of the nodes with the given IDs. */
+function withWatches(nodes: Node[], watchesById: Record<string, string[]>): Node[] {
+  return nodes.map((member) => {
+    const watches = watchesById[member.id];
+    return watches ? { ...member, watches } : member;
+  });
+}
+
+it("recognizes a chain of watches", () => {
+  const nodes = buildChain("node-1", "node-2", "node-3");
+  expect(describeWatches(buildDiagram(nodes))).toBe("each node watches its predecessor");
+});
+
+it("recognizes a herd", () => {
+  const herd = withWatches(buildChain("node-1", "node-2", "node-3"), { "node-2": ["node-1"], "node-3": ["node-1"] });
+  expect(describeWatches(buildDiagram(herd))).toBe("all nodes watch the leader (herd effect)");
+  expect(describeGroup(buildDiagram(herd), CAPTIONED_ELECTION)).toBe(
+    "Lowest number leads; all nodes watch the leader (herd effect).",
+  );
+});
+
+it("names no pattern if the watches are neither a chain nor a herd", () => {
+  const nodes = withWatches(buildChain("node-1", "node-2", "node-3", "node-4"), {
+    "node-3": ["node-2"],
+    "node-4": ["node-1"],
+  });
+  expect(describeWatches(buildDiagram(nodes))).toBe("each arrow is a watch");
+});
+
+/**
+ * Returns a chain of three clients outside the demo lab. For them, an empty list of watches means "unknown", except for
+ * the leader (node-1), which needs no watch.
+ */
+function buildExternalChain(): Node[] {
+  return buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: false }));
+}
+
+it("says when all watches are unknown, and draws no arrows", () => {
+  const nodes = buildExternalChain().map((member) => ({ ...member, watches: [] }));
+  // `certain: false` means that the znodes could belong to either recipe.
+  expect(describeGroup(buildDiagram(nodes), { ...CAPTIONED_ELECTION, certain: false })).toBe(
+    "A lock or an election. The lowest number wins; watches unknown.",
+  );
+  const widthPx = 912;
+  const slots = layoutSlots(widthPx, nodes.length);
+  const selectedId = "";
+  expect(layoutWatchArcs(buildDiagram(nodes), slots, selectedId, NOW)).toEqual([]);
+});
+
+it("says when some watches are unknown", () => {
+  const nodes = withWatches(buildExternalChain(), { "node-2": [] });
+  expect(describeWatches(buildDiagram(nodes))).toBe("each arrow is a watch; other watches are unknown");
+});
+
+it("gives the age of an old list of watches", () => {
+  expect(describeWatches(buildDiagram(buildExternalChain(), { watches_listed_at: NOW - 40_000 }), NOW)).toBe(
+    "each node watches its predecessor, as of 40 s ago",
+  );
+});
+
+it("reports no leader if a persistent znode has the lowest number", () => {
+  const persistentZnode = "/election/c_0000000003";
+  const waiting = buildDiagram([buildNode("node-2", { position: 2 })], { leader: "", blocked_by: persistentZnode });
+  // Captions abbreviate the leading zeros of a sequence number.
+  expect(describeGroup(waiting, CAPTIONED_ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
+});
+
+it("describes the member that last left a registry, but only for a while", () => {
+  const registry: Group = { ...CAPTIONED_ELECTION, path: "/service_registry", kind: "registry" };
+  const exited = buildNode("node-4", {
+    state: "dead",
+    since: NOW - 3_000, // When it left.
+    znode: "/service_registry/n_0000000002",
+    detection_ms: 4_300, // From the exit of the process until ZooKeeper deleted its znode.
+    actions: ["dismiss"],
+  });
+  const remaining = buildNode("node-1", { znode: "/service_registry/n_0000000004" });
+  const diagram = buildDiagram([exited, remaining], { group: registry.path, leader: "" });
+  expect(describeGroup(diagram, registry, { now: NOW })).toBe("node-4 left: its address n_…2 was deleted 4.3 s later.");
+  // A departure is mentioned for one minute.
+  expect(describeGroup(diagram, registry, { now: NOW + 120_000 })).toBe(
+    "Members of /service_registry. This group has no leader.",
+  );
+});
+
+/** `role` is the application's term for its leader. */
+const KAFKA: Group = { path: "/kafka", kind: "election", layout: "Kafka", members: [], role: "controller" };
+const brokers = [node(0, { id: "node-1", name: "node-1", leads: true }), node(1, { id: "node-2", name: "node-2" })];
+
+it("names a recognized group after its application", () => {
+  expect(formatGroupKind(KAFKA)).toBe("Kafka");
+});
+
+it("uses the application's term for its leader in the group's description", () => {
+  const diagram = buildDiagram(brokers, { leader: "node-1", role: "controller" });
+  expect(describeGroup(diagram, KAFKA)).toBe("Kafka: node-1 is the controller.");
+  expect(describeGroup(buildDiagram(brokers, { leader: "" }), KAFKA)).toBe("Kafka: it has no controller.");
+});
+
+it("uses the application's term for its leader in the text below the leading client", () => {
+  const diagram = buildDiagram(brokers, { leader: "node-1", role: "controller" });
+  const [firstLine] = getNodeStatusLines(diagram.nodes["node-1"]!, diagram, /* now */ 0);
+  // A line has several variants, from the full text to the shortest abbreviation.
+  expect(firstLine!.variants[0]).toContain("CONTROLLER");
+});
+
+it("describes an unrecognized group with the reason that the backend gives", () => {
+  const reason = "2 sessions own ephemeral znodes here. No known application uses this layout.";
+  expect(
+    describeGroup(buildDiagram(brokers, { leader: "" }), {
+      path: "/x",
+      kind: "",
+      layout: "",
+      members: [],
+      reason,
+    }),
+  ).toBe(reason);
+});

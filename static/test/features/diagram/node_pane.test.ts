@@ -1,0 +1,131 @@
+// Tests the sentences that describe the state of a node, which is a ZooKeeper client process.
+import { html, render } from "lit";
+import { expect, it } from "vitest";
+import { buildDiagram, node, sample } from "../../../gallery/samples";
+import {
+  describeNode,
+  formatNodeRole,
+  getSelfReport,
+  type SentencePart,
+} from "../../../src/features/diagram/node_description";
+import { explainTimeout, renderNodePane } from "../../../src/features/diagram/node_pane";
+import type { Node } from "../../../src/live/protocol";
+import type { Command } from "../../../src/live/view";
+
+const NOW = 1_000_000;
+
+// A leader election among three running nodes. `node` takes a zero-based index, so `node(0)` is named "node-1".
+const node1 = node(0, { position: 1, leads: true });
+const node2 = node(1, { position: 2, watches: ["node-1"] });
+const node3 = node(2, { position: 3, watches: ["node-2"] });
+const diagram = buildDiagram([node1, node2, node3], { leader: "node-1", next: "node-2" });
+
+const toText = (parts: readonly SentencePart[]) =>
+  parts.map((part) => (typeof part === "string" ? part : part.name)).join("");
+
+it("describes a node's position in the election", () => {
+  expect(formatNodeRole(node1)).toBe("leader");
+  expect(formatNodeRole(node3)).toBe("3rd in line");
+  expect(toText(describeNode(node1, diagram, NOW))).toBe(
+    "It leads, because its number is the lowest. If it fails, node-2 leads.",
+  );
+  expect(toText(describeNode(node2, diagram, NOW))).toBe(
+    "It watches node-1, the leader. If node-1 fails, node-2 leads.",
+  );
+  expect(toText(describeNode(node3, diagram, NOW))).toBe(
+    "It watches node-2. If node-2 fails, node-3 moves up to 2nd. If node-1 then fails, node-3 leads.",
+  );
+});
+
+it("describes the watched nodes, a skipped predecessor and unknown watches", () => {
+  // With `lab: false`, the node is an external client, whose watches are not always known.
+  const describeWatching = (watches: string[]) => toText(describeNode({ ...node3, lab: false, watches }, diagram, NOW));
+  expect(describeWatching(["node-1"])).toMatch(
+    /^It watches node-1, the leader; not its predecessor, node-2\. If node-2 fails,/,
+  );
+  expect(describeWatching(["node-1", "node-2"])).toMatch(/^It watches node-1, the leader and node-2\. /);
+  expect(describeWatching([])).toMatch(
+    /^It is not known which nodes it watches\. If node-2 fails, node-3 moves up to 2nd\./,
+  );
+});
+
+it("omits positions if the group has no order", () => {
+  const { position: _leaderPosition, ...unorderedLeader } = node1;
+  const { position: _memberPosition, watches: _memberWatches, ...unorderedMember } = node3;
+  const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "node-1" });
+  expect(toText(describeNode(unorderedLeader, unordered, NOW))).toBe("It leads.");
+  const member = unordered.nodes["node-3"]!;
+  expect(formatNodeRole(member)).toBe("member");
+  expect(toText(describeNode(member, unordered, NOW))).toBe("It watches no other node.");
+});
+
+it("describes a paused leader", () => {
+  expect(toText(describeNode({ ...node1, state: "paused" }, diagram, NOW))).toBe(
+    "node-1 is paused. It cannot send or receive anything. According to the tree it still leads. When its " +
+      "znode is deleted, node-2 leads.",
+  );
+});
+
+it("describes a paused predecessor", () => {
+  const paused = buildDiagram([node1, { ...node2, state: "paused" }, node3], { leader: "node-1" });
+  expect(toText(describeNode(node3, paused, NOW))).toContain(
+    "It watches node-2, which is paused. If node-2 expires, node-3 moves up to 2nd.",
+  );
+});
+
+it("marks an estimated session expiry", () => {
+  const unresponsive: Node = {
+    ...node2,
+    state: "unresponsive",
+    ended_at: NOW - 2000, // When the process exited.
+    expires_at: NOW + 1900,
+    expiry: "estimated",
+  };
+  expect(toText(describeNode(unresponsive, diagram, NOW))).toContain(
+    "node-2 has exited, but its session is still alive. Its session expires in about 1.9 s.",
+  );
+});
+
+it("distinguishes a paused process without a session from an exited one", () => {
+  // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
+  const pausedNode: Node = { ...node2, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
+  expect(formatNodeRole(pausedNode)).toBe("no session");
+  expect(toText(describeNode(pausedNode, diagram, NOW))).toContain("is paused. Its session has expired");
+});
+
+it("describes how a node exited", () => {
+  const dead: Node = { ...node2, state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4200 };
+  expect(toText(describeNode(dead, diagram, NOW))).toMatch(
+    /^node-2 exited at \d\d:\d\d:\d\d \(kill -9\)\. ZooKeeper deleted its znodes 4\.2 s later\.$/,
+  );
+});
+
+it("reports conflicts between a node's report and the tree", () => {
+  // A node with `elected_at` reports that it leads. Otherwise it reports the leader in `acknowledges`.
+  // According to the znode tree, node-1 leads.
+  expect(getSelfReport({ ...node1, elected_at: NOW }, diagram)).toMatchObject({ conflict: "" });
+  expect(getSelfReport({ ...node2, elected_at: NOW }, diagram)?.conflict).toBe("The tree shows that node-1 leads.");
+  expect(getSelfReport({ ...node3, acknowledges: "node-2" }, diagram)).toEqual({
+    report: "“node-2 leads”",
+    conflict: "The tree shows that node-1 leads.",
+  });
+  expect(getSelfReport({ ...node3, acknowledges: "node-1" }, diagram)?.conflict).toBe("");
+});
+
+it("explains why the negotiated timeout differs from the requested one", () => {
+  const tickTime = 2000;
+  expect(explainTimeout({ ...node1, timeout: 4000, requested_timeout: 3000 }, tickTime)).toBe(
+    "the server’s minimum is 2 × tickTime",
+  );
+  expect(explainTimeout({ ...node1, timeout: 4000, requested_timeout: 4000 }, tickTime)).toBe("");
+});
+
+it("lets the user close the pane of a node (a client process) that has been removed", () => {
+  const commands: Command[] = [];
+  const view = { ...sample("failover"), dispatch: (command: Command) => commands.push(command) };
+  const root = document.createElement("div");
+  render(html`${renderNodePane(view, "removed-node")}`, root);
+  expect(root.textContent.replace(/\s+/g, " ")).toContain("no longer in the diagram");
+  root.querySelector("button")!.click();
+  expect(commands).toEqual([{ type: "close-inspector" }]);
+});

@@ -1,0 +1,226 @@
+// A node is a ZooKeeper client that is a candidate in a leader election.
+// Tests how the overview describes a node, which is a ZooKeeper client, during a failure. `node(0)` is named "node-1".
+import { html, render } from "lit";
+import { describe, expect, it } from "vitest";
+import { buildDiagram, chain, node, NOW, sample } from "../../../gallery/samples";
+import { type Action, findAction } from "../../../src/features/actions/actions";
+import { describeNodeAction, describeNodeKill, describeNodeStop } from "../../../src/features/actions/node_actions";
+import {
+  describeNode,
+  formatNodeRole,
+  getSelfReport,
+  type SentencePart,
+} from "../../../src/features/diagram/node_description";
+import { getNodeAriaLabel, getNodeStatusLines } from "../../../src/features/diagram/node_status";
+import { renderExpireAction } from "../../../src/features/sessions";
+import type { Diagram, Node } from "../../../src/live/protocol";
+
+const MINUTE_MS = 60_000;
+
+/** Returns the healthy node "node-1", which is first in line and therefore leads. */
+function node1(fields: Partial<Node> = {}): Node {
+  return node(0, { leads: true, position: 1, ...fields });
+}
+
+/** Returns the node "node-2", which is healthy unless `fields` says otherwise. */
+function node2(fields: Partial<Node>): Node {
+  return node(1, fields);
+}
+
+/** Returns a node's status lines. Each has variants for different widths, of which this takes the longest. */
+function getLines(subject: Node): (string | undefined)[] {
+  const election = buildDiagram(subject.leads ? [subject] : [node1(), subject]);
+  return getNodeStatusLines(subject, election, NOW).map((line) => line.variants[0]);
+}
+
+describe("the status of the leader", () => {
+  // `leads_since` is when the node became first in line. `elected_at` is when the node itself learned of that.
+  const threeMinutesAgo = NOW - 3 * MINUTE_MS;
+
+  it("shows how long it has led", () => {
+    const leader = node1({ leads_since: threeMinutesAgo, elected_at: threeMinutesAgo });
+    expect(getLines(leader)).toEqual(["LEADER", "for 3 min"]);
+  });
+
+  it("flags a leader that does not know yet that it leads", () => {
+    const leaderWithoutElectedAt = node1({ leads_since: threeMinutesAgo });
+    expect(getLines(leaderWithoutElectedAt)[1]).toBe("not notified yet");
+  });
+});
+
+describe("the status of a waiting candidate", () => {
+  it("shows its position and the time since it joined", () => {
+    expect(getLines(node2({ position: 3, joined_at: NOW - 12_000 }))).toEqual(["3rd in line · 12 s"]);
+  });
+
+  it("shows that it is starting", () => {
+    expect(getLines(node2({ state: "starting" }))[0]).toBe("starting");
+  });
+
+  it("flags a candidate that acknowledges itself as the leader", () => {
+    expect(getLines(node2({ position: 2, acknowledges: "node-2" }))[0]).toBe("still claims to lead");
+  });
+
+  it("flags a candidate that implements the election incorrectly, and omits the time since it joined", () => {
+    const candidate = node2({ position: 3, joined_at: NOW - 12_000, problem: "Watches all children." });
+    expect(getLines(candidate)).toEqual(["3rd in line", "election bug"]);
+  });
+});
+
+describe("the status of a failing node", () => {
+  it("counts down to the session expiry that the server reports", () => {
+    const paused = node2({ state: "paused", timeout: 4_000, expires_at: NOW + 1_900, expiry: "server" });
+    expect(getLines(paused)).toEqual(["paused", "1.9 s left of 4 s"]);
+  });
+
+  it("marks an estimated expiry as approximate, and omits the timeout", () => {
+    const killed = node2({
+      state: "unresponsive",
+      cause: "kill -9",
+      timeout: 4_000,
+      expires_at: NOW + 1_900,
+      expiry: "estimated",
+    });
+    expect(getLines(killed)).toEqual(["kill -9", "about 1.9 s left"]);
+  });
+
+  it("stops the countdown once the expiry is due", () => {
+    expect(getLines(node2({ state: "paused", expires_at: NOW - 5 }))).toEqual(["paused", "expires now"]);
+  });
+
+  it("has no countdown if the expiry is unknown", () => {
+    expect(getLines(node2({ state: "paused" }))).toEqual(["paused"]);
+  });
+
+  it("shows the cause and the detection time after the session has ended", () => {
+    const lines = getLines(node2({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 }));
+    expect(lines[0]).toMatch(/^kill -9 at \d\d:\d\d:\d\d$/);
+    expect(lines[1]).toBe("detected after 4.2 s");
+  });
+
+  it("does not describe a lost connection as a partition at any width", () => {
+    const disconnected = node2({ connection: "suspended", position: 2 });
+    const [firstLine] = getNodeStatusLines(disconnected, buildDiagram([]), NOW);
+    expect(firstLine!.variants).toEqual(["connection lost", "conn. lost", "lost"]);
+  });
+});
+
+it("describes a node completely for screen readers", () => {
+  const candidate = node2({
+    position: 2,
+    joined_at: NOW - 3 * MINUTE_MS,
+    znode: "/election/c_0000000001",
+    watches: ["node-1"],
+    server: "2",
+  });
+  expect(getNodeAriaLabel(candidate, buildDiagram([node1(), candidate]), /* ensemble */ null, NOW)).toBe(
+    "node-2, 2nd in line · 3 min, znode /election/c_0000000001, watches node-1, session on server 2",
+  );
+});
+
+const toText = (parts: readonly SentencePart[]) =>
+  parts.map((part) => (typeof part === "string" ? part : part.name)).join("");
+const action = (method: string) => findAction(method) as Action;
+/** Returns the status lines below a node in the diagram. Each has `variants` for different widths, longest first. */
+const getStatusTexts = (member: Node, diagram: Diagram) =>
+  getNodeStatusLines(member, diagram, NOW).map((line) => line.variants[0]);
+
+describe("a partitioned leader whose session has expired", () => {
+  const partitioned = node(0, {
+    id: "node-1",
+    // The state is "dead" once the session has ended, even if the process is still running.
+    state: "dead",
+    cause: "partitioned too long",
+    link: "partitioned",
+    connection: "suspended",
+    // The node was elected a minute ago, and has not learned of its replacement.
+    elected_at: NOW - 60_000,
+    actions: ["stop", "kill", "pause"],
+  });
+  // The other two nodes remain in the election (`chain` makes each watch its predecessor), and node-2 now leads.
+  const diagram = buildDiagram([partitioned, ...chain([node(1), node(2)])], { leader: "node-2" });
+
+  it("has status lines that show the partition and its claim to lead", () => {
+    expect(getStatusTexts(partitioned, diagram)).toEqual(["running, partitioned", "claims to lead"]);
+  });
+
+  it("is described as running without a session", () => {
+    expect(toText(describeNode(partitioned, diagram, NOW))).toBe(
+      "node-1 has lost its session and its znodes. The process is still running, partitioned. It may still " +
+        "believe that it leads.",
+    );
+  });
+
+  it("reports that it leads, which conflicts with the znode tree", () => {
+    expect(getSelfReport(partitioned, diagram)).toEqual({
+      report: expect.stringContaining("“I am the leader”"),
+      conflict: "The tree shows that node-2 leads.",
+    });
+  });
+
+  it("explains that Pause can no longer affect the session", () => {
+    expect(describeNodeAction(action("node.pause"), partitioned, diagram)).toBe(
+      "Pauses the process. Its session has already expired.",
+    );
+  });
+
+  it("is distinguished from a killed node", () => {
+    const killed = node(0, { state: "dead", cause: "kill -9", ended_at: NOW, actions: ["dismiss"] });
+    expect(formatNodeRole(partitioned)).toBe("no session");
+    expect(formatNodeRole(killed)).toBe("down");
+  });
+});
+
+describe("without a quorum", () => {
+  // This node was killed 9 s ago, but its session still exists. The diagram would normally count down to the expiry.
+  const unresponsive = node(1, {
+    state: "unresponsive",
+    ended_at: NOW - 9_000,
+    cause: "kill -9",
+    position: 2,
+    watches: ["node-1"],
+  });
+  // `leaderless` means that the ZooKeeper ensemble has no leader. It does not refer to the nodes' election.
+  const diagramWithoutQuorum = buildDiagram([node(0, { position: 1, leads: true }), unresponsive], {
+    leaderless: true,
+  });
+
+  it("shows no session countdown", () => {
+    expect(getStatusTexts(unresponsive, diagramWithoutQuorum)).toEqual(["kill -9", "no quorum: cannot expire"]);
+    expect(toText(describeNode(unresponsive, diagramWithoutQuorum, NOW))).toContain(
+      "Its session cannot expire while there is no quorum.",
+    );
+  });
+
+  it("explains that a paused node still has its session, even after the session timeout", () => {
+    // With a quorum, the session would have expired 4 s into this pause of 9 s.
+    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout: 4_000, actions: ["resume"] });
+    expect(describeNodeAction(action("node.resume"), paused, diagramWithoutQuorum)).toBe(
+      "Resumes the process. Its session is still alive.",
+    );
+  });
+
+  it("disables the Expire button", () => {
+    const root = document.createElement("div");
+    const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: diagramWithoutQuorum };
+    render(html`${renderExpireAction(view, diagramWithoutQuorum.nodes["node-1"]!)}`, root);
+    expect(root.textContent).toContain("Sessions cannot expire while there is no quorum.");
+    expect(root.querySelector("button")!.disabled).toBe(true);
+  });
+
+  it("explains next to the Stop and Kill buttons that they cannot end the session", () => {
+    const healthy = node(1, { position: 2 });
+    expect(describeNodeAction(action("node.stop"), healthy, diagramWithoutQuorum)).toBe(
+      "Stops the process. Its session and its znodes stay until there is a quorum.",
+    );
+    expect(describeNodeAction(action("node.kill"), healthy, diagramWithoutQuorum)).toBe(
+      "Its session and its znodes stay until there is a quorum.",
+    );
+  });
+
+  it("repeats that in the dialogs that confirm Stop and Kill", () => {
+    const healthy = node(1, { position: 2 });
+    expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
+    expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
+  });
+});

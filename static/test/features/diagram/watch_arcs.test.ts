@@ -1,0 +1,64 @@
+// A watch arc is an arrow from a node (a ZooKeeper client) to the node that it watches. Its ID is "WATCHER WATCHED".
+import { expect, it } from "vitest";
+import { buildDiagram, chain, node, NOW } from "../../../gallery/samples";
+import { layoutSlots } from "../../../src/features/diagram/slot_grid";
+import { layoutArc, layoutWatchArcs } from "../../../src/features/diagram/watch_arcs";
+
+it("makes longer arcs higher, within the available height", () => {
+  const centerY = 140;
+  const ringRadius = 42;
+  const maxHeight = 90;
+  const slotWidth = 130;
+  const maxSpan = 6 * slotWidth;
+  const slotCenter = (slot: number) => ({ x: (slot + 0.5) * slotWidth, y: centerY });
+  // The y axis points down, so a higher arc has a smaller top.
+  const tops = [1, 2, 3, 4, 5, 6].map((distance) => {
+    const { points } = layoutArc(slotCenter(distance), slotCenter(0), ringRadius, maxHeight, maxSpan);
+    return Math.min(...points.map(({ y }) => y));
+  });
+  for (let i = 1; i < tops.length; i++) expect(tops[i]).toBeLessThan(tops[i - 1]!);
+  const ringTop = centerY - ringRadius;
+  const tolerance = 1;
+  expect(Math.min(...tops)).toBeGreaterThanOrEqual(ringTop - maxHeight - tolerance);
+});
+
+const DIAGRAM_WIDTH = 912;
+
+/** Creates an election of node-1 to node-`count`. node-1 leads, and every other node watches its predecessor. */
+const createElection = (count: number) => chain(Array.from({ length: count }, (_, i) => node(i)));
+
+function getArcs(nodes: ReturnType<typeof createElection>, { selectedId = "", now = NOW }) {
+  return layoutWatchArcs(buildDiagram(nodes), layoutSlots(DIAGRAM_WIDTH, nodes.length), selectedId, now);
+}
+
+it("draws a fired watch alongside the active ones until it has faded", () => {
+  // A fired watch fades out over 10 s. This one fired 4 s ago, so 60% of the fade remains.
+  const fired = { on: "node-1", path: "/election/c", at: NOW - 4_000 };
+  const nodes = createElection(3).map((member) => (member.id === "node-3" ? { ...member, fired } : member));
+  const arcs = getArcs(nodes, { selectedId: "node-3" });
+  // node-2 watches node-1, and node-3 watches node-2.
+  expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);
+  expect(arcs.find((arc) => arc.kind === "fired")!.fadeRemaining).toBeCloseTo(0.6);
+  // node-3 is selected, so its active watch is emphasized.
+  expect(arcs.find((arc) => arc.emphasis === "strong")!.id).toBe("node-3 node-2");
+  // Another 7 s later, it has faded completely.
+  expect(getArcs(nodes, { now: NOW + 7_000 }).some((arc) => arc.kind === "fired")).toBe(false);
+});
+
+it("emphasizes only the arcs of the selected node and the leader in a multi-row diagram", () => {
+  const nodes = createElection(40);
+  const arcs = getArcs(nodes, { selectedId: "node-20" });
+  const emphasizedIds = arcs.filter((arc) => arc.emphasis !== "pale").map((arc) => arc.id);
+  expect(emphasizedIds.sort()).toEqual(["node-2 node-1", "node-20 node-19", "node-21 node-20"]);
+});
+
+it("labels a watch on a node in another row with that node's number, because an arc would cross text", () => {
+  const nodes = createElection(40);
+  // The rows start with node-1, node-15 and node-29.
+  expect(layoutSlots(DIAGRAM_WIDTH, nodes.length)).toMatchObject({ rows: 3, columns: 14 });
+  const arcs = getArcs(nodes, { selectedId: "node-20" });
+  expect(arcs.filter((arc) => arc.label).map((arc) => [arc.id, arc.label!.text])).toEqual([
+    ["node-15 node-14", "14"],
+    ["node-29 node-28", "28"],
+  ]);
+});

@@ -1,0 +1,147 @@
+// The summary is a list of entries, oldest first, of which one is shown. `eventChainId` is the selected entry.
+// A group is a znode whose children represent nodes (clients), such as an election. The summary of events describes the
+// main group. `withGroupSummary` adapts it when the diagram displays another group.
+// The summary entry about a scenario's key moment (its highlight) is published only after that moment. So that a replay
+// of the highlight has a caption, `getSummaryAt` copies the entry from the present summary into the recorded one.
+import { render } from "lit";
+import { expect, it } from "vitest";
+import { sample } from "../../../gallery/samples";
+import {
+  getNextEntryId,
+  getSummaryAt,
+  getSummaryPosition,
+  HIGHLIGHT_LEAD_MS,
+  withGroupSummary,
+} from "../../../src/features/summary/entries";
+import { renderSummary } from "../../../src/features/summary/panel";
+import type { Diagram, Mark, Node, ScenarioRun, Summary, SummaryEntry } from "../../../src/live/protocol";
+import type { ViewState } from "../../../src/live/view";
+
+const summary: Summary = {
+  entries: {
+    a: { id: "a", at: 0, parts: [] },
+    b: { id: "b", at: 1_000, parts: [] },
+    c: { id: "c", at: 2_000, parts: [] },
+  },
+  order: ["a", "b", "c"],
+};
+
+const view = (overrides: Partial<ViewState> = {}): ViewState => ({
+  ...sample("five"),
+  summary,
+  now: 9_500,
+  ...overrides,
+});
+
+it("shows the latest entry unless another is selected", () => {
+  expect(getSummaryPosition(view())).toMatchObject({ index: 2, previousId: "b", nextId: null });
+  expect(getSummaryPosition(view({ eventChainId: "a" }))).toMatchObject({ index: 0, previousId: null, nextId: "b" });
+  expect(getSummaryPosition(view({ eventChainId: "unknown" }))).toMatchObject({ index: 2 });
+  expect(getSummaryPosition(view({ summary: null }))).toBeNull();
+});
+
+it("follows the latest entry again after stepping forward to it", () => {
+  expect(getNextEntryId(view({ eventChainId: "a" }))).toBe("b");
+  // The next entry, "c", is the latest. Null clears the selection, so that new entries are shown as they arrive.
+  expect(getNextEntryId(view({ eventChainId: "b" }))).toBeNull();
+});
+
+const MAIN_GROUP = "/election";
+const OTHER_GROUP = "/election-ann";
+
+/** Returns a view whose diagram displays `group`, with one node. */
+function viewOf({ group, nodeId, summary }: { group: string; nodeId: string; summary: Summary }): ViewState {
+  const irrelevantFields = { slot: 0, numeral: "", state: "alive", since: 0, number: 0 } as const;
+  const node: Node = { ...irrelevantFields, id: nodeId, name: nodeId, group, znode: `${group}/c_0` };
+  // `followed` is the wire name of the main group.
+  const diagram: Diagram = { group, followed: MAIN_GROUP, nodes: { [nodeId]: node } };
+  return { ...sample("five"), now: 9_500, summary, diagram };
+}
+
+function summaryOf(...entries: SummaryEntry[]): Summary {
+  return { entries: Object.fromEntries(entries.map((item) => [item.id, item])), order: entries.map(({ id }) => id) };
+}
+
+function renderHeadline(state: ViewState): string {
+  const element = document.createElement("div");
+  render(renderSummary(state), element);
+  return element.querySelector(".headline")!.textContent.trim();
+}
+
+// The `marks` of an entry are its steps. Each happens at the node or server whose ID is `ref`.
+const entry = (id: string, marks: Mark[]): SummaryEntry => ({ id, at: 0, parts: [], marks });
+const mainNodeStep: Mark = { n: 1, at: 0, on: "node", ref: "main-node", path: `${MAIN_GROUP}/c_0` };
+const otherNodeStep: Mark = { n: 1, at: 0, on: "node", ref: "other-node", path: `${OTHER_GROUP}/c_0` };
+const serverStep: Mark = { n: 1, at: 0, on: "server", ref: "1" };
+
+it("keeps the entries that involve a displayed node or nothing but servers", () => {
+  const summary = summaryOf(
+    entry("displayedNode", [otherNodeStep]),
+    entry("serversOnly", [serverStep]),
+    entry("hiddenNodeAndServer", [mainNodeStep, serverStep]),
+  );
+  const view = viewOf({ group: OTHER_GROUP, nodeId: "other-node", summary });
+  expect(withGroupSummary(view).summary!.order).toEqual(["displayedNode", "serversOnly"]);
+});
+
+it("keeps all entries while the main group is displayed", () => {
+  const summary = summaryOf(
+    entry("hiddenNode", [otherNodeStep]),
+    entry("serversOnly", [serverStep]),
+    entry("displayedNodeAndServer", [mainNodeStep, serverStep]),
+  );
+  const view = viewOf({ group: MAIN_GROUP, nodeId: "main-node", summary });
+  expect(withGroupSummary(view).summary!.order).toEqual(summary.order);
+});
+
+it("shows a placeholder if no entry remains", () => {
+  const summary = summaryOf(entry("hiddenNodeAndServer", [mainNodeStep, serverStep]));
+  const view = viewOf({ group: "/elsewhere", nodeId: "other-node", summary });
+  expect(renderHeadline(withGroupSummary(view))).toBe("No recent events in /elsewhere.");
+});
+
+const RUN_ID = "run";
+const HIGHLIGHT_AT = 1_000;
+const REPLAY_START_AT = HIGHLIGHT_AT - HIGHLIGHT_LEAD_MS;
+
+const run: ScenarioRun = {
+  run: RUN_ID,
+  highlight_at: HIGHLIGHT_AT,
+  // The tests do not depend on the remaining fields.
+  name: "zombie",
+  title: "Split brain and fencing tokens",
+  state: "holding",
+  user: "ann",
+  started_at: 0,
+};
+
+/** Returns an entry of the run, whose ID must start with the run's ID. `marks` are the entry's numbered steps. */
+function runEntry(name: string, fields: Pick<SummaryEntry, "at" | "end" | "marks">): SummaryEntry {
+  return { id: `${RUN_ID}-${name}`, parts: [], ...fields };
+}
+
+const firstStep: Mark = { n: 1, at: 1_010, on: "node", ref: "node-2" };
+const secondStep: Mark = { n: 2, at: 1_070, on: "node", ref: "node-2" };
+const setupEntry = runEntry("setup", { at: 100, end: 500 });
+const highlightEntry = runEntry("highlight", { at: HIGHLIGHT_AT, end: secondStep.at, marks: [firstStep, secondStep] });
+const laterEntry = runEntry("later", { at: 3_000, end: 3_500 });
+const present = summaryOf(setupEntry, highlightEntry, laterEntry);
+
+it("adds nothing before the replay of the highlight starts", () => {
+  const recorded = summaryOf(setupEntry);
+  expect(getSummaryAt(REPLAY_START_AT - 1, recorded, present, run)).toBe(recorded);
+});
+
+it("adds the highlight's entry but no later one, with only the steps that have happened", () => {
+  const recorded = summaryOf(setupEntry);
+  const betweenSteps = (firstStep.at + secondStep.at) / 2;
+  const summary = getSummaryAt(betweenSteps, recorded, present, run)!;
+  expect(summary.order).toEqual([setupEntry.id, highlightEntry.id]);
+  expect(summary.entries[highlightEntry.id]!.marks).toEqual([firstStep]);
+});
+
+it("adds nothing once the recorded summary contains the highlight's entry", () => {
+  const recorded = summaryOf(setupEntry, highlightEntry);
+  const afterLastStep = secondStep.at + 1;
+  expect(getSummaryAt(afterLastStep, recorded, present, run)).toBe(recorded);
+});

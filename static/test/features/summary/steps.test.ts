@@ -1,0 +1,151 @@
+// Tests where the diagram places the number of a step from the summary of recent events.
+// The overview summarizes events in numbered steps. A step's anchor is the part of the diagram that shows its number,
+// such as the "disc" that represents a node (a ZooKeeper client).
+// A step of the summary sentence has a numbered marker in the diagram. Its anchor is the element that the marker is
+// attached to. These tests cover a step about the session of a node, which is a ZooKeeper client.
+// The summary describes a failover in numbered steps. A step's anchor is the part of the diagram that shows its number.
+import { describe, expect, it } from "vitest";
+import { NOW } from "../../../gallery/builders/clock";
+import { buildDiagram } from "../../../gallery/builders/diagram";
+import { node } from "../../../gallery/builders/node";
+import { quietTimeline } from "../../../gallery/builders/timeline";
+import { sample } from "../../../gallery/samples";
+import { getSelectedEntry } from "../../../src/features/summary/entries";
+import { anchorSteps, type SummaryStep } from "../../../src/features/summary/steps";
+import type { Mark, SummaryEntry, TimelineEvent } from "../../../src/live/protocol";
+
+/**
+ * Returns the part of the diagram that marks the summary's step "node-5's watch in /election fired". The step names
+ * only the node. The kind of its timeline event selects the part of that node.
+ */
+function getFiredWatchAnchor({ displayedGroup }: { displayedGroup: string }): string {
+  // The sample's diagram contains node-5.
+  const view = sample("failover");
+  const event = { id: "watch-fired", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" };
+  const step: Mark = { n: 1, at: NOW, on: "node", ref: "node-5", event: event.id };
+  const entry: SummaryEntry = { id: "failover", at: NOW, parts: [], marks: [step] };
+  const timeline = { ...view.timeline!, events: { [event.id]: event } };
+  // `followed` is the group that the summary describes.
+  const diagram = { ...view.diagram!, group: displayedGroup, followed: "/election" };
+  const serverIds: string[] = [];
+  return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
+}
+
+it("marks a fired watch on its arrow, but only while its election is displayed", () => {
+  expect(getFiredWatchAnchor({ displayedGroup: "/election" })).toBe("watch");
+  expect(getFiredWatchAnchor({ displayedGroup: "/service_registry" })).toBe("none");
+});
+
+const SERVER_IDS = ["1", "2", "3"];
+const NODES = ["a", "b", "c"].map((name, slot) => node(slot, { id: `node-${name}`, znode: `/election/${name}` }));
+
+interface StepInput {
+  /** The kind of the step's subject. */
+  on: SummaryStep["on"];
+  /** The subject's ID or path. */
+  ref: string;
+  /** The IDs of further subjects. */
+  also?: string[];
+  path?: string;
+  /** The kind of the timeline event that the step describes. */
+  event?: TimelineEvent["kind"];
+}
+
+/** Numbers the steps from 1 and anchors them. Each result reads "NUMBER ANCHOR TARGET", such as "1 disc node-a". */
+function getAnchors(...inputs: StepInput[]): string[] {
+  const steps = inputs.map((input, index): SummaryStep => ({ ...input, n: index + 1, at: NOW }));
+  const entry: SummaryEntry = { id: "entry-1", at: NOW, parts: [], marks: steps };
+  // A step refers to its event by ID, so each event gets its kind as its ID.
+  const events: Record<string, TimelineEvent> = {};
+  for (const { event: kind, ref } of inputs) {
+    if (kind) events[kind] = { id: kind, kind, lane: ref, at: NOW, label: "" };
+  }
+  const anchoredSteps = anchorSteps(entry, buildDiagram(NODES), { ...quietTimeline(NODES), events }, SERVER_IDS);
+  return anchoredSteps.map(({ step, anchor, targetId }) => `${step.n} ${anchor} ${targetId}`.trim());
+}
+
+describe("a step about one node", () => {
+  it.each(["started", "other"] as const)("is anchored at the node's disc if its event is of the kind %j", (event) => {
+    expect(getAnchors({ on: "node", ref: "node-a", event })).toEqual(["1 disc node-a"]);
+  });
+
+  it("is anchored at the node's disc if the node reconnects because of a server failure", () => {
+    const reconnect: StepInput = { on: "node", ref: "node-a", event: "reconnected" };
+    const serverFailure: StepInput = { on: "server", ref: "3" };
+    expect(getAnchors(reconnect, serverFailure)).toEqual(["1 disc node-a", "2 server 3"]);
+  });
+});
+
+describe("a step about several nodes", () => {
+  it("is anchored at each node's disc if their watches fired", () => {
+    const watchesFired: StepInput = { on: "node", ref: "node-a", also: ["node-b", "node-c"], event: "watch" };
+    expect(getAnchors(watchesFired)).toEqual(["1 disc node-a", "1 disc node-b", "1 disc node-c"]);
+  });
+
+  it("is anchored once, at the ensemble, if they reconnect because of a server failure", () => {
+    const reconnect: StepInput = { on: "node", ref: "node-a", also: ["node-b", "node-c"], event: "reconnected" };
+    const serverFailure: StepInput = { on: "server", ref: "3" };
+    expect(getAnchors(reconnect, serverFailure)).toEqual(["1 ensemble", "2 server 3"]);
+  });
+});
+
+describe("a step about a znode", () => {
+  it("is anchored at the znode of the node that owns it", () => {
+    const path = "/election/b";
+    expect(getAnchors({ on: "znode", ref: path, path, event: "created" })).toEqual(["1 znode node-b"]);
+  });
+
+  it("has no anchor if no node owns the znode", () => {
+    const path = "/unowned";
+    expect(getAnchors({ on: "znode", ref: path, path })).toEqual(["1 none"]);
+  });
+});
+
+describe("a step about a server", () => {
+  it("is anchored at that server, or at the ensemble if it names no server", () => {
+    const serverKilled: StepInput = { on: "server", ref: "3" };
+    const quorumLost: StepInput = { on: "server", ref: "" };
+    expect(getAnchors(serverKilled, quorumLost)).toEqual(["1 server 3", "2 ensemble"]);
+  });
+
+  it("is anchored at the ensemble if it reports that the dashboard itself has reconnected to a server", () => {
+    expect(getAnchors({ on: "server", ref: "3", event: "reconnected" })).toEqual(["1 ensemble"]);
+  });
+});
+
+const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
+
+/** Returns the anchor of `step` if node-1 has these fields. */
+const anchorFor = (overrides: Parameters<typeof node>[1]) => {
+  const summaryEntry = { id: "c", at: NOW, parts: [], marks: [step] };
+  const diagram = buildDiagram([node(0, overrides)]);
+  const timeline = null;
+  const serverIds: string[] = [];
+  return anchorSteps(summaryEntry, diagram, timeline, serverIds)[0]!.anchor;
+};
+
+it("anchors the step to the line to the server if the node still has the session that it had at that step", () => {
+  expect(anchorFor({ joined_at: step.at - 50_000 })).toBe("session");
+});
+
+it("anchors the step to the node's disc if the node has rejoined with a new session since that step", () => {
+  expect(anchorFor({ joined_at: step.at + 5_000 })).toBe("disc");
+});
+
+it("anchors the step to the second status line ('detail') of a dead node, which has no line to a server", () => {
+  expect(anchorFor({ state: "dead", joined_at: step.at - 50_000 })).toBe("detail");
+});
+
+it("anchors each numbered step of the summary at the part of the diagram that it concerns", () => {
+  const view = sample("failover");
+  const latestEntry = getSelectedEntry(view.summary, null);
+  const serverIds = ["1", "2", "3"];
+  const anchoredSteps = anchorSteps(latestEntry, view.diagram, view.timeline, serverIds);
+  expect(anchoredSteps.map(({ step, anchor, targetId }) => [step.n, anchor, targetId])).toEqual([
+    [1, "disc", "node-2"], // node-2 is killed. Its disc is the circle that represents it.
+    [2, "server", "2"], // Server 2 expires its session.
+    [3, "znode", "node-2"], // Its znode is deleted.
+    [4, "watch", "node-5"], // The watch of node-5 fires.
+    [5, "status", "node-5"], // node-5 becomes the leader, which its status line shows.
+  ]);
+});
