@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
@@ -22,6 +23,8 @@ from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import CommandClient
+
+POLL_INTERVAL_SECONDS = 0.1
 
 
 class Commands:
@@ -45,6 +48,16 @@ class Commands:
             ZnodeCommands(client, allow_changes=True), BatchWriteCommands(client), expiry_commands
         )
 
+    async def poll_sessions(self) -> None:
+        """Keep the session registry in step with the tree, as the bridge's polling rounds do.
+
+        A server sometimes closes a session without acknowledging the request. ``session.expire`` then succeeds only if
+        the registry drops the session.
+        """
+        while True:
+            self._sessions.on_probes((), clock())
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+
     async def call(self, method: str, **params: Any) -> Any:
         await self._mirrored.mirror.catch_up()
         self._sessions.on_change()
@@ -62,7 +75,12 @@ class Commands:
 async def commands_on(ensemble: RunningEnsemble, chroot: str = "") -> AsyncIterator[Commands]:
     async with running_mirror(ensemble.hosts + chroot, session_timeout_seconds=20.0) as mirrored:
         await mirrored.wait_until_live()
-        yield Commands(mirrored, ensemble)
+        commands = Commands(mirrored, ensemble)
+        polling = asyncio.create_task(commands.poll_sessions())
+        try:
+            yield commands
+        finally:
+            polling.cancel()
 
 
 def session_id(client: KazooClient) -> str:
