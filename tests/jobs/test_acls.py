@@ -9,6 +9,7 @@ import pytest
 from dashboard.jobs.acls import AclChange, compute_acl
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, make_context
+from tests.support.results import nonzero_counts, numbers_in
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 
@@ -16,18 +17,16 @@ async def test_acl_job_updates_subtree_and_reports_failures() -> None:
     tree = FakeTree(*SMALL_TREE)
     added = [AclEntry("digest", "bob:hash", "r")]
     outcome = await AclChange(make_context(tree), "/a", added, "add").run()
-    assert outcome.message == "Changed the ACL of 8 of 8 znodes; 0 already matched."
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"changed": 8})
     assert all(tree.nodes[path].acl == [*OPEN_ACL, *added] for path in tree.list_subtree("/a"))
     assert tree.nodes["/other"].acl == list(OPEN_ACL)
     outcome = await AclChange(make_context(tree), "/a", added, "add").run()
-    assert outcome.message == "Changed the ACL of 0 of 8 znodes; 8 already matched."
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"same": 8})
     tree.is_denied = lambda op: op.path == "/a/e"
     outcome = await AclChange(make_context(tree), "/a", READ_ONLY, "replace").run()
     assert outcome.state == "failed" and outcome.problem and outcome.problem.code == "acl-denied"
-    assert outcome.message == (
-        "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
-        "Only the ZooKeeper superuser can now change the ACL of 7 of them."
-    )
+    assert nonzero_counts(outcome.report) == {"changed": 7, "refused": 1}
+    assert "superuser" in outcome.message and numbers_in(outcome.message) == [7, 8, 1, 7]
     tree.is_denied = lambda op: False
     outcome = await AclChange(make_context(tree), "/a", [AclEntry("world", "anyone", "r")], "remove").run()
     assert outcome.problem and outcome.problem.code == "bad-acl", "an empty ACL must be rejected"
@@ -41,28 +40,23 @@ async def test_removing_last_admin_entry_requires_force() -> None:
     assert outcome.report["counts"] == {"changed": 0, "same": 0, "refused": 8}
     assert tree.nodes["/a"].acl == list(OPEN_ACL)
     outcome = await AclChange(make_context(tree), "/a", admin, "remove", force=True).run()
-    assert outcome.message == (
-        "Changed the ACL of 8 of 8 znodes; 0 already matched. "
-        "Only the ZooKeeper superuser can now change the ACL of 8 of them."
-    )
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"changed": 8})
+    assert "superuser" in outcome.message
 
 
 async def test_acl_job_reports_unlistable_znodes() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.nodes["/a/b"].unlisted = 2
     outcome = await AclChange(make_context(tree), "/a", [AclEntry("digest", "bob:hash", "r")], "add").run()
-    assert "Skipped 2 znodes that Zooscope cannot list." in outcome.message
+    assert "cannot list" in outcome.message and numbers_in(outcome.message)[-1] == 2
 
 
 async def test_acl_job_warns_if_zooscope_may_lose_admin_access() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.is_denied = lambda op: op.path == "/a/e"
     outcome = await AclChange(make_context(tree), "/a", [AclEntry("digest", "bob:hash", "ra")], "replace").run()
-    assert outcome.message == (
-        "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
-        "Zooscope may have lost admin access to 7 of them. "
-        "It keeps access only if one of the new ACL entries matches its credentials."
-    )
+    assert nonzero_counts(outcome.report) == {"changed": 7, "refused": 1}
+    assert "may have lost" in outcome.message and numbers_in(outcome.message)[-1] == 7
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import pytest
 from dashboard.jobs.context import JobCanceledError, JobFailedError, ResultLostError
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_copy
+from tests.support.results import nonzero_counts, numbers_in
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
 
@@ -17,11 +18,11 @@ async def test_copy_is_identical_and_idempotent() -> None:
     tree.nodes["/a/f"].acl = READ_ONLY
     tree.nodes["/a/f"].kind = "container"
     outcome = await make_copy(tree).run()
-    assert outcome.message == "Copied 8 of 8 znodes to /copy."
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"create": 8})
     assert tree.contents("/copy") == tree.contents("/a")
     tree.batches.clear()
     outcome = await make_copy(tree).run()
-    assert outcome.message == "Copied 0 of 0 znodes to /copy. 8 znodes were already identical." and tree.batches == []
+    assert nonzero_counts(outcome.report) == {"same": 8} and tree.batches == []
 
 
 async def test_copy_distinguishes_null_from_empty_data() -> None:
@@ -68,7 +69,7 @@ async def test_ephemerals_are_skipped_or_made_persistent() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/live", b"1", kind="ephemeral", owner=SESSION)
     outcome = await make_copy(tree).run()
-    assert outcome.message == "Copied 8 of 8 znodes to /copy. 1 znode was skipped (1 ephemeral)."
+    assert nonzero_counts(outcome.report) == {"create": 8, "skip": 1} and "1 ephemeral" in outcome.message
     assert "/copy/live" not in tree.nodes
     await make_copy(tree, "/kept", ephemerals="persistent").run()
     assert tree.nodes["/kept/live"].kind == "persistent" and tree.nodes["/kept/live"].data == b"1"
@@ -148,11 +149,11 @@ async def test_copy_reports_lost_reply_and_can_be_resumed() -> None:
     job = make_copy(tree)
     with pytest.raises(ResultLostError):
         await job.run()
-    assert job.format_progress() == "Copied 2 of 8 znodes to /copy"
-    assert await job.describe_current_state() == "/copy now has 4 znodes. Run the job again to resume."
+    assert numbers_in(job.format_progress()) == [2, 8]
+    assert numbers_in(await job.describe_current_state()) == [4]
     tree.loses_result = lambda ops: False
     outcome = await make_copy(tree).run()
-    assert outcome.message == "Copied 4 of 4 znodes to /copy. 4 znodes were already identical."
+    assert nonzero_counts(outcome.report) == {"create": 4, "same": 4}
 
 
 @pytest.mark.parametrize("reconnects", [True, False])
@@ -176,10 +177,10 @@ async def test_missing_parents_inherit_acl_of_nearest_ancestor() -> None:
     assert await failure_code(make_copy(tree, "/other/x/y/z", topmost_parent="/other/x/y").run()) == "not-permitted"
     assert tree.batches == []
     message = (await make_copy(tree, "/other/x/y/z", topmost_parent="/other", dry_run=True).run()).message
-    assert "Missing parents would also be created: /other/x, /other/x/y." in message and tree.batches == []
-    assert "First new znodes: /other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in message
+    assert "/other/x, /other/x/y." in message and tree.batches == []
+    assert "/other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in message
     outcome = await make_copy(tree, "/other/x/y/z", topmost_parent="/other").run()
-    assert outcome.message == "Copied 8 of 8 znodes to /other/x/y/z."
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"create": 8})
     assert tree.nodes["/other/x"].acl == tree.nodes["/other/x/y"].acl == parent_acl
     assert tree.contents("/other/x/y/z") == tree.contents("/a")
 

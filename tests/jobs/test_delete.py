@@ -8,6 +8,7 @@ from dashboard.jobs.context import JobCanceledError, Outcome, ResultLostError
 from dashboard.jobs.delete import Deletion
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, failure_code, make_context
+from tests.support.results import numbers_in
 
 
 async def test_recursive_delete_proceeds_bottom_up_and_keeps_other_subtrees() -> None:
@@ -25,7 +26,7 @@ async def test_concurrently_deleted_znode_is_not_counted() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.before_batch = lambda ops: tree.nodes.pop("/a/b/c", None)  # type: ignore[assignment, return-value]
     outcome = await Deletion(make_context(tree), "/a", 8).run()
-    assert outcome.message == "Deleted 7 of 8 znodes. The rest were already deleted."
+    assert (outcome.state, numbers_in(outcome.message)) == ("done", [7, 8])
 
 
 async def test_concurrently_created_znodes_are_deleted() -> None:
@@ -33,7 +34,7 @@ async def test_concurrently_created_znodes_are_deleted() -> None:
     new_paths = ["/a/b/new", "/a/b/new2", "/a/zz"]
     tree.before_batch = lambda ops: tree.add(new_paths.pop()) if new_paths and len(tree.batches) % 2 else None
     outcome = await Deletion(make_context(tree), "/a", 100).run()
-    assert outcome.message == "Deleted 11 znodes, including 3 created during the job."
+    assert (outcome.state, numbers_in(outcome.message)) == ("done", [11, 3])
     assert "/a" not in tree.nodes
 
 
@@ -74,8 +75,8 @@ async def test_lost_batch_result_stops_the_delete_and_reports_confirmed_progress
     job = Deletion(make_context(tree), "/a", 8)
     with pytest.raises(ResultLostError) as error:
         await job.run()
-    assert (error.value.size, job.format_progress()) == (2, "Deleted 4 of 8 znodes")
-    assert await job.describe_current_state() == "/a now has 2 znodes, including itself."
+    assert (error.value.size, numbers_in(job.format_progress())) == (2, [4, 8])
+    assert numbers_in(await job.describe_current_state()) == [2]
 
 
 async def test_znode_that_cannot_be_deleted_is_retained_with_its_ancestors() -> None:

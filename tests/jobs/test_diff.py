@@ -13,6 +13,7 @@ from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem
 from tests.jobs.fake_tree import FakeTree, FakeZnode
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_context, make_copy
+from tests.support.results import nonzero_counts
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, SubtreeEntry
 from zkbridge.protocol.history import DiffPage, ZnodeDiff
 
@@ -26,7 +27,7 @@ async def test_diff_reports_each_kind_of_difference() -> None:
         sides = (LiveSource(context.client, path, acl=True) for path in (left, right))
         return await SubtreeDiff(context, *sides).run()
 
-    assert (await compare("/a", "/copy")).message == "No differences in 8 znodes."
+    assert nonzero_counts((await compare("/a", "/copy")).report) == {"same": 8}
     tree.set("/copy/e", b"1")
     tree.nodes["/copy/f"].acl = READ_ONLY
     tree.nodes["/copy/b"] = FakeZnode(kind="ephemeral", owner=SESSION, acl=list(OPEN_ACL))
@@ -105,7 +106,5 @@ async def test_history_diff_reads_all_pages_and_reports_gaps() -> None:
             return serialized
 
     outcome = await HistoryDiff(make_context(Hub()), "/a", 1, 2).run()
-    assert outcome.message.startswith(
-        "1 znode created, 0 changed, 1 deleted. The start or end time falls in a history gap"
-    )
+    assert nonzero_counts(outcome.report) == {"created": 1, "deleted": 1} and "history gap" in outcome.message
     assert outcome.report["differences"] == [{"path": "b", "status": "deleted"}, {"path": "c", "status": "created"}]

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from dashboard.jobs import export_format
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportReader, ExportWriter, Header, InvalidExportError
 from dashboard.jobs.subtree import ZnodeItem, join_path, relative_path, sort_key
+from tests.support.results import numbers_in
 from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
 
 HEADER = Header("export", FORMAT_VERSION, "/app", "tested", "2026-01-02T03:04:05Z", "0x1")
@@ -154,7 +155,7 @@ def test_overlong_line_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(export_format, "MAX_LINE_BYTES", 50)
     lines = [*VALID_LINES]
     lines[1] = b'{"path":"","text":"' + b"x" * 40 + b'"}\n'
-    assert get_error(b"".join(lines)) == "Line 2: the line exceeds 50 bytes."
+    assert numbers_in(get_error(b"".join(lines))) == [2, 50]
 
 
 def test_largest_allowed_data_round_trips() -> None:

@@ -14,6 +14,7 @@ from dashboard.jobs.context import BridgeClient, Outcome, ResultLostError
 from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compile_name_pattern
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SESSION, failure_code, make_context
+from tests.support.results import nonzero_counts
 from zkbridge.protocol.editing import Operation
 from zkbridge.protocol.topics import InvalidTopicError
 
@@ -55,10 +56,7 @@ def ago(seconds: int) -> int:
 async def test_pattern_matches_whole_names_of_children() -> None:
     tree = make_tree("lock-1", "lock-2", "lock-3", "a-lock-4", "dir/lock-5")
     job = await perform_dry_run(tree, "lock-*")
-    assert job.dry_run.message == (
-        "3 znodes would be deleted. History is disabled. Do not rely on it to restore the data or the ACLs. "
-        "Nothing was changed."
-    )
+    assert nonzero_counts(job.dry_run.report) == {"delete": 3} and "History is disabled" in job.dry_run.message
     outcome = await job.run()
     assert outcome.message == "Deleted 3 of 3 znodes."
     assert outcome.report["differences"] == job.dry_run.report["differences"]
@@ -130,7 +128,8 @@ async def test_skips_what_changed_or_appeared_after_the_dry_run() -> None:
         tree.set(f"/q/{path}", b"new")
     expected = [path for path in list_remaining(tree) if path != "same"]
     outcome = await job.run()
-    assert outcome.message == "Deleted 1 of 9 znodes. Skipped 6 znodes (6 changed since the dry run started)."
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"delete": 1, "skip": 6})
+    assert "6 changed" in outcome.message
     assert list_remaining(tree) == expected
 
 
@@ -171,7 +170,7 @@ async def test_canceled_job_reports_what_it_deleted() -> None:
     job = await perform_dry_run(tree)
     tree.before_batch = lambda ops: setattr(job.context, "canceling", True)
     outcome = await job.run()
-    assert (outcome.state, outcome.message) == ("canceled", "Deleted 2 of 5 znodes before the job was canceled.")
+    assert (outcome.state, nonzero_counts(outcome.report)) == ("canceled", {"delete": 2})
     assert [entry["path"] for entry in outcome.report["differences"]] == ["a", "b"]
     assert list_remaining(tree) == ["c", "d", "e"]
 

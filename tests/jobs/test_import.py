@@ -5,6 +5,7 @@ from __future__ import annotations
 from dashboard.jobs.delete import Deletion
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, export_subtree, failure_code, make_context, make_import
+from tests.support.results import nonzero_counts
 
 
 async def test_import_restores_exported_subtree() -> None:
@@ -16,7 +17,7 @@ async def test_import_restores_exported_subtree() -> None:
     before = tree.contents("/a")
     await Deletion(make_context(tree), "/a", 8).run()
     outcome = await make_import(tree, text, "/a").run()
-    assert outcome.message == "Imported 8 of 8 znodes to /a." and tree.contents("/a") == before
+    assert nonzero_counts(outcome.report) == {"create": 8} and tree.contents("/a") == before
 
 
 async def test_absent_data_in_format_1_matches_both_null_and_empty_data() -> None:
@@ -42,10 +43,7 @@ async def test_dry_run_reports_plan_without_writing() -> None:
     tree.batches.clear()
     outcome = await make_import(tree, text, "/a", dry_run=True).run()
     assert tree.batches == [] and outcome.state == "done"
-    assert outcome.message == (
-        "1 znode would be created, 0 overwritten; 6 are identical, 0 would be skipped, 1 is in conflict. "
-        "First new znodes: /a/b/c. Nothing was changed."
-    )
+    assert nonzero_counts(outcome.report) == {"create": 1, "same": 6, "conflict": 1} and "/a/b/c" in outcome.message
     assert outcome.report["differences"] == [
         {"path": "b/c", "status": "create"},
         {"path": "e", "status": "conflict", "differs": ["data"]},

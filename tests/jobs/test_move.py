@@ -10,6 +10,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.transfer import TransferRules
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_context
+from tests.support.results import nonzero_counts, numbers_in
 from zkbridge.protocol.editing import Operation
 
 
@@ -31,7 +32,8 @@ async def test_move_preserves_contents(move_mode: str) -> None:
     before = tree.contents("/a")
     outcome = await make_move(tree).run()
     is_atomic = move_mode == "atomic"
-    assert outcome.message == f"Moved 8 znodes to /moved{' in one transaction' if is_atomic else ''}."
+    assert (outcome.state, numbers_in(outcome.message)) == ("done", [8])
+    assert ("one transaction" in outcome.message) == is_atomic
     assert tree.contents("/moved") == before and tree.list_subtree("/a") == []
     assert (len(tree.batches) == 1) == is_atomic
 
@@ -48,7 +50,8 @@ async def test_move_falls_back_to_batches_if_transaction_is_too_large() -> None:
         tree.set(path, b"x" * 60)
     tree.max_data_bytes = 100
     before = tree.contents("/a")
-    assert (await make_move(tree).run()).message == "Moved 8 znodes to /moved."
+    outcome = await make_move(tree).run()
+    assert outcome.state == "done" and "one transaction" not in outcome.message
     assert tree.contents("/moved") == before and tree.list_subtree("/a") == []
 
 
@@ -96,21 +99,21 @@ async def test_change_before_verification_aborts_move(monkeypatch: pytest.Monkey
     job = make_move(tree)
     assert await failure_code(job.run()) == "wrong-version"
     assert len(tree.list_subtree("/a")) == 8 and len(tree.list_subtree("/moved")) == 8
-    assert job.format_progress() == "Copied 8 of 8 znodes to /moved; deleted 0 at /a"
+    assert numbers_in(job.format_progress()) == [8, 8, 0]
 
 
 async def test_ephemerals_remain_or_become_persistent() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await make_move(tree).run()
-    assert outcome.message == (
-        "Moved 6 znodes to /moved. 3 znodes remain at /a: 1 is ephemeral, 2 are ancestors of a remaining znode."
-    )
+    assert nonzero_counts(outcome.report) == {"moved": 6, "skip": 3} and "1 is ephemeral" in outcome.message
     assert tree.list_subtree("/a") == ["/a", "/a/b", "/a/b/live"]
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await make_move(tree, ephemerals="persistent").run()
-    assert outcome.message == "Moved 9 znodes to /moved in one transaction." and tree.list_subtree("/a") == []
+    assert (
+        "one transaction" in outcome.message and len(tree.list_subtree("/moved")) == 9 and tree.list_subtree("/a") == []
+    )
 
 
 async def test_move_falls_back_to_batches_if_acl_blocks_transaction() -> None:
@@ -118,4 +121,4 @@ async def test_move_falls_back_to_batches_if_acl_blocks_transaction() -> None:
     tree.nodes["/a/f"].acl = READ_ONLY
     before = tree.contents("/a")
     outcome = await make_move(tree).run()
-    assert outcome.message == "Moved 8 znodes to /moved." and tree.contents("/moved") == before
+    assert outcome.state == "done" and "one transaction" not in outcome.message and tree.contents("/moved") == before

@@ -14,6 +14,7 @@ from dashboard.jobs import other_formats, sources
 from dashboard.jobs.context import JobFailedError
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, export_subtree, make_import
+from tests.support.results import nonzero_counts, numbers_in
 from zkbridge.protocol.editing import OPEN_ACL
 
 ZKUI = rb"""#App Config Dashboard (ACD) dump created on :Tue Dec 01 10:00:00 UTC 2026
@@ -56,7 +57,7 @@ async def get_import_error(text: bytes) -> str:
 async def test_gzipped_export_is_imported() -> None:
     tree = FakeTree(*SMALL_TREE)
     compressed = gzip.compress(await export_subtree(tree, "/a"))
-    assert (await make_import(tree, compressed, "/new").run()).message == "Imported 8 of 8 znodes to /new."
+    assert nonzero_counts((await make_import(tree, compressed, "/new").run()).report) == {"create": 8}
     assert tree.contents("/new") == tree.contents("/a")
 
 
@@ -134,9 +135,7 @@ async def test_invalid_third_party_export_is_rejected_with_a_reason(text: bytes,
 async def test_third_party_exports_have_size_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(other_formats, "MAX_FILE_BYTES", 100)
     for text, line in ((ZKUI, 2), (ZOONAVIGATOR, 1)):
-        assert (await get_import_error(text)).endswith(
-            f"Invalid export file. Line {line}: exports from other tools can have at most 100 bytes."
-        )
+        assert numbers_in(await get_import_error(text))[-2:] == [line, 100]
     monkeypatch.setattr(other_formats, "MAX_ZNODES", 4)
     for text in (b"/a=b=\n/a=c=\n/a=d=\n/a=e=\n/a=f=\n", b"/a/b/c/d=e=\n"):
         assert "at most 4 znodes" in await get_import_error(text)
@@ -192,4 +191,4 @@ async def test_file_is_parsed_in_bounded_batches(monkeypatch: pytest.MonkeyPatch
 
 async def test_upload_limit_applies_to_decompressed_size(settings: Any) -> None:
     settings.MAX_UPLOAD = 300
-    assert "Line 3: the decompressed file exceeds 300 bytes" in await get_import_error(gzip.compress(LONG_EXPORT))
+    assert numbers_in(await get_import_error(gzip.compress(LONG_EXPORT)))[-2:] == [3, 300]

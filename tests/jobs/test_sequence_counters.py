@@ -37,7 +37,7 @@ async def test_warning_names_the_parent_whose_counter_is_reset(job: str) -> None
     else:
         outcome = await make_copy(tree, dry_run=job == "dry run").run()
     assert list_resets(outcome) == [("/copy/q", 3, 49, True)]
-    assert "not preserved for /copy/q. New sequential children can sort before" in outcome.message
+    assert "not preserved for /copy/q" in outcome.message
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,7 @@ from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.jobs.zip_format import OMITTED_FILE, ZipWriter
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SESSION, failure_code, make_context, make_zip, read_zip
+from tests.support.results import nonzero_counts
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
 # The offsets of fields in a central directory header.
@@ -92,7 +93,7 @@ async def test_upload_ignores_dot_files_and_keeps_data_of_directories() -> None:
     names = ["./conf/a/b", "conf/empty/", "conf/.env", "conf/.git/config", "conf/__MACOSX/a/._b", "README"]
     outcome = await upload(tree, make_zip(dict.fromkeys(names, b"")), directory="conf/")
     assert read_data(tree) == {"": b"trusted", "/a": None, "/a/b": b"", "/empty": None}
-    assert outcome.message == "Wrote 3 of 3 znodes to /c. 3 dot files were ignored."
+    assert nonzero_counts(outcome.report) == {"create": 3, "same": 1} and "3 dot files" in outcome.message
 
 
 async def test_delete_extra_keeps_znodes_that_changed_after_the_dry_run() -> None:

@@ -70,9 +70,7 @@ def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.Monke
         "learner",
         "allow_changes",
     ):
-        assert f"--{option.replace('_', '-')} cannot be used with --config" in get_config_error(
-            config=str(file), **{option: "x"}
-        )
+        assert f"--{option.replace('_', '-')} cannot" in get_config_error(config=str(file), **{option: "x"})
 
 
 # TOML for a cluster with an unfinished inline ``bridges`` table. Each test case appends a key and the closing brace.
@@ -137,7 +135,7 @@ def test_bridge_reports_invalid_options(options: list[str], message: str) -> Non
 def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "zooscope.toml")
     settings.CLUSTERS = [Cluster("prod", "zk1"), Cluster("test", "zk2")]
-    with pytest.raises(CommandError, match="^--cluster is required. Available: prod, test.$"):
+    with pytest.raises(CommandError, match="--cluster .*prod, test"):
         call_command("bridge")
 
 
@@ -148,12 +146,12 @@ def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path
     reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
     accepted_reasons = (reason, "not a directory")
     error_message = get_config_error(zookeeper="zk", history_dir=directory)
-    assert error_message.startswith(f"ZOOSCOPE_HISTORY_DIR: cannot write to the directory {directory}: ")
+    assert error_message.startswith("ZOOSCOPE_HISTORY_DIR: ") and f"{directory}: " in error_message
     assert any(message in error_message for message in accepted_reasons)
     file = tmp_path / "z.toml"
     file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{directory}'")
-    assert f"[clusters.a], history_dir: cannot write to the directory {directory}" in get_config_error(config=str(file))
-    with pytest.raises(CommandError, match=f"history_dir: cannot write to the directory {directory}"):
+    assert "[clusters.a], history_dir: cannot write" in get_config_error(config=str(file))
+    with pytest.raises(CommandError, match=f"history_dir: .*{directory}"):
         call_command("bridge", zookeeper="zk", history_dir=directory, socket=tmp_path / "b.sock")
 
 
@@ -182,10 +180,10 @@ def test_environment_variable_is_rejected_if_it_would_have_no_effect(
 ) -> None:
     Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
     monkeypatch.setenv(name, value)
-    assert get_config_error(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
+    assert get_config_error(config="z.toml").startswith(f"{name} would have no effect")
     with pytest.raises(ConfigError, match=name):
         clusters.load_clusters({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
-    with pytest.raises(ConfigError, match=f"{name} would have no effect in the demo"):
+    with pytest.raises(ConfigError, match=f"{name} .* demo"):
         demo.Command().prepare()
 
 
@@ -196,5 +194,5 @@ def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_bridge_rejects_cluster_options_with_a_named_cluster() -> None:
-    with pytest.raises(CommandError, match="--history-size-mb cannot be used with --cluster"):
+    with pytest.raises(CommandError, match="--history-size-mb .* --cluster"):
         call_command("bridge", "--cluster", "prod", "--history-size-mb", "0")

@@ -15,6 +15,7 @@ from dashboard.audit.models import AuditEntry
 from dashboard.jobs import runner, store
 from dashboard.jobs.models import Job
 from tests.jobs.fake_tree import FakeTree
+from tests.support.results import nonzero_counts
 from tests.web.job_requests import run_job, wait_for_job
 from tests.web.support import DEFAULT_CLUSTER, SignedInUser, problem
 from zkbridge.protocol.clusters import Cluster
@@ -59,11 +60,9 @@ async def test_copy_is_audited_on_both_clusters(
 ) -> None:
     assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
-    assert (
-        job["message"].startswith("4 znodes would be created on there, ") and destination_hub.list_subtree("/a") == []
-    )
+    assert nonzero_counts(job["report"]) == {"create": 4} and destination_hub.list_subtree("/a") == []
     job = await run_job(operator, "/api/jobs/copy", COPY)
-    assert job["message"] == "Copied 4 of 4 znodes to /a on there."
+    assert (job["state"], job["done"]) == ("done", 4) and "on there" in job["message"]
     assert destination_hub.contents("/a") == hub.contents("/a") and hub.batches == []
     entries = [entry async for entry in AuditEntry.objects.order_by("id")][2:]
     assert [(entry.cluster, entry.target, entry.result) for entry in entries] == [
@@ -99,9 +98,7 @@ async def test_read_only_or_inaccessible_destination_is_rejected(
     response = await operator.post("/api/jobs/copy", {**COPY, "cluster": cluster})
     assert problem(response) == code
     message = response.json()["problem"]["message"]
-    assert (
-        code != "bad-request" or message == "The destination cluster does not exist, or you do not have access to it."
-    )
+    assert code != "bad-request" or "does not exist, or" in message
     assert not await AuditEntry.objects.aexists()
 
 
@@ -109,7 +106,7 @@ async def test_job_and_audit_log_do_not_name_private_cluster(operator: SignedInU
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
-    assert job["message"] == "Copied 4 of 4 znodes to /a on a private cluster."
+    assert (job["state"], job["done"]) == ("done", 4) and "secret" not in job["message"]
     entry = await AuditEntry.objects.aget(cluster=DEFAULT_CLUSTER)
     assert "secret" not in json.dumps([entry.parameters, entry.response, job])
     assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 1

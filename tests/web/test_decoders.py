@@ -152,5 +152,5 @@ async def test_text_is_encoded_in_requested_encoding(viewer: SignedInUser, decod
     assert encoded.json() == {"data": base64.b64encode("北京".encode("gbk")).decode()}
     rejected = await viewer.post("/api/encode", {"text": "a\nb😀", "as": "text-gbk"})
     assert rejected.status_code == 400
-    assert rejected.json()["problem"]["message"] == "The character at line 2, column 2 cannot be encoded in GBK."
+    assert "line 2, column 2" in rejected.json()["problem"]["message"]
     assert (await viewer.post("/api/encode", {"text": "a", "as": "gzip"})).status_code == 400

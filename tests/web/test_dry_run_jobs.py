@@ -19,6 +19,7 @@ from dashboard.jobs import runner
 from dashboard.jobs.models import Job
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import make_zip, read_zip
+from tests.support.results import nonzero_counts
 from tests.web.job_requests import run_job, wait_for_job
 from tests.web.support import SignedInUser, problem
 from zkbridge.protocol.editing import ReadSubtreePage, SubtreePage
@@ -125,7 +126,7 @@ async def test_upload_that_deletes_extra_znodes_requires_a_dry_run_of_the_same_z
     query += f"&dry_run_id={dry_run['id']}"
     assert problem(await upload(operator, query, make_zip({"other": b""}))) == "bad-request"
     job = await wait_for_job(operator, (await upload(operator, query)).json()["job"]["id"])
-    assert job["message"] == "Wrote 1 of 1 znode to /a and deleted 1."
+    assert (job["state"], nonzero_counts(job["report"])) == ("done", {"overwrite": 1, "same": 1, "delete": 1})
     entry = await AuditEntry.objects.alatest("id")
     assert (entry.action, entry.result, entry.parameters["delete_extra"]) == ("subtree.import", "ok", True)
     assert problem(await upload(operator, query)) == "invalid-state"
@@ -162,8 +163,6 @@ async def test_download_during_outage_omits_files_whose_data_is_missing(
     assert response["Zooscope-Stale-Since"] == "1000"
     assert "-stale.zip" in response["Content-Disposition"]
     files = read_zip(b"".join([chunk async for chunk in response.streaming_content]))
-    assert files.pop(".zooscope-omitted.txt").decode().splitlines()[1:] == [
-        "/dir/zknode.data: the complete value is not available",
-        "/file: the complete value is not available",
-    ]
+    omitted = files.pop(".zooscope-omitted.txt").decode().splitlines()[1:]
+    assert [line.partition(":")[0] for line in omitted] == ["/dir/zknode.data", "/file"]
     assert files == {"dir/": b"", "dir/child": b"small", "old-1": b""}

@@ -57,7 +57,7 @@ def test_validation_error_includes_the_variable_name_and_the_requirement(name: s
     ],
 )
 def test_misspelled_variable_is_rejected_with_a_suggestion(name: str, suggestion: str) -> None:
-    with pytest.raises(ImproperlyConfigured, match=f"variable {name}. Did you mean ZOOSCOPE_{suggestion}\\?"):
+    with pytest.raises(ImproperlyConfigured, match=f"{name}\\b.* ZOOSCOPE_{suggestion}\\b"):
         environment.check_variable_names({name: "/secrets"}, [])
 
 

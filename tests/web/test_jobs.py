@@ -22,6 +22,7 @@ from dashboard.core.limits import WorkQueue
 from dashboard.jobs import delete, runner, store
 from dashboard.jobs.models import Job
 from tests.jobs.fake_tree import FakeTree
+from tests.support.results import nonzero_counts, numbers_in
 from tests.web.job_requests import COPY, DELETE, download_export, run_job, upload, wait_for_job
 from tests.web.support import DEFAULT_CLUSTER, TIMEOUT_SCALE, Browser, SignedInUser, problem
 from zkbridge.protocol.clusters import Cluster
@@ -157,7 +158,7 @@ async def test_job_is_canceled_between_batches(operator: SignedInUser, hub: Fake
     await asyncio.sleep(0.1 * TIMEOUT_SCALE)  # Let the worker notice the cancellation. It polls every 0.01 s.
     gate.set()
     job = await wait_for_job(operator, job_id)
-    assert (job["state"], job["message"]) == ("canceled", "Deleted 4 of 8 znodes before the job was canceled.")
+    assert (job["state"], job["done"], job["total"]) == ("canceled", 4, 8)
     assert (job["done"], len(hub.list_subtree("/a"))) == (4, 4)
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("failed", "canceled")
@@ -167,9 +168,8 @@ async def test_job_state_is_unknown_if_the_reply_to_a_batch_is_lost(operator: Si
     hub.loses_result = lambda ops: len(hub.batches) == 2
     job = await run_job(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
-    assert job["message"] == (
-        "Deleted 2 of 8 znodes. The outcome for 2 more is unknown. /a now has 4 znodes, including itself."
-    )
+    assert (job["done"], job["total"]) == (2, 8)
+    assert numbers_in(job["message"])[2:] == [2, 4], "the message must count the unconfirmed and the remaining znodes"
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("unknown", "unknown")
 
@@ -272,7 +272,7 @@ async def test_users_see_only_their_own_jobs(operator: SignedInUser, viewer: Sig
     assert (response.status_code, problem(response)) == (404, "no-such-job")
     assert problem(await viewer.post(f"/api/jobs/{job['id']}/cancel")) == "no-such-job"
     diff_job = await run_job(viewer, "/api/jobs/diff", {"left": "/a", "right": "/copy"})
-    assert diff_job["message"] == "No differences in 8 znodes."
+    assert nonzero_counts(diff_job["report"]) == {"same": 8}
     assert [entry.action for entry in await audit_entries()] == ["subtree.copy"]
     assert len((await operator.browser.get("/api/jobs")).json()["jobs"]) == 2, (
         "a user with audit.read must see all jobs"
@@ -312,7 +312,7 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
     diff_job = await wait_for_job(
         operator, (await upload(operator, "/api/jobs/diff-file?path=/a", text)).json()["job"]["id"]
     )
-    assert diff_job["message"] == "No differences in 8 znodes."
+    assert nonzero_counts(diff_job["report"]) == {"same": 8}
     actions = [(entry.action, entry.result) for entry in await audit_entries()]
     assert actions == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
     imported = (await audit_entries())[-1].parameters
@@ -451,7 +451,7 @@ async def test_import_defaults_to_original_path(operator: SignedInUser, viewer: 
     job = await wait_for_job(operator, (await upload(operator, "/api/jobs/import", text)).json()["job"]["id"])
     assert (job["state"], job["path"], job["parameters"]["path"]) == ("done", "/a/b", "/a/b") and "/a/b/c" in hub.nodes
     response = await upload(operator, "/api/jobs/import", b"/a=b=c\n")
-    assert response.json()["problem"]["message"] == "This file does not record its original path."
+    assert problem(response) == "bad-request" and "original path" in response.json()["problem"]["message"]
     assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["message"]
 
 

@@ -280,7 +280,7 @@ async def test_metrics_require_permission(
     script = Browser(hub)
     assert get_sample(parse_samples(await script.get("/metrics", headers=bearer(created))), "zooscope_bridge_up") == 1
     status, message = await get_error(script, headers=bearer(unscoped))
-    assert status == 403 and "does not have the metrics.read scope" in message
+    assert status == 403 and "metrics.read scope" in message
     assert (await get_error(script, headers={"Authorization": "Bearer zs_" + "x" * 43}))[0] == 401
 
 

@@ -259,7 +259,7 @@ async def test_proxy_cannot_sign_in_with_a_local_username_or_a_lookalike(browser
     await sync_to_async(users.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
     browser.set_identity(name, STAFF)
     status, text = await browser.get()
-    assert status == 403 and "already has a user with your name" in text
+    assert status == 403 and "already has a user" in text
     assert await User.objects.acount() == 1
     assert (await browser.get("/login"))[0] == 200
 

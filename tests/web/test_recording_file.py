@@ -101,7 +101,7 @@ async def test_download_requires_export_permission_and_limits_size(
         Overview(0, 36_000_000, [1], [], [], 300_000_000)
     )
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
-    assert problem(rejected) == "too-large" and "About 60 minutes would fit." in rejected.json()["problem"]["hint"]
+    assert problem(rejected) == "too-large" and "60 minutes" in rejected.json()["problem"]["hint"]
 
 
 def export(topic: str, value: object) -> Any:

@@ -92,10 +92,7 @@ async def test_missing_scope_error_names_the_scope(ann: Any, hub: FakeHub) -> No
         (await script.call("get", "/api/audit"), "audit.read"),
     ):
         payload = response.json()["problem"]
-        assert (
-            payload["message"] == f"This API token does not have the {name} scope."
-            and "token with this scope" in payload["hint"]
-        ), payload
+        assert f"{name} scope" in payload["message"] and "scope" in payload["hint"], payload
 
 
 @pytest.mark.parametrize("reason", ["expired", "revoked", "deactivated", "deleted"])

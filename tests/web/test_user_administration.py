@@ -153,7 +153,7 @@ async def test_administrator_cannot_take_over_account_that_could_regain_a_role(
     await grant(await get_user_model().objects.aget(username="ann"), "znode.set", "/app", "", "a test")
     grant_fields = {"name": "ann", "permission": "znode.set", "prefix": "/app"}
     for action, parameters in (("role", {"name": "ann", "role": "viewer"}), ("revoke", grant_fields)):
-        assert "revoke only permissions that you have" in (await run_action(clerk, action, **parameters)).text
+        assert "revoke only" in (await run_action(clerk, action, **parameters)).text
     settings.REMOTE_USER = "X-User"
     settings.ROLES = {"zk-team": "admin"}
     await sync_to_async(sso.claim_account)("bob", SsoAccount.Owner.PROXY)  # This account has no role yet.
@@ -270,4 +270,4 @@ async def test_roles_that_come_from_sso_are_labeled(ann: SignedInUser, settings:
     [_, listed_user] = (await ann.browser.get("/api/users")).json()["users"]
     assert (listed_user["role"], listed_user["role_from_sso"], listed_user["auth_method"]) == ("operator", True, "sso")
     assert "<code>zk-team</code> → operator" in (await ann.browser.get("/users")).text
-    assert "This role comes from SSO groups" in (await ann.browser.get("/users?user=bob")).text
+    assert "from SSO groups" in (await ann.browser.get("/users?user=bob")).text

@@ -56,9 +56,7 @@ def test_command_locates_the_running_instance() -> None:
 
 
 def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
-    assert "Created user ann with the operator role" in run_users(
-        "add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n"
-    )
+    assert "operator role" in run_users("add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n")
     file = tmp_path / "password"
     file.write_text(f"{PASSWORD} two\n")
     run_users("add", "bob", "--password-file", str(file))

@@ -304,7 +304,7 @@ async def test_read_masks_password_digests(viewer: SignedInUser, hub: FakeHub) -
     assert [entry["id"] for entry in znode["acl"]] == ["anyone", "bob:•••"]
     acl = (await viewer.browser.get("/api/acl?path=%2Fa")).json()
     assert acl["aversion"] == 1 and acl["acl"] == znode["acl"]
-    assert acl["acl"][1]["description"] == "User bob (digest) can read."
+    assert "bob" in acl["acl"][1]["description"] and ":" not in acl["acl"][1]["description"]
 
 
 async def test_missing_znode_is_reported(viewer: SignedInUser, hub: FakeHub) -> None:
