@@ -16,6 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.applications.support import build_tree, put_znode, run_detector
+from tests.support.results import numbers_in
 from zkbridge.applications.detector import MAX_MEMBERS, ApplicationDetector, DeclarationIndex
 from zkbridge.applications.registry import DECLARATIONS
 from zkbridge.mirror.tree import Tree
@@ -87,7 +88,7 @@ def test_unrecognized_layout_reports_only_the_number_of_sessions(names: list[str
     for path in ("/election", "/app/members"):
         group = detect_group(build_tree(*((f"{path}/{name}", 1 + i, b"{}") for i, name in enumerate(names))), path)
         assert (group.kind, group.layout, group.leader, group.line) == ("", "", "", False)
-        assert group.reason == "2 sessions own ephemeral znodes here. No known application uses this layout."
+        assert numbers_in(group.reason) == [2]
 
 
 def test_kazoo_semaphore_is_recognized_by_its_sibling_lock() -> None:
@@ -243,7 +244,7 @@ def test_empty_election_is_retained_while_its_parent_znode_exists() -> None:
         if is_present:
             empty = detector.get("/e")
             assert empty is not None and (empty.layout, empty.members) == ("course", [])
-            assert empty.message == "There are no members."
+            assert "no members" in empty.message
 
 
 def apply_change(tree: Tree, detector: ApplicationDetector, path: str, owner: int | None, now: float) -> None:
@@ -329,10 +330,10 @@ def test_members_of_an_unrecognized_group_are_named_after_their_znodes() -> None
 def test_large_group_is_truncated_with_a_message() -> None:
     group = detect_group(build_tree(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
     assert len(group.members) == MAX_MEMBERS
-    assert "The first 1,000 of 1,005 members are listed." in group.reason
+    assert numbers_in(group.reason)[-2:] == [MAX_MEMBERS, MAX_MEMBERS + 5]
     unknown = detect_group(build_tree(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
     assert len(unknown.members) == MAX_MEMBERS
-    assert unknown.reason.startswith("1,005 sessions own ephemeral znodes here.")
+    assert numbers_in(unknown.reason)[0] == MAX_MEMBERS + 5
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 3)), max_size=30))

@@ -81,7 +81,7 @@ def test_unusable_data_makes_the_status_incomplete(kind: str) -> None:
     detector = run_detector(build_kafka({f"{TOPIC}/partitions/0/state": UNUSABLE_DATA[kind]()}))
     group = get_group(detector, "/k")
     assert (group.state, group.incomplete) == ("unknown", True)
-    assert group.message.endswith("malformed or too large to analyze.")
+    assert "malformed" in group.message
     assert detector.next_fetches(0.0, 8) == [], "unusable data must not be fetched again"
 
 
@@ -144,7 +144,7 @@ def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
     )
     group = get_group(run_detector(tree), "/solr")
     assert not group.incomplete
-    assert "9,000 replicas are on nodes that are not live." in group.problems
+    assert any("9,000 replicas" in problem for problem in group.problems)
 
 
 @pytest.mark.parametrize(

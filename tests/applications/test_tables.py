@@ -13,6 +13,7 @@ import pytest
 
 from tests.applications.cases import A, B, C, Layout, to_json
 from tests.applications.tables import TableReader
+from tests.support.results import numbers_in
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.support.solr_tables import COLUMNS, list_expected_rows, to_comparable
 from zkbridge.applications import kafka
@@ -97,11 +98,10 @@ async def test_kafka_tables_agree_with_the_status() -> None:
         ("No leader, deletion blocked", "t9", 2, 1, 1, 0),
         ("Under-replicated", "t10", 3, 2, 0, 1),
     ]
-    assert cluster.group.problems[:3] == [
-        "1 partition has no leader.",
-        "1 partition is under-replicated.",
-        "Topic t9 cannot be deleted while broker 3 is offline.",
-    ]
+    leaderless, under_replicated, undeletable = cluster.group.problems[:3]
+    assert numbers_in(leaderless) == [1] and "no leader" in leaderless
+    assert numbers_in(under_replicated) == [1] and "under-replicated" in under_replicated
+    assert "t9" in undeletable and "broker 3" in undeletable
 
 
 async def test_partition_whose_leader_is_offline_has_no_leader() -> None:
@@ -109,7 +109,7 @@ async def test_partition_whose_leader_is_offline_has_no_leader() -> None:
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1"]
     cluster.delete("/k/brokers/ids/12")
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1", "t10-2"]
-    assert cluster.group.problems[0] == "2 partitions have no leader."
+    assert numbers_in(cluster.group.problems[0]) == [2] and "no leader" in cluster.group.problems[0]
 
 
 @pytest.mark.parametrize(

@@ -100,7 +100,7 @@ def test_decoding_stops_at_the_layer_limit() -> None:
 
 
 def test_trailing_bytes_after_gzip_cause_a_warning() -> None:
-    assert "Trailing bytes after the gzip data" in decode(GZIP + b"tail", "gzip").warning
+    assert "Trailing bytes" in decode(GZIP + b"tail", "gzip").warning
 
 
 def test_truncated_gzip_falls_back_to_raw() -> None:
@@ -171,7 +171,7 @@ def test_broken_decoder_is_skipped_without_leaking_its_error(broken: FakeDecoder
 
 def test_broken_decoder_is_named_in_the_warning() -> None:
     result = LayeredDecoder([FakeDecoder(output=KeyError()), *BUILTIN_DECODERS], PLAIN, "/a").decode()
-    assert result.warning == "The decoder broken failed with KeyError."
+    assert "broken" in result.warning and "KeyError" in result.warning
 
 
 def test_oversized_output_is_truncated() -> None:

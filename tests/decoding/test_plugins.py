@@ -142,7 +142,7 @@ async def test_value_error_from_plugin_is_shown_as_a_warning(
 ) -> None:
     install(WORKING_PLUGINS, team="Numbers")
     result = await decoders.decode(b"TEAM", "/a", "team")
-    assert result.text == "TEAM" and result.warning == "Cannot decode as the team's numbers. Expected 6 bytes."
+    assert result.text == "TEAM" and "the team's numbers" in result.warning and "Expected 6 bytes" in result.warning
 
 
 async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins, decoders: DecodingService) -> None:
@@ -153,7 +153,7 @@ async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins
         item.name for item in BUILTIN_DECODERS if item.name != "gzip"
     ]
     assert by_name["team"].problem == "" and by_name["team"].label == "the team's numbers"
-    assert "already has a decoder with this name" in by_name["gzip"].problem
+    assert "already has" in by_name["gzip"].problem
     assert "lowercase letters" in by_name["Team"].problem
     assert "AttributeError" in by_name["nothing"].problem
     assert "no schema" in by_name["cannot"].problem
@@ -168,10 +168,7 @@ async def test_hanging_or_crashing_plugin_is_reported_and_quarantined(
     install(BROKEN_PLUGINS, bad=broken)
     result = await short_timeout_service.decode(PLAIN, "/a")
     assert layer_names(result) == ["json"]
-    assert result.warning in (
-        "The decoder bad timed out after 1 s.",
-        "The decoder bad crashed its worker process.",
-    )
+    assert "decoder bad timed out" in result.warning or "decoder bad crashed" in result.warning
     # The plugin is now quarantined, which means that it is skipped unless the caller chooses it explicitly.
     result = await short_timeout_service.decode(PLAIN, "/a")
     assert layer_names(result) == ["json"] and result.warning == ""

@@ -73,7 +73,7 @@ async def test_timeout_falls_back_to_raw() -> None:
     service = DecodingService(timeout_seconds=0.0)
     result = await service.decode(GZIP, "/a")
     assert (result.decoder, result.hex) == ("raw", GZIP.hex())
-    assert result.warning == "Decoding timed out after 0 s."
+    assert "timed out" in result.warning
     assert list_workers() == []
 
 

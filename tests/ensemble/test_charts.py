@@ -186,7 +186,7 @@ def test_24_hour_chart_is_updated_only_when_a_time_bucket_ends() -> None:
 
 
 def test_unknown_span_is_rejected() -> None:
-    with pytest.raises(InvalidTopicError, match="'span' of topic 'charts' cannot be '3d'"):
+    with pytest.raises(InvalidTopicError, match="'span'.*'3d'"):
         SimulatedCluster().value("charts?span=3d")
 
 

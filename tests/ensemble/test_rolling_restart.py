@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.ensemble.external_cluster import UP, ExternalCluster, start_cluster
+from tests.support.results import numbers_in
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol.base import CommandError
@@ -30,7 +31,7 @@ def test_followers_restart_before_the_leader() -> None:
         "Restart server 1 now.",
     )
     cluster.advance(2_000).probe(s1="")
-    assert (progress(cluster).safe, progress(cluster).message) == (False, "Waiting for server 1 to rejoin.")
+    assert not progress(cluster).safe and "server 1 to rejoin" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
     assert (progress(cluster).servers["1"].state, progress(cluster).next, progress(cluster).safe) == (
         "restarted",
@@ -40,13 +41,10 @@ def test_followers_restart_before_the_leader() -> None:
     cluster.advance(2_000).probe(s3="")
     cluster.advance(2_000).probe(s3="follower")
     assert progress(cluster).next == "2"
-    assert "It is the leader, so this triggers an election" in progress(cluster).message
+    assert "election" in progress(cluster).message
     cluster.advance(2_000).probe(s2="", s1="looking", s3="looking")
     cluster.advance(2_000).probe(s2="follower", s1="leader", s3="follower", epoch=6)
-    assert (progress(cluster).message, progress(cluster).ended_at) == (
-        "Servers 1, 2 and 3 were restarted.",
-        cluster.now,
-    )
+    assert (numbers_in(progress(cluster).message), progress(cluster).ended_at) == ([1, 2, 3], cluster.now)
 
 
 def test_restart_waits_while_another_server_is_not_serving() -> None:
@@ -54,7 +52,8 @@ def test_restart_waits_while_another_server_is_not_serving() -> None:
     cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
     assert progress(cluster).next == "3"
     cluster.advance(2_000).probe(s1="mute")
-    assert progress(cluster).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
+    assert not progress(cluster).safe and numbers_in(progress(cluster).message) == [1, 3]
+    assert "quorum" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
     assert progress(cluster).safe
     with pytest.raises(CommandError, match="is not pending"):

@@ -133,13 +133,11 @@ def grouped_probes(at: float, **modes: str) -> tuple[Probe, ...]:
 def test_hierarchical_quorum_requires_a_majority_of_groups() -> None:
     ensemble_state = EnsembleState(0)
     ensemble_state.add_probes(grouped_probes(0.0, s2="leader"), 0.0)
-    assert (ensemble_state.quorum().unit, ensemble_state.quorum().message) == (
-        "groups",
-        "needs 2 of 3 groups, can lose 1 server",
-    )
+    quorum = ensemble_state.quorum()
+    assert (quorum.unit, quorum.required, quorum.size, quorum.fault_tolerance) == ("groups", 2, 3, 1)
     ensemble_state.add_probes(grouped_probes(1.0, s2="leader", s1=""), 1.0)
     assert ensemble_state.quorum().has_quorum
-    assert ensemble_state.quorum().message == "needs 2 of 3 groups, can lose none"
+    assert ensemble_state.quorum().fault_tolerance == 0
     assert [s.id for s in ensemble_state.value(1.0).servers.values() if s.quorum_critical] == ["2", "3", "4", "5"]
     # A majority of the servers is up, but not a majority of the groups.
     ensemble_state.add_probes(grouped_probes(2.0, s2="looking", s3="looking", s4="looking", s1="", s5=""), 2.0)

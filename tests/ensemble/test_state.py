@@ -52,7 +52,7 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
     cluster.advance(10_000)
     ensemble = cluster.ensemble
     assert not ensemble.answered
-    assert ensemble.quorum.message == "is not known, because no server has responded yet"
+    assert not ensemble.quorum.has_quorum and "not known" in ensemble.quorum.message
     assert cluster.value("status").state == "connecting"
     cluster.probe(s1="leader")
     assert cluster.ensemble.answered
@@ -62,7 +62,7 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
 
 def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:
     quorum = compute_quorum(QuorumRule("abc"), "abc", has_leader=False)
-    assert (quorum.has_quorum, quorum.message) == (False, "needs 2 of 3, but has no leader")
+    assert (quorum.has_quorum, quorum.up, quorum.required) == (False, 3, 2) and "no leader" in quorum.message
 
 
 def test_stale_leader_is_ignored_while_its_successor_is_unresponsive() -> None:

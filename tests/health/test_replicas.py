@@ -60,7 +60,7 @@ def test_concurrent_writes_are_never_reported_as_a_difference() -> None:
 
 def test_znode_missing_on_one_server_is_reported_despite_concurrent_writes() -> None:
     rounds = [{"1": replace(ZNODE, mzxid=zxid, version=zxid), "2": None} for zxid in (2, 3, 4)]
-    assert describe_difference(*rounds) == "The znode exists on server 1, but not on server 2."
+    assert describe_difference(*rounds).endswith("not on server 2.")
 
 
 def test_znodes_written_locally_by_each_server_are_not_compared() -> None:

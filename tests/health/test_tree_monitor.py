@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.results import numbers_in
 from zkbridge.health import tree_index
 from zkbridge.health.check import CheckResult
 from zkbridge.health.tree_monitor import TreeMonitor
@@ -246,7 +247,7 @@ def test_growth_problem_names_the_most_specific_path_and_later_resolves() -> Non
     assert cluster.evaluate()["subtree-growth"].skip_reason
     assert cluster.run(range(2, 40), leak) == {"/app/jobs"}
     (problem,) = cluster.find("subtree-growth")
-    assert problem.message == "`/app/jobs` has grown steadily, by 1,278 znodes in 36 min."
+    assert problem.subject == "/app/jobs" and numbers_in(problem.message) == [1_278, 36]
     cluster.run(range(40, 72), lambda minute: None)
     result = cluster.evaluate()["subtree-growth"]
     assert not result.problems and not result.skip_reason

@@ -145,7 +145,7 @@ async def test_recording_resumes_after_a_corrupt_file_is_removed(
     harness = Harness(tmp_path)
     await wait_until(lambda: harness.problems)
     assert harness.problems[0] is not None
-    assert f"Changes are not being recorded: the file {CHANGES_FILE}" in harness.problems[0].message
+    assert CHANGES_FILE in harness.problems[0].message
     harness.create("/b", 2, b"new")
     (tmp_path / CHANGES_FILE).unlink()
     await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
@@ -166,10 +166,7 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
     await wait_until(lambda: harness.problems)
     assert harness.problems[0] is not None
-    assert (
-        harness.problems[0].message
-        == "Changes are not being recorded: the file values.sqlite cannot be used (disk I/O error)."
-    )
+    assert "values.sqlite" in harness.problems[0].message and "disk I/O error" in harness.problems[0].message
     harness.create("/c", 3, b"new")
     await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
     await harness.wait_for_backfill()

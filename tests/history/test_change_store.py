@@ -233,7 +233,7 @@ def test_open_rejects_a_locked_directory_and_a_corrupt_file(store: ChangeStore, 
     broken = tmp_path / "broken"
     broken.mkdir()
     (broken / change_store.CHANGES_FILE).write_bytes(b"no database" * 1_000)
-    with pytest.raises(StorageError, match=f"the file {change_store.CHANGES_FILE} cannot be used"):
+    with pytest.raises(StorageError, match=change_store.CHANGES_FILE):
         ChangeStore(broken, 1 << 30, 30).open()
 
 

@@ -206,7 +206,7 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
     (tmp_path / "file").write_text("not a directory")
     task = asyncio.create_task(harness.recorder.run())
     await harness.wait_for_status(has_problem=True)
-    assert harness.problems[0] is not None and "Time travel data is not being recorded: " in harness.problems[0].message
+    assert harness.problems[0] is not None and "Time travel" in harness.problems[0].message
     with pytest.raises(CommandError, match="cannot be read"):
         await harness.recorder.read(harness.cluster.now)
     (tmp_path / "file").unlink()

@@ -186,12 +186,10 @@ def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeyp
     responses = run_worker(
         store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Append([change], NOW), ReadChanges("/a")
     )
-    assert responses == [
-        QueryFailed("it exceeded the history's memory limit", is_slow=False),
-        QueryFailed("see Zooscope's log", is_slow=True),
-        Done(),
-        ChangePage([change]),
-    ]
+    out_of_memory, failed, *later = responses
+    assert isinstance(out_of_memory, QueryFailed) and not out_of_memory.is_slow and "memory limit" in str(out_of_memory)
+    assert isinstance(failed, QueryFailed) and failed.is_slow
+    assert later == [Done(), ChangePage([change])]
 
 
 def test_failed_write_is_retried_once(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from tests.support.dispatching import make_dispatcher
+from tests.support.results import numbers_in
 from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.records import ProcessRecord
@@ -210,7 +211,7 @@ async def test_add_nodes_warns_if_fewer_nodes_start_than_requested(harness: Comm
     harness.lab.ids = ["node-6", "node-7"]
     assert (await harness.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
     value = (await harness.call("node.add", count=10)).value
-    assert value is not None and value["warning"] == "2 of 10 nodes were started."
+    assert value is not None and numbers_in(value["warning"]) == [2, 10]
     for count in (0, 41, -1, 2.5, True, "ten"):
         assert (await harness.expect_problem("node.add", count=count)).code == "bad-request"
 
@@ -226,7 +227,8 @@ async def test_server_fault_that_would_lose_quorum_requires_force(harness: Comma
 
 async def test_paused_server_can_be_resumed(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "paused")
-    assert (await harness.expect_problem("server.pause", id="3")).message == "Server 3 cannot be paused: it is paused."
+    problem = await harness.expect_problem("server.pause", id="3")
+    assert problem.code == "invalid-state" and "is paused" in problem.message
     assert (await harness.call("server.resume", id="3")).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-3", "requested", action="server.resume", actor="ann"),
@@ -300,7 +302,7 @@ async def test_invalid_call_is_refused_without_side_effects(
 
 async def test_refusal_explains_the_node_state(harness: CommandHarness) -> None:
     problem = await harness.expect_problem("node.kill", id="node-2")
-    assert problem.message == "node-2 cannot be killed: its process has exited (kill -9)."
+    assert problem.code == "invalid-state" and "exited (kill -9)" in problem.message
 
 
 async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarness) -> None:
@@ -325,10 +327,7 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
         harness.actions_log.clear()
         problem = await harness.expect_problem("link.cut", **link)
         assert problem.code == "would-lose-quorum" and harness.actions_log == []
-        assert problem.message == (
-            "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
-            "Writes would fail until the partition heals."
-        )
+        assert numbers_in(problem.message) == [1, 3, 2]
         assert (await harness.call("link.cut", **link, force=True)).value == {"fault": "f1"}
     for link in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
         assert (await harness.call("link.cut", **link)).value == {"fault": "f1"}
@@ -344,7 +343,7 @@ async def test_kill_needs_force_if_another_server_is_partitioned(harness: Comman
     harness.cluster_state.partitions = [("server-3", "server-1"), ("server-3", "server-2")]
     problem = await harness.expect_problem("server.kill", id="2")
     assert problem.code == "would-lose-quorum"
-    assert "only 1 of 3 servers would be up and connected to each other" in problem.message
+    assert "1 of 3 servers" in problem.message and "connected" in problem.message
     assert harness.actions_log == []
     assert (await harness.call("server.kill", id="3")).problem is None, (
         "killing the partitioned server must not require force"

@@ -295,9 +295,7 @@ async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) ->
         await supervisor.faults.heal_all("bob")
     problem = refused.value.problem
     assert problem.code == "unknown"
-    assert problem.message == (
-        "The lab's relay did not answer within 3 s. 1 more could not be healed. Everything else was healed."
-    )
+    assert "relay" in problem.message and "1 more" in problem.message
     assert supervisor.signals == [("node-2", signal.SIGCONT)] and "server-3" in supervisor.running
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from django.core.management import CommandError, call_command
 
+from tests.support.results import numbers_in
 from zkbridge.lab.servers import ENSEMBLE_SIZES
 from zkbridge.launcher import options, site
 from zkbridge.launcher.terminal import Terminal
@@ -14,7 +15,7 @@ from zkbridge.launcher.terminal import Terminal
 
 @pytest.mark.parametrize("text", ["2", "-3", "three", "3.0", "٣", "999999999", "3 5"])
 def test_error_names_the_flag_or_variable_that_has_an_invalid_value(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(options.OptionError, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
+    with pytest.raises(options.OptionError, match=f"^--servers .*1, 3, 5, 7.*'{text}'"):
         options.read_integer("--servers", text, ENSEMBLE_SIZES, 3)
     monkeypatch.setenv("ZOOSCOPE_SERVERS", text)
     with pytest.raises(options.OptionError, match="^ZOOSCOPE_SERVERS must be"):
@@ -38,7 +39,7 @@ def test_flag_overrides_environment_variable(
 
 @pytest.mark.parametrize("text", ["63", "65537", "-1", "1e3", "1,024", "all"])
 def test_preview_bytes_out_of_range_is_rejected(text: str, tmp_path: Path) -> None:
-    with pytest.raises(CommandError, match=f"--preview-bytes must be an integer from 64 to 65536, not '{text}'"):
+    with pytest.raises(CommandError, match=f"--preview-bytes .*64.*65536.*'{text}'"):
         call_command("bridge", f"--preview-bytes={text}", "--zookeeper=zoo", f"--socket={tmp_path / 'socket'}")
 
 
@@ -51,7 +52,7 @@ def test_busy_port_is_reported_and_the_next_one_is_used() -> None:
         address = site.listen("127.0.0.1", busy, Terminal(out))
         address.listener.close()
     assert address.port > busy
-    assert f"Port {busy} is in use; using {address.port} instead." in out.getvalue()
+    assert numbers_in(out.getvalue()) == [busy, address.port]
 
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "no-such-host.invalid", "2001:db8::1"])

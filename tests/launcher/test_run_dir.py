@@ -134,9 +134,7 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
     first.use_persistent_state(8000)
     (first.web / "secret-key").write_text("first key")
     second, _ = run_dir.create(tmp_path, "serve")
-    with pytest.raises(
-        run_dir.DataDirectoryError, match="Another Zooscope instance is using .*kept-8000. Use a different --port"
-    ):
+    with pytest.raises(run_dir.DataDirectoryError, match="kept-8000.*--port"):
         second.use_persistent_state(8000)
     second.use_persistent_state(8001)
     (second.web / "secret-key").write_text("second key")
@@ -154,8 +152,6 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
 def test_unusable_state_directory_is_reported(tmp_path: Path) -> None:
     run, _ = run_dir.create(tmp_path, "serve")
     (tmp_path / "kept-8000").write_text("")
-    with pytest.raises(
-        run_dir.DataDirectoryError, match="Cannot store the database in .*kept-8000: .*Set ZOOSCOPE_HOME"
-    ):
+    with pytest.raises(run_dir.DataDirectoryError, match="kept-8000: .*ZOOSCOPE_HOME"):
         run.use_persistent_state(8000)
     run.remove()

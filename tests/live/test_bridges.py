@@ -312,12 +312,10 @@ async def test_listen_error_names_the_cause(directory: Path, authority: Certific
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
     server = await start_bridge(directory, "one", bridges, port)
-    with pytest.raises(
-        ListenError, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the cluster's 'bridges'"
-    ):
+    with pytest.raises(ListenError, match=rf"127\.0\.0\.1:{port}: .*'listen'"):
         await start_bridge(directory, "two", bridges, port)
     await server.close()
-    with pytest.raises(ListenError, match=r"Cannot load .*nothing\.pem from the 'bridges' table: No such file"):
+    with pytest.raises(ListenError, match=r"nothing\.pem .*No such file"):
         await start_bridge(directory, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
 
 

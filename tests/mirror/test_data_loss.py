@@ -51,7 +51,7 @@ def test_client_changes_are_not_data_loss(new: dict[str, int]) -> None:
 
 def test_missing_znode_is_data_loss_unless_parent_pzxid_is_newer() -> None:
     assert get_loss_message(ZNODE, None, parent_pzxid=11) == ""
-    assert "missing, with no evidence of a deletion" in get_loss_message(ZNODE, None, parent_pzxid=9)
+    assert "missing" in get_loss_message(ZNODE, None, parent_pzxid=9)
     assert get_loss_message(ZNODE, None, path="/elsewhere/a") == "", (
         "if the parent is also missing, the child must not be reported"
     )

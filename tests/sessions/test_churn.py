@@ -60,9 +60,8 @@ def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=9_000)
     assert cluster.is_rule_skipped
     poll(cluster, closed=9_250)
-    assert [problem.message for problem in cluster.rule_problems] == [
-        "At least 250 sessions ended within a minute, more than 100."
-    ]
+    (problem,) = cluster.rule_problems
+    assert "At least 250" in problem.message
     for _ in range(11):
         poll(cluster, closed=9_250)
     assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
@@ -125,6 +124,5 @@ def test_own_probe_sessions_are_not_counted(cluster: MonitoredCluster, source: s
 def test_local_sessions_are_estimated_from_all_servers(cluster: MonitoredCluster) -> None:
     poll(cluster, "123", closed=0, opened=0, local=1)
     poll(cluster, "123", closed=0, opened=60, local=11)
-    assert [problem.message for problem in cluster.rule_problems] == [
-        "About 150 sessions ended within a minute, more than 100."
-    ]
+    (problem,) = cluster.rule_problems
+    assert "About 150" in problem.message

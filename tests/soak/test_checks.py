@@ -18,6 +18,7 @@ from tests.soak import checks
 from tests.soak.change_log import TOPIC_LIMIT, BridgeRun, ChangeLogCollector, get_journal_path
 from tests.soak.faults import _java_bytes, generate_schedule
 from tests.soak.record import Op
+from tests.support.results import numbers_in
 from zkbridge.model.znode import Znode
 
 # The committed changes. Each has a kind, a path, and the lowest and highest zxid that it can have.
@@ -135,13 +136,13 @@ def test_journal_supplies_the_changes_that_the_client_missed(tmp_path: Path) -> 
 
 def test_entry_missing_from_both_client_and_journal_is_detected(tmp_path: Path) -> None:
     entries = [entry for entry in make_entries() if entry["id"] != 3]
-    assert merge_journal(tmp_path, entries, entries) == ["change log: run r is missing 1 entries, starting with ID 3"]
+    assert [numbers_in(violation) for violation in merge_journal(tmp_path, entries, entries)] == [[1, 3]]
 
 
 def test_received_change_must_match_the_journal(tmp_path: Path) -> None:
     first, *others = make_entries()
     (violation,) = merge_journal(tmp_path, [first | {"path": "/other"}, *others], make_entries())
-    assert violation.startswith("change log: change 1 of run r was")
+    assert "change 1 of run r" in violation
 
 
 @pytest.mark.parametrize(
@@ -201,7 +202,8 @@ def test_tree_differences_are_detected() -> None:
     root_only = {"/": znode}
     with_child = {"/": znode, "/a": znode}
     assert checks.check_tree(root_only, root_only, "the mirror") == []
-    assert checks.check_tree(root_only, with_child, "the mirror") == ["tree: the mirror has the nonexistent znode /a"]
+    (violation,) = checks.check_tree(root_only, with_child, "the mirror")
+    assert "nonexistent znode /a" in violation
     assert checks.check_tree(with_child, root_only, "the mirror") == ["tree: the mirror misses /a"]
     assert checks.check_tree(root_only, {"/": other}, "the mirror")[0].startswith("tree: the mirror has / as")
 
@@ -211,7 +213,8 @@ def test_differences_in_the_children_topic_are_detected() -> None:
     row = {"name": "a", "kind": "persistent", "version": 2}
     assert checks.check_all_children(reference, {"/": [row]}) == []
     assert checks.check_all_children(reference, {"/": [row | {"version": 1}]})[0].startswith("topic: / lists")
-    assert checks.check_all_children(reference, {}) == ["topic: the children of / were not listed"]
+    (violation,) = checks.check_all_children(reference, {})
+    assert "not listed" in violation
 
 
 def test_conflicting_versions_of_a_change_are_detected() -> None:

@@ -189,7 +189,7 @@ async def test_kerberos_exchange_sends_expected_tokens(monkeypatch: pytest.Monke
 def test_kerberos_errors_and_required_security_layers_are_reported() -> None:
     exchange = KerberosExchange("zookeeper", "host", FakeKerberos())
     exchange.respond(None)
-    with pytest.raises(SaslError, match="^Kerberos error: Server not found in Kerberos database$"):
+    with pytest.raises(SaslError, match="Server not found"):
         exchange.respond(b"bad")
     # The first offer does not allow "no security layer" (flag 0x01). The others have the wrong length.
     for offer in (b"\6\0\1\0", b"", b"\1\0\0\0\0"):

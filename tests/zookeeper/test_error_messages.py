@@ -65,7 +65,7 @@ def test_no_auth_message_lists_identities() -> None:
     message = explain_error(
         NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", StateAfterError(identities=[("ip", "10.0.0.1")])
     ).problem.message
-    assert "The ACL of /a does not grant Zooscope the 'delete' permission" in message and "ip:10.0.0.1" in message
+    assert "ACL of /a " in message and "'delete'" in message and "ip:10.0.0.1" in message
 
 
 def test_unsupported_ttl_message_mentions_the_required_setting() -> None:

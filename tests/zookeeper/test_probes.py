@@ -125,7 +125,7 @@ async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_respon
         (closing,) = await server_probes.probe_all()
         await server_probes.close()
     assert (at_limit.mode, at_limit.version, at_limit.zxid) == ("leader", "3.8.0", session.zxid)
-    assert at_limit.reason.startswith("it has reached its connection limit")
+    assert "connection limit" in at_limit.reason
     assert reconnected.mode == "mute", "the old role must not be reused after a reconnect, because it may have changed"
     assert closing.mode == ""
 

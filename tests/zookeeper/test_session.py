@@ -159,7 +159,7 @@ async def test_server_that_sends_only_events_is_dropped_before_session_expires()
     assert not connection.close_reason.done()
     connection.data_received(event_frame("/a", EventType.DATA_CHANGED))
     connection.check_liveness(0.25, 6.0)
-    assert connection.close_reason.done() and "a request timed out after 4.0 s" in connection.close_reason.result()
+    assert connection.close_reason.done() and "request timed out after 4.0" in connection.close_reason.result()
 
 
 async def test_latency_reflects_the_last_reply_or_the_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:

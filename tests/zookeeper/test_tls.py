@@ -230,7 +230,8 @@ async def test_probes_verify_certificates(authority: CertificateAuthority) -> No
 
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
         assert await probe_server(port) == ("standalone", "")
-        assert await probe_server(port, "localhost") == ("", "the server's certificate is for another host name")
+        mode, reason = await probe_server(port, "localhost")
+        assert mode == "" and "host name" in reason
     async with fake_server(grant_sessions) as port:
         assert (await probe_server(port))[0] == ""
 

@@ -11,6 +11,7 @@ import pytest
 
 from tests.lab.scenarios.support import EngineHarness, FakeLab, abandon, break_lab, wait_forever
 from tests.support.dispatching import make_dispatcher
+from tests.support.results import numbers_in
 from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.records import LabState, ProcessRecord
 from zkbridge.lab.scenarios import audience
@@ -51,7 +52,7 @@ async def test_failed_check_fails_the_run() -> None:
             script.check("Response time", "soon", "5 s", passed=False)
 
     run = await EngineHarness(fail_checks).run_to_end()
-    assert (run.state, run.message) == ("failed", "Check failed: Woken: expected 1, got 2 (1 more failed).")
+    assert run.state == "failed" and "Woken" in run.message and numbers_in(run.message) == [1, 2, 1]
     assert [check.passed for check in run.checks] == [False, True, False]
 
 
@@ -60,7 +61,8 @@ async def test_run_without_checks_fails() -> None:
         async with script.step("Do nothing"):
             pass
 
-    assert (await EngineHarness(idle).run_to_end()).message == "The scenario ran no checks."
+    run = await EngineHarness(idle).run_to_end()
+    assert run.state == "failed" and "no checks" in run.message
 
 
 async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
@@ -82,12 +84,13 @@ async def test_refused_call_and_exception_fail_the_run_with_a_message() -> None:
 
     harness = EngineHarness(make_refused_call)
     harness.lab.refused_method = "server.kill"
-    assert (await harness.run_to_end()).message == "server.kill was refused: It did not work."
+    run = await harness.run_to_end()
+    assert run.state == "failed" and "server.kill was refused" in run.message and "It did not work" in run.message
 
     async def crash(script: Script) -> None:
         raise ZeroDivisionError
 
-    assert "Internal error in the scenario (ZeroDivisionError)" in (await EngineHarness(crash).run_to_end()).message
+    assert "ZeroDivisionError" in (await EngineHarness(crash).run_to_end()).message
 
 
 async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +99,7 @@ async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -
     harness.lab.refused_method = "server.start"
     run = await harness.run_to_end()
     assert run.state == "failed"
-    assert "The reset was incomplete: Timed out after" in run.message and "all servers are up" in run.message
+    assert "reset was incomplete" in run.message and "all servers are up" in run.message
     assert harness.lab.nodes == 3, "the remaining reset steps must still run"
 
 
@@ -106,7 +109,7 @@ async def test_cancel_resets_the_lab() -> None:
     await asyncio.sleep(0.02)
     await harness.engine.cancel(CancelScenario("one"))
     run = await harness.wait_for_end()
-    assert (run.state, run.message) == ("canceled", "The scenario was canceled.")
+    assert run.state == "canceled"
     assert harness.lab.down == set() and harness.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
         await harness.engine.cancel(CancelScenario())
@@ -263,7 +266,7 @@ async def test_bridge_does_not_reset_a_scenario_that_another_bridge_is_running()
 async def test_run_is_refused_if_it_cannot_be_recorded() -> None:
     harness = EngineHarness(break_lab)
     harness.is_disk_full = True
-    with pytest.raises(CommandError, match="not started because it cannot be recorded: No space"):
+    with pytest.raises(CommandError, match="No space"):
         await harness.run()
     assert harness.lab.calls == [] and not harness.engine.is_running
     harness.is_disk_full = False

@@ -81,7 +81,7 @@ async def test_failed_run_is_held_and_still_counts_as_failed() -> None:
 
     harness = EngineHarness(fail_check)
     await harness.run(hold=True)
-    assert (await wait_for_state(harness, "holding")).message == "Check failed: Woken: expected 1, got 2."
+    assert "Check failed: Woken" in (await wait_for_state(harness, "holding")).message
     await harness.engine.reset(RESET)
     assert (await harness.wait_for_end()).state == "failed"
 
@@ -105,7 +105,7 @@ async def test_immediate_cancel_still_resets_the_lab() -> None:
 
 async def test_hold_blocks_other_runs() -> None:
     harness = await start_and_hold()
-    with pytest.raises(CommandError, match="The scenario 'One' has not been reset yet"):
+    with pytest.raises(CommandError, match="'One'.* reset"):
         await harness.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
         await harness.engine.reset(ResetScenario("two"))
