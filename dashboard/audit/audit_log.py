@@ -90,7 +90,7 @@ def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], cod
         ImmutableEntryError: The entry is already closed.
     """
     # Use a plain QuerySet, because the model's own QuerySet rejects updates.
-    still_open = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.PENDING)
+    still_open = models.QuerySet[AuditEntry](AuditEntry).filter(pk=entry.pk, result=Result.PENDING)
     if not still_open.update(result=result, code=code, response=response, ended_at=timezone.now()):
         raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a result.")
 
