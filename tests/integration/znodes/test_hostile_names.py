@@ -120,8 +120,10 @@ def test_changes_of_huge_paths_are_not_retained(deployment: Deployment) -> None:
             deployment.wait_for_history(f"/progress-{number}")
     at_ms = deployment.wait_until_recorded("/finished")
     assert read_peak_memory_bytes(pid) - before_bytes < 100_000_000
-    for url in ("/api/history?path=/&recursive=true&limit=1000", f"/api/recording?at={at_ms}", "/api/events"):
+    for url in ("/api/history?path=/&recursive=true&limit=1000", "/api/events"):
         assert len(deployment.user.get_bytes(url)) < 200_000, url
+    # A segment grows with the test's duration, but it must remain smaller than a single one of the paths.
+    assert len(deployment.user.get_bytes(f"/api/recording?at={at_ms}")) < len(path)
 
 
 async def test_every_feature_works_with_hostile_names(deployment: Deployment, receiver: Receiver) -> None:
