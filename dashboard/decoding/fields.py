@@ -7,15 +7,9 @@ from collections.abc import Callable
 
 from dashboard.decoding.binary import Pairs, Verbatim, format_value
 from dashboard.decoding.interface import DecodeError, Result, Text, decode_printable
+from zkbridge.protocol import protobuf
 
 _MAX_STRUCT_DEPTH = 20
-
-# The wire types of Protocol Buffers.
-_WIRE_VARINT = 0
-_WIRE_FIXED64 = 1
-_WIRE_LENGTH_DELIMITED = 2
-_WIRE_FIXED32 = 5
-_WIRE_TYPES = (_WIRE_VARINT, _WIRE_FIXED64, _WIRE_LENGTH_DELIMITED, _WIRE_FIXED32)
 
 # The Thrift field types that are not in `_THRIFT_SCALARS`.
 _THRIFT_STRING = 11
@@ -23,8 +17,6 @@ _THRIFT_STRUCT = 12
 _THRIFT_MAP = 13
 _THRIFT_SET = 14
 _THRIFT_LIST = 15
-
-_MAX_VARINT_BYTES = 10
 
 
 class _Reader:
@@ -47,15 +39,6 @@ class _Reader:
     def read_number(self, struct_format: str) -> int | float:
         (value,) = struct.unpack(struct_format, self.read_bytes(struct.calcsize(struct_format)))
         return value  # type: ignore[no-any-return]
-
-    def read_varint(self) -> int:
-        value = 0
-        for index in range(_MAX_VARINT_BYTES):
-            (byte,) = self.read_bytes(1)
-            value |= (byte & 0x7F) << (7 * index)
-            if byte < 0x80:
-                return value
-        raise DecodeError("A varint is too long.")
 
 
 class _NumberedFieldDecoder:
@@ -91,7 +74,7 @@ class Protobuf(_NumberedFieldDecoder):
         if not data:
             return 0
         field_number, wire_type = divmod(data[0], 8)
-        starts_with_field = field_number > 0 and wire_type in _WIRE_TYPES
+        starts_with_field = field_number > 0 and wire_type in protobuf.WIRE_TYPES
         return 0.2 if starts_with_field and decode_printable(data[:64]) is None else 0
 
     def _read(self, data: bytes) -> Pairs:
@@ -101,24 +84,16 @@ class Protobuf(_NumberedFieldDecoder):
 
 
 def _read_protobuf_message(data: bytes, depth: int) -> Pairs:
-    fields = Pairs()
-    reader = _Reader(data)
-    while reader.remaining:
-        number, wire_type = divmod(reader.read_varint(), 8)
-        if not number or depth == _MAX_STRUCT_DEPTH:
-            raise DecodeError("Not a valid message, or nested too deeply.")
-        if wire_type == _WIRE_VARINT:
-            value: object = reader.read_varint()
-        elif wire_type == _WIRE_LENGTH_DELIMITED:
-            value = _read_length_delimited(reader.read_bytes(reader.read_varint()), depth)
-        elif wire_type == _WIRE_FIXED64:
-            value = reader.read_number("<q")
-        elif wire_type == _WIRE_FIXED32:
-            value = reader.read_number("<i")
-        else:
-            raise DecodeError("Unknown field type.")
-        fields.append((Verbatim(str(number)), value))
-    return fields
+    if depth == _MAX_STRUCT_DEPTH:
+        raise DecodeError("The data is nested too deeply.")
+    try:
+        fields = list(protobuf.iterate_fields(data))
+    except ValueError as error:
+        raise DecodeError(str(error)) from None
+    return Pairs(
+        (Verbatim(str(number)), _read_length_delimited(value, depth) if isinstance(value, bytes) else value)
+        for number, value in fields
+    )
 
 
 def _read_length_delimited(data: bytes, depth: int) -> object:

@@ -9,6 +9,7 @@ znode, so the leader can change when that znode is deleted and recreated.
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
@@ -20,6 +21,7 @@ from zkbridge.applications.decoding import JsonDecoder
 from zkbridge.applications.tables import Row, Table
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import Znode, join, name_of, parent_of
+from zkbridge.protocol import protobuf
 from zkbridge.protocol.groups import GroupKind
 from zkbridge.protocol.znodes import get_sequence_number
 
@@ -211,44 +213,16 @@ class ZnodeView:
 
 
 def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
-    """Yield the strings in a protobuf message without knowing its schema.
-
-    Each field starts with a varint tag that contains the wire type. The wire type determines what follows: a varint for
-    type 0, 8 bytes for type 1, length-prefixed bytes for type 2, and 4 bytes for type 5.
-    """
-    offset = 0
-
-    def read_varint() -> int:
-        """Read an integer of up to 64 bits. Each byte has 7 value bits, and its top bit is set if more bytes follow."""
-        nonlocal offset
-        value = 0
-        shift = 0
-        while offset < len(message):
-            byte = message[offset]
-            offset += 1
-            value |= (byte & 0x7F) << shift
-            shift += 7
-            if byte < 0x80 or shift > 63:
-                break
-        return value
-
-    while offset < len(message):
-        wire_type = read_varint() & 0b111
-        if wire_type == 2:
-            length = read_varint()
-            part = message[offset : offset + length]
-            offset += length
-            text = part.decode(errors="replace")
+    """Yield the strings in a protobuf message, up to the point where it is truncated or invalid."""
+    with contextlib.suppress(ValueError):
+        for _, value in protobuf.iterate_fields(message):
+            if not isinstance(value, bytes):
+                continue
+            text = value.decode(errors="replace")
             if text.isprintable() and "\ufffd" not in text:
                 yield text
             elif depth:
-                yield from _extract_strings(part, depth - 1)
-        elif wire_type == 0:
-            read_varint()
-        elif wire_type in (1, 5):
-            offset += 8 if wire_type == 1 else 4
-        else:
-            return
+                yield from _extract_strings(value, depth - 1)
 
 
 class ApplicationStatus(NamedTuple):
