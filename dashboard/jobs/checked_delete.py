@@ -3,25 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
 from dashboard.jobs.context import (
-    MAX_BATCH_BYTES,
     JobContext,
     JobFailedError,
     Report,
-    ResultLostError,
-    estimate_size,
     format_count,
     format_znodes,
-    get_applied_indexes,
 )
-from dashboard.jobs.subtree import ZnodeItem, join_path
+from dashboard.jobs.delete import BATCH_SIZE, Deleter, Target
+from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import BatchResult, Operation
-
-BATCH_SIZE = 500
 
 SkipReason = Literal["changed", "unreadable", "ephemeral", "children", "dot-file", "unsafe-name", "omitted"]
 
@@ -63,7 +57,7 @@ class Candidate:
         self.path = root.path
         self.czxid = root.czxid
         # The relative path and the data version of each znode, parents first.
-        self.versions: list[tuple[str, int]] = []
+        self.versions: list[Target] = []
         self.last_zxid = 0
         self.last_write_ms = 0
         self.has_ephemeral = False
@@ -102,7 +96,7 @@ class CheckedDeleter:
 
     def __init__(self, context: JobContext, root: str, report: Report, limit: int) -> None:
         self._context = context
-        self._root = root
+        self._deleter = Deleter(context, root, self._on_deleted)
         self._report = report
         self._limit = limit
         self._skip_counts: Counter[SkipReason] = Counter()
@@ -143,18 +137,19 @@ class CheckedDeleter:
         self._pending = []
         self._pending_count = 0
         versions = [entry for candidate in candidates for entry in reversed(candidate.versions)]
-        batches = list(self._split(versions))
-        if len(candidates) > 1 and len(batches) == 1 and not (await self._apply(versions, atomic=True)).failed:
-            return
+        if len(candidates) > 1 and len(list(self._deleter.split(versions))) == 1:
+            failures = [failure async for failure in self._deleter.delete(versions, atomic=True)]
+            if not failures:
+                return
         # Delete the candidates separately, so that a conflict affects only one of them. Candidates that consist of a
         # single znode can still share a batch, as long as the batch is not atomic.
         leaves = {candidate.path: candidate for candidate in candidates if len(candidate.versions) == 1}
-        for batch in self._split([leaf.versions[0] for leaf in leaves.values()]):
-            for failure in (await self._apply(batch, atomic=False)).failed:
-                self._handle_failure(leaves[batch[failure.at][0]], failure.problem)
+        async for path, problem in self._deleter.delete([leaf.versions[0] for leaf in leaves.values()]):
+            self._handle_failure(leaves[path], problem)
         for candidate in candidates:
             if candidate.path not in leaves:
-                await self._delete_subtree(candidate)
+                async for _, problem in self._deleter.delete(candidate.versions[::-1], atomic=True):
+                    self._handle_failure(candidate, problem)
 
     def format_skipped(self, verb: str) -> str:
         """Return a sentence such as " Skipped 3 znodes (3 ephemeral).", or "" if nothing was skipped."""
@@ -164,40 +159,12 @@ class CheckedDeleter:
         )
         return f" {verb} {format_znodes(counts.total())} ({reasons})." if reasons else ""
 
-    async def _delete_subtree(self, candidate: Candidate) -> None:
-        for batch in self._split(candidate.versions[::-1]):
-            if failed := (await self._apply(batch, atomic=True)).failed:
-                self._handle_failure(candidate, failed[0].problem)
-                return
-
     def _handle_failure(self, candidate: Candidate, problem: ErrorInfo) -> None:
         if problem.code not in _CONFLICT_CODES:
             raise JobFailedError(problem)
         self.skip(candidate, "changed")
 
-    def _split(self, versions: Sequence[tuple[str, int]]) -> Iterator[list[tuple[str, int]]]:
-        """Split deletions into batches that fit into a request."""
-        overhead_bytes = estimate_size(Operation("delete", f"{self._root}/"))
-        batch: list[tuple[str, int]] = []
-        batch_bytes = 0
-        for entry in versions:
-            size_bytes = overhead_bytes + len(entry[0].encode())
-            if batch and (len(batch) == BATCH_SIZE or batch_bytes + size_bytes > MAX_BATCH_BYTES):
-                yield batch
-                batch = []
-                batch_bytes = 0
-            batch.append(entry)
-            batch_bytes += size_bytes
-        if batch:
-            yield batch
-
-    async def _apply(self, versions: Sequence[tuple[str, int]], *, atomic: bool) -> BatchResult:
-        self._context.raise_if_canceled()
-        ops = [Operation("delete", join_path(self._root, path), version=version) for path, version in versions]
-        result = await self._context.client.apply(ops, atomic=atomic)
-        for index in get_applied_indexes(result, len(ops)):
-            self._report.add("delete", versions[index][0])
-        self._context.done += result.done
-        if result.lost:
-            raise ResultLostError(result.lost)
-        return result
+    def _on_deleted(self, paths: Sequence[str]) -> None:
+        for path in paths:
+            self._report.add("delete", path)
+        self._context.done += len(paths)

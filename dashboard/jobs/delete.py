@@ -1,17 +1,24 @@
-"""Delete a subtree recursively.
-
-Znodes are deleted in batches, leaves first. The job fails if the subtree has more znodes than the request allows.
-"""
+"""Delete znodes in batches, and delete a subtree recursively."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 
-from dashboard.jobs.context import JobContext, JobFailedError, Outcome, ResultLostError, format_count, format_znodes
+from dashboard.jobs.context import (
+    MAX_BATCH_BYTES,
+    JobContext,
+    JobFailedError,
+    Outcome,
+    ResultLostError,
+    estimate_size,
+    format_count,
+    format_znodes,
+    get_applied_indexes,
+)
 from dashboard.jobs.subtree import ZnodeItem, join_path
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import Operation, OperationFailure
+from zkbridge.protocol.editing import Operation
 
 BATCH_SIZE = 500
 
@@ -24,14 +31,70 @@ MAX_IDLE_PASSES = 3
 # The delay between passes gives the bridge's mirror of the tree time to see new znodes.
 PASS_DELAY_SECONDS = 0.25
 
+ANY_VERSION = -1
+
+# A path relative to the root of a job, and the data version that the znode must have.
+Target = tuple[str, int]
+
+
+class Deleter:
+    """Delete znodes under ``root`` in batches. Every job that deletes in several steps uses this class.
+
+    Args:
+        on_deleted: Called after each batch, with the relative paths whose deletion the ensemble has confirmed.
+    """
+
+    def __init__(self, context: JobContext, root: str, on_deleted: Callable[[Sequence[str]], None]) -> None:
+        self._context = context
+        self._root = root
+        self._on_deleted = on_deleted
+
+    async def delete(self, targets: Sequence[Target], *, atomic: bool = False) -> AsyncIterator[tuple[str, ErrorInfo]]:
+        """Delete the targets in order, and yield the path and the problem of each failure.
+
+        Args:
+            atomic: If one deletion fails, apply nothing of its batch, yield only that failure, and stop.
+
+        Raises:
+            ResultLostError: The result of a batch is unknown.
+        """
+        for batch in self.split(targets):
+            self._context.raise_if_canceled()
+            ops = [Operation("delete", join_path(self._root, path), version=version) for path, version in batch]
+            result = await (self._context.client.apply(ops, atomic=True) if atomic else self._context.apply_batch(ops))
+            self._on_deleted([batch[index][0] for index in get_applied_indexes(result, len(ops))])
+            if result.lost:
+                raise ResultLostError(result.lost)
+            for failure in result.failed:
+                yield batch[failure.at][0], failure.problem
+                if atomic:
+                    return
+
+    def split(self, targets: Sequence[Target]) -> Iterator[list[Target]]:
+        """Split the targets into batches that fit into a request."""
+        overhead_bytes = estimate_size(Operation("delete", f"{self._root}/"))
+        batch: list[Target] = []
+        batch_bytes = 0
+        for target in targets:
+            size_bytes = overhead_bytes + len(target[0].encode())
+            if batch and (len(batch) == BATCH_SIZE or batch_bytes + size_bytes > MAX_BATCH_BYTES):
+                yield batch
+                batch = []
+                batch_bytes = 0
+            batch.append(target)
+            batch_bytes += size_bytes
+        if batch:
+            yield batch
+
 
 class Deletion:
-    """A recursive delete. ``deleted_count`` includes only deletions that the ensemble has confirmed."""
+    """A recursive delete, leaves first. It fails if the subtree has more than ``max_znodes`` znodes."""
 
     def __init__(self, context: JobContext, root: str, max_znodes: int) -> None:
         self._context = context
         self._root = root
         self._max_znodes = max_znodes
+        self._deleter = Deleter(context, root, self._on_deleted)
         self.deleted_count = 0
         self._initial_count = 0
         self._first_problem: ErrorInfo | None = None
@@ -111,41 +174,27 @@ class Deletion:
                     raise JobFailedError(
                         _limit_exceeded_problem(self._max_znodes, "More znodes were created during the job.")
                     )
-                batch_size = min(BATCH_SIZE, allowance)
-                batch = remaining[:batch_size]
-                remaining = remaining[batch_size:]
-                if await self._delete_batch(batch):
+                if await self._delete(remaining[:allowance]):
                     return True
+                remaining = remaining[allowance:]
         return not found_any
 
-    async def _delete_batch(self, batch: Sequence[ZnodeItem]) -> bool:
-        """Delete the znodes in ``batch``, and return whether the root is gone."""
-        result = await self._context.apply_batch(
-            [Operation("delete", join_path(self._root, item.path)) for item in batch]
-        )
-        self.deleted_count += result.done
+    async def _delete(self, items: Sequence[ZnodeItem]) -> bool:
+        """Delete the znodes, and return whether the root is gone."""
+        is_root_gone = items[-1].path == ""  # Leaves come first, so the root can only be last.
+        async for path, problem in self._deleter.delete([(item.path, ANY_VERSION) for item in items]):
+            if problem.code == "no-znode":
+                continue
+            if path == "":
+                is_root_gone = False
+            if problem.code != "not-empty":  # The next pass deletes new children.
+                self._first_problem = self._first_problem or problem
+        return is_root_gone
+
+    def _on_deleted(self, paths: Sequence[str]) -> None:
+        self.deleted_count += len(paths)
         self._context.done = self.deleted_count
         self._context.message = self.format_progress()
-        if result.lost:
-            raise ResultLostError(result.lost)
-        failed_indexes = {failure.at for failure in result.failed}
-        for failure in result.failed:
-            self._record_failure(failure)
-        last = len(batch) - 1
-        includes_root = batch[last].path == ""  # Leaves come first, so the root can only be last.
-        return includes_root and (last not in failed_indexes or self._was_already_deleted(result.failed, last))
-
-    def _record_failure(self, failure: OperationFailure) -> None:
-        """Remember the first error that must fail the job.
-
-        "no-znode" is ignored because the znode is already gone. "not-empty" is ignored because the next pass deletes
-        the new children.
-        """
-        if failure.problem.code not in ("no-znode", "not-empty") and self._first_problem is None:
-            self._first_problem = failure.problem
-
-    def _was_already_deleted(self, failures: Sequence[OperationFailure], index: int) -> bool:
-        return any(failure.at == index and failure.problem.code == "no-znode" for failure in failures)
 
 
 def _limit_exceeded_problem(max_znodes: int, reason: str) -> ErrorInfo:

@@ -24,6 +24,7 @@ from dashboard.jobs.context import (
     format_with_verb,
     format_znodes,
 )
+from dashboard.jobs.delete import Deleter, Target
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem, join_path, merge_by_path, parent_of
 from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, TransferRules, build_operations
@@ -98,8 +99,6 @@ class RemainingZnodes:
 
 # The largest subtree that is moved in one transaction. Each znode takes two operations: a create and a delete.
 MAX_ATOMIC_ZNODES = 400
-
-BATCH_SIZE = 500
 
 
 class Move:
@@ -252,8 +251,9 @@ class Move:
     async def _delete_source(self, zxid: int) -> None:
         """Delete the source znodes that were copied, are still readable, and are unchanged since ``zxid``."""
         self._context.done = 0
+        deleter = Deleter(self._context, self._path, self._on_deleted)
         async for page_items, _ in self._context.client.iterate_pages(self._path, data=False, leaves_first=True):
-            deletable: list[ZnodeItem] = []
+            deletable: list[Target] = []
             for item in page_items:
                 is_changed = item.mzxid > zxid or item.aversion != self._copied_acl_versions.get(item.path, 0)
                 if exclusion_reason := self._get_exclusion_reason(item):
@@ -261,24 +261,16 @@ class Move:
                 elif is_changed:
                     self._remaining.add(item.path, "changed")
                 elif item.path not in self._remaining:
-                    deletable.append(item)
-            for start in range(0, len(deletable), BATCH_SIZE):
-                self._context.raise_if_canceled()
-                await self._delete_batch(deletable[start : start + BATCH_SIZE])
+                    deletable.append((item.path, item.version))
+            async for path, problem in deleter.delete(deletable):
+                if problem.code == "not-empty":
+                    self._not_empty_count += 1
+                elif problem.code == "wrong-version":
+                    self._remaining.add(path, "changed")
+                elif problem.code != "no-znode":
+                    raise JobFailedError(problem)
 
-    async def _delete_batch(self, deletable: Sequence[ZnodeItem]) -> None:
-        operations = [Operation("delete", join_path(self._path, item.path), version=item.version) for item in deletable]
-        result = await self._context.apply_batch(operations)
-        self._deleted_count += result.done
+    def _on_deleted(self, paths: Sequence[str]) -> None:
+        self._deleted_count += len(paths)
         self._context.done = self._deleted_count
         self._context.message = self.format_progress()
-        if result.lost:
-            raise ResultLostError(result.lost)
-        for failure in result.failed:
-            code = failure.problem.code
-            if code == "not-empty":
-                self._not_empty_count += 1
-            elif code == "wrong-version":
-                self._remaining.add(deletable[failure.at].path, "changed")
-            elif code != "no-znode":
-                raise JobFailedError(failure.problem)

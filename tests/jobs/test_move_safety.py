@@ -76,7 +76,7 @@ def test_move_never_loses_data(
     before = dict(tree.nodes)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", max_atomic_znodes)
-        patch.setattr("dashboard.jobs.move.BATCH_SIZE", 2)
+        patch.setattr("dashboard.jobs.delete.BATCH_SIZE", 2)
         patch.setattr(context, "MAX_BATCH_OPERATIONS", 2)
         job = Move(JobContext(BridgeClient(tree, "ann")), "/from", "/to", transfer_rules)
         try:
