@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import random
 import ssl
 import time
 from collections.abc import Callable
@@ -17,6 +16,7 @@ from websockets.asyncio.client import ClientConnection, connect, unix_connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
 from zkbridge.protocol import prefixes
+from zkbridge.protocol.backoff import Backoff, add_jitter
 from zkbridge.protocol.base import ErrorInfo, Ms, Request
 from zkbridge.protocol.calls import get_timeout_seconds
 from zkbridge.protocol.clusters import Bridges, Cluster
@@ -305,7 +305,7 @@ class _BridgeLink:
 
     async def run(self) -> None:
         """Connect and reconnect with exponential backoff, until canceled."""
-        delay_seconds = MIN_RECONNECT_DELAY_SECONDS
+        backoff = Backoff(MIN_RECONNECT_DELAY_SECONDS, MAX_RECONNECT_DELAY_SECONDS)
         while True:
             started_at = time.monotonic()
             try:
@@ -314,13 +314,11 @@ class _BridgeLink:
                 logger.exception("Unexpected error on the connection to the bridge at %s", self.address)
             self._update_state("down")
             if time.monotonic() - started_at > STABLE_CONNECTION_SECONDS:
-                delay_seconds = MIN_RECONNECT_DELAY_SECONDS
+                backoff.reset()
             self._retry_requested.clear()
-            jittered_seconds = delay_seconds * random.uniform(0.5, 1.0)  # noqa: S311 - Not used for security.
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(jittered_seconds):
+                async with asyncio.timeout(add_jitter(backoff.fail())):
                     await self._retry_requested.wait()
-            delay_seconds = min(delay_seconds * 2, MAX_RECONNECT_DELAY_SECONDS)
 
     def retry_now(self) -> None:
         """Skip the current backoff delay."""

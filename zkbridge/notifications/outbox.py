@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import random
 from collections import Counter
 from collections.abc import Callable, Container, Sequence
 
@@ -18,6 +17,7 @@ from msgspec.structs import replace
 from zkbridge.notifications.messages import Notification
 from zkbridge.notifications.receivers import Failure, Receiver
 from zkbridge.protocol.alerts import Delivery
+from zkbridge.protocol.backoff import Backoff, add_jitter
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES
 from zkbridge.runtime.signals import Signal
@@ -95,19 +95,18 @@ class Outbox:
 
     async def run(self, clock: Callable[[], Ms]) -> None:
         """Deliver notifications until canceled."""
-        retry_delay_seconds = INITIAL_RETRY_DELAY_SECONDS
+        backoff = Backoff(INITIAL_RETRY_DELAY_SECONDS, MAX_RETRY_DELAY_SECONDS)
         while True:
             self._wake.clear()
             batch = self._select_batch()
             if not batch:
                 await self._wake.wait()
             elif await self._deliver(batch, clock()):
-                retry_delay_seconds = INITIAL_RETRY_DELAY_SECONDS
+                backoff.reset()
             else:
                 with contextlib.suppress(TimeoutError):  # A new critical notification ends the delay.
-                    async with asyncio.timeout(retry_delay_seconds * random.uniform(0.75, 1.25)):  # noqa: S311 - jitter
+                    async with asyncio.timeout(add_jitter(backoff.fail())):
                         await self._wake.wait()
-                retry_delay_seconds = min(retry_delay_seconds * 2, MAX_RETRY_DELAY_SECONDS)
 
     async def send(self, notification: Notification, now_ms: Ms) -> Failure | None:
         """Try once to deliver a notification, bypassing the queue, and record the outcome."""

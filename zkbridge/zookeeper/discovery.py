@@ -23,6 +23,7 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import lists_every_server, resolve_members
 from zkbridge.model.observations import Member, format_address
+from zkbridge.protocol.backoff import Backoff
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
@@ -64,7 +65,7 @@ class _AddressState:
     is_suspect: bool = False
     identified_at: float = 0.0
     retry_at: float = 0.0
-    retry_delay_seconds: float = 0.0
+    backoff: Backoff = field(default_factory=lambda: Backoff(MIN_RETRY_DELAY_SECONDS, MAX_RETRY_DELAY_SECONDS))
     task: asyncio.Task[None] | None = None
 
     @property
@@ -145,7 +146,7 @@ class Discovery:
         """The addresses in the connect string whose servers are unknown because they have granted no session."""
         known = {(member.host, member.port) for member in self.members if member.address_certainty == "known"}
         states = {address: self._state(address) for address in self._hosts().servers if address not in known}
-        return tuple(address for address, state in states.items() if state.retry_delay_seconds and not state.samples)
+        return tuple(address for address, state in states.items() if state.backoff.has_failed and not state.samples)
 
     @property
     def usable_addresses(self) -> tuple[Address, ...]:
@@ -195,8 +196,8 @@ class Discovery:
                 state.is_suspect or bool(state.samples) or self._suggests_other_installation(address, reply)
             )
             state.retry_at = 0.0
-            state.retry_delay_seconds = 0.0
-        if (task := self._identify_if_due(address)) is not None and not state.retry_delay_seconds:
+            state.backoff.reset()
+        if (task := self._identify_if_due(address)) is not None and not state.backoff.has_failed:
             await asyncio.wait([task], timeout=CONFIRM_TIMEOUT_SECONDS)
         confirmed = {
             (server.id, server.host, server.port) for server in self.members if server.address_certainty == "known"
@@ -282,12 +283,10 @@ class Discovery:
             samples = []
         if not samples:
             state.is_suspect = True
-            delay_seconds = max(MIN_RETRY_DELAY_SECONDS, 2 * state.retry_delay_seconds)
-            state.retry_delay_seconds = min(MAX_RETRY_DELAY_SECONDS, delay_seconds)
-            state.retry_at = self._monotonic() + state.retry_delay_seconds
+            state.retry_at = self._monotonic() + state.backoff.fail()
             return
         state.identified_at = self._monotonic()
-        state.retry_delay_seconds = 0.0
+        state.backoff.reset()
         if state.server != MULTIPLE_SERVERS:
             state.samples.clear()
         state.samples.extend(samples)

@@ -26,6 +26,7 @@ import msgspec
 from zkbridge.model.observations import format_address
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
+from zkbridge.protocol.backoff import Backoff
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.status import TREE_TOO_LARGE
@@ -216,7 +217,7 @@ class Learner:
 
     async def run(self, max_snapshot_bytes: int = sys.maxsize) -> None:
         """Follow the current leader until canceled, or until a snapshot needs more than ``max_snapshot_bytes``."""
-        backoff_seconds = MIN_BACKOFF_SECONDS
+        backoff = Backoff(MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
         previous_leader = None
         while True:
             started_at = time.monotonic()
@@ -227,7 +228,7 @@ class Learner:
                 await asyncio.sleep(LEADER_POLL_SECONDS)
                 continue
             if leader != previous_leader:
-                backoff_seconds = MIN_BACKOFF_SECONDS
+                backoff.reset()
                 previous_leader = leader
             try:
                 await self._follow(leader, max_snapshot_bytes)
@@ -247,9 +248,8 @@ class Learner:
                     )
                 )
             if time.monotonic() - started_at > MAX_BACKOFF_SECONDS:
-                backoff_seconds = MIN_BACKOFF_SECONDS
-            await asyncio.sleep(backoff_seconds)
-            backoff_seconds = min(MAX_BACKOFF_SECONDS, backoff_seconds * 2)
+                backoff.reset()
+            await asyncio.sleep(backoff.fail())
 
     async def _follow(self, leader: LeaderAddress, max_snapshot_bytes: int) -> None:
         """Stream transactions until the leader changes or the connection breaks. Raise `LearnerError` on failure."""

@@ -26,6 +26,7 @@ from kazoo.protocol.serialization import Connect
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import SessionStatus, WatchEvent, format_address
+from zkbridge.protocol.backoff import Backoff, add_jitter
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
@@ -255,7 +256,7 @@ class Session:
 
     async def run(self, admission_check: AdmissionCheck | None = None) -> None:
         """Connect and reconnect until `close` is called or the task is canceled."""
-        backoff_seconds = MIN_BACKOFF_SECONDS
+        backoff = Backoff(MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
         try:
             while not self._is_closing:
                 self._was_stable = False
@@ -264,11 +265,10 @@ class Session:
                 except Exception:
                     log.exception("Unexpected error in the ZooKeeper session loop")
                 if self._was_stable:
-                    backoff_seconds = MIN_BACKOFF_SECONDS
-                delay_seconds = max(backoff_seconds, self._retry_delay_seconds)
+                    backoff.reset()
+                delay_seconds = max(backoff.fail(), self._retry_delay_seconds)
                 self._retry_delay_seconds = 0.0
                 await _sleep_with_jitter(delay_seconds)
-                backoff_seconds = min(backoff_seconds * 2, MAX_BACKOFF_SECONDS)
         finally:
             if self._connection is not None:
                 self._connection.abort("the bridge is shutting down")
@@ -492,8 +492,7 @@ class Session:
 
 
 async def _sleep_with_jitter(max_seconds: float) -> None:
-    """Sleep for a random time, so that bridges do not all reconnect at once after a server fails."""
-    await asyncio.sleep(max_seconds * random.uniform(0.5, 1.0))  # noqa: S311 - Not used for security.
+    await asyncio.sleep(add_jitter(max_seconds))
 
 
 def build_session_status(
