@@ -12,7 +12,6 @@ from dashboard.jobs.context import (
     Outcome,
     Report,
     ResultLostError,
-    format_count,
     format_znodes,
     get_applied_indexes,
 )
@@ -73,15 +72,15 @@ class AclChange:
             self._context.message = self.format_progress()
         report = self._report.serialize("changed", "same", "refused")
         if self._first_problem is not None:
-            failed_count = format_count(self._report.counts["refused"])
+            failed_count = f"{self._report.counts['refused']:,}"
             message = f"{self.format_progress()}; {failed_count} could not be changed.{self._format_warnings()}"
             return Outcome("failed", message, self._first_problem, report)
-        unchanged_count = format_count(self._report.counts["same"])
+        unchanged_count = f"{self._report.counts['same']:,}"
         message = f"{self.format_progress()}; {unchanged_count} already matched.{self._format_warnings()}"
         return Outcome("done", message, report=report)
 
     def format_progress(self) -> str:
-        return f"Changed the ACL of {format_count(self._changed_count)} of {format_znodes(self._context.total or 0)}"
+        return f"Changed the ACL of {self._changed_count:,} of {format_znodes(self._context.total or 0)}"
 
     async def describe_current_state(self) -> str:
         return "Run the job again to resume."
@@ -132,10 +131,10 @@ class AclChange:
         if self._unlisted_count:
             message += f" Skipped {format_znodes(self._unlisted_count)} that Zooscope cannot list."
         if locked_out:
-            message += f" Only the ZooKeeper superuser can now change the ACL of {format_count(locked_out)} of them."
+            message += f" Only the ZooKeeper superuser can now change the ACL of {locked_out:,} of them."
         if uncertain:
             message += (
-                f" Zooscope may have lost admin access to {format_count(uncertain)} of them. It keeps access only if "
+                f" Zooscope may have lost admin access to {uncertain:,} of them. It keeps access only if "
                 "one of the new ACL entries matches its credentials."
             )
         return message

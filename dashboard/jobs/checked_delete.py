@@ -10,7 +10,6 @@ from dashboard.jobs.context import (
     JobContext,
     JobFailedError,
     Report,
-    format_count,
     format_znodes,
 )
 from dashboard.jobs.delete import BATCH_SIZE, Deleter, Target
@@ -121,7 +120,7 @@ class CheckedDeleter:
         # This check is needed because ACL changes have no zxid. A znode that has become readable since the dry run
         # therefore looks unchanged, although the dry run did not count it.
         if self.deleted_count + self._pending_count + size > self._limit:
-            message = f"More znodes qualify for deletion than the {format_count(self._limit)} in the dry run."
+            message = f"More znodes qualify for deletion than the {self._limit:,} in the dry run."
             raise JobFailedError(ErrorInfo("too-many", message, "An ACL may have changed. Start another dry run."))
 
     async def delete(self, candidate: Candidate) -> None:
@@ -155,7 +154,7 @@ class CheckedDeleter:
         """Return a sentence such as " Skipped 3 znodes (3 ephemeral).", or "" if nothing was skipped."""
         counts = self._skip_counts
         reasons = ", ".join(
-            f"{format_count(counts[reason])} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]
+            f"{counts[reason]:,} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]
         )
         return f" {verb} {format_znodes(counts.total())} ({reasons})." if reasons else ""
 

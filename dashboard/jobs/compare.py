@@ -11,7 +11,6 @@ from dashboard.jobs.context import (
     JobFailedError,
     Outcome,
     Report,
-    format_count,
     format_utc,
     format_with_verb,
     format_znodes,
@@ -122,9 +121,9 @@ class SubtreeDiff:
             return f"No differences in {format_znodes(counts['same'])}."
         differ = format_znodes(counts["differs"], "differs", "differ")
         left = format_with_verb(counts["only-left"], "is", "are")
-        right = format_count(counts["only-right"])
+        right = f"{counts['only-right']:,}"
         same = format_with_verb(counts["same"], "is", "are")
-        unreadable = f", {format_count(counts['unreadable'])} unreadable" if counts["unreadable"] else ""
+        unreadable = f", {counts['unreadable']:,} unreadable" if counts["unreadable"] else ""
         return f"{differ}, {left} only on the left, {right} only on the right{unreadable}; {same} identical."
 
 
@@ -205,4 +204,4 @@ class HistoryDiff:
         if not self._report.total:
             return "No differences."
         created, changed, deleted = (self._report.counts[kind] for kind in HISTORY_DIFF_STATUSES)
-        return f"{format_znodes(created)} created, {format_count(changed)} changed, {format_count(deleted)} deleted."
+        return f"{format_znodes(created)} created, {changed:,} changed, {deleted:,} deleted."

@@ -406,10 +406,6 @@ def shorten(text: str) -> str:
     return text if len(text) <= MAX_TEXT_LENGTH else f"{text[: half - 1]}…{text[-half:]}"
 
 
-def format_count(count: int) -> str:
-    return f"{count:,}"
-
-
 def format_znodes(count: int, singular: str = "", plural: str = "") -> str:
     """Format "1 znode" or "1,204 znodes", optionally with a verb: "1 znode is", "2 znodes are"."""
     noun = "znode" if count == 1 else "znodes"

@@ -12,7 +12,6 @@ from dashboard.jobs.context import (
     Outcome,
     ResultLostError,
     estimate_size,
-    format_count,
     format_znodes,
     get_applied_indexes,
 )
@@ -138,7 +137,7 @@ class Deletion:
 
     def format_progress(self) -> str:
         total = max(self._initial_count, self.deleted_count)
-        return f"Deleted {format_count(self.deleted_count)} of {format_znodes(total)}"
+        return f"Deleted {self.deleted_count:,} of {format_znodes(total)}"
 
     async def describe_current_state(self) -> str:
         subtree_count = await self._context.client.count(self._root)
@@ -152,7 +151,7 @@ class Deletion:
             return f"Deleted all {format_znodes(self.deleted_count)}."
         if self.deleted_count < self._initial_count:
             return f"{self.format_progress()}. The rest were already deleted."
-        extra_count = format_count(self.deleted_count - self._initial_count)
+        extra_count = f"{self.deleted_count - self._initial_count:,}"
         return f"Deleted {format_znodes(self.deleted_count)}, including {extra_count} created during the job."
 
     async def _run_pass(self, *, verify: bool) -> bool:
@@ -200,7 +199,7 @@ class Deletion:
 def _limit_exceeded_problem(max_znodes: int, reason: str) -> ErrorInfo:
     return ErrorInfo(
         "too-many",
-        f"{reason} The limit for this request is {format_count(max_znodes)}.",
+        f"{reason} The limit for this request is {max_znodes:,}.",
         "Check the subtree again, and raise the limit.",
     )
 

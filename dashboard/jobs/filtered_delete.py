@@ -27,7 +27,6 @@ from dashboard.jobs.context import (
     JobFailedError,
     Outcome,
     Report,
-    format_count,
     format_znodes,
 )
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, is_below, is_same_acl, name_of, parent_of, sort_key
@@ -161,7 +160,7 @@ class FilteredDeletion:
     def format_progress(self) -> str:
         if self._approved is None:
             return f"Checked {format_znodes(self._checked_count)}"
-        return f"Deleted {format_count(self._deleter.deleted_count)} of {format_znodes(self._approved.delete_count)}"
+        return f"Deleted {self._deleter.deleted_count:,} of {format_znodes(self._approved.delete_count)}"
 
     async def describe_current_state(self) -> str:
         subtree_count = await self._context.client.count(self._root)
@@ -258,5 +257,5 @@ class FilteredDeletion:
         if history_error:
             return f" {history_error} Do not rely on it to restore the data or the ACLs."
         labels = {0: "none", total: "all"}
-        data, acls = (labels.get(count, format_count(count)) for count in self._restorable.values())
+        data, acls = (labels.get(count, f"{count:,}") for count in self._restorable.values())
         return f" The history could restore {data} of the deleted values and {acls} of the ACLs."

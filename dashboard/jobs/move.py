@@ -20,7 +20,6 @@ from dashboard.jobs.context import (
     Report,
     ResultLostError,
     estimate_size,
-    format_count,
     format_with_verb,
     format_znodes,
 )
@@ -162,14 +161,14 @@ class Move:
         return Outcome("failed", message, problem, report)
 
     def format_progress(self) -> str:
-        return f"{self._copy.format_progress()}; deleted {format_count(self._deleted_count)} at {self._path}"
+        return f"{self._copy.format_progress()}; deleted {self._deleted_count:,} at {self._path}"
 
     async def describe_current_state(self) -> str:
         source = await self._context.client.count(self._path)
         target = await self._context.client.count(self._destination)
         return (
             f"{self._path} now has {format_znodes(source.znodes)}, and {self._destination} has "
-            f"{format_count(target.znodes)}. Diff the two subtrees."
+            f"{target.znodes:,}. Diff the two subtrees."
         )
 
     def close(self) -> None:

@@ -22,7 +22,6 @@ from dashboard.jobs.context import (
     Report,
     ResultLostError,
     estimate_size,
-    format_count,
     format_uncopyable_acls,
     format_with_verb,
     format_znodes,
@@ -472,7 +471,7 @@ class Transfer:
         """Describe the progress, for example "Copied 412 of 500 znodes to /b"."""
         done = self._writer.done
         total = format_znodes(max(done, self._planned_count))
-        return f"{self._verb} {format_count(done)} of {total} to {self._destination}{self._cluster_suffix}"
+        return f"{self._verb} {done:,} of {total} to {self._destination}{self._cluster_suffix}"
 
     async def describe_current_state(self) -> str:
         current_count = format_znodes((await self._context.client.count(self._destination)).znodes)
@@ -578,9 +577,9 @@ class Transfer:
         counts = self._report.counts
         return (
             f"{format_znodes(counts['create'])} would be created{self._cluster_suffix}, "
-            f"{format_count(counts['overwrite'])} overwritten; "
+            f"{counts['overwrite']:,} overwritten; "
             f"{format_with_verb(counts['same'], 'is', 'are')} identical, "
-            f"{format_count(counts['skip'])} would be skipped, "
+            f"{counts['skip']:,} would be skipped, "
             f"{format_with_verb(counts['conflict'], 'is', 'are')} in conflict."
         )
 
@@ -601,7 +600,7 @@ class Transfer:
             message += f" {format_znodes(identical, 'was', 'were')} already identical."
         if skipped := self._report.counts["skip"]:
             reasons = ", ".join(
-                f"{format_count(self._skip_counts[reason])} {label}"
+                f"{self._skip_counts[reason]:,} {label}"
                 for reason, label in SKIP_REASON_LABELS.items()
                 if self._skip_counts[reason]
             )

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from dashboard.core.acl import mask_digest
 from dashboard.jobs.checked_delete import Candidate, CheckedDeleter, DryRun, SkipReason
-from dashboard.jobs.context import JobContext, JobFailedError, Outcome, format_count, format_with_verb, format_znodes
+from dashboard.jobs.context import JobContext, JobFailedError, Outcome, format_with_verb, format_znodes
 from dashboard.jobs.sources import BATCH_BYTES, BATCH_SIZE
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path, parent_of
 from dashboard.jobs.transfer import PLAN_STATUSES, Transfer, TransferRules, find_differences
@@ -144,7 +144,7 @@ class DirectoryUpload(Transfer):
         if not self._is_prepared:
             return "Nothing was written"
         deleted_count = self._deleter.deleted_count
-        return super().format_progress() + (f" and deleted {format_count(deleted_count)}" if deleted_count else "")
+        return super().format_progress() + (f" and deleted {deleted_count:,}" if deleted_count else "")
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         # The ACLs of the current znode's ancestors, starting with the parent of the destination.
@@ -236,8 +236,8 @@ class DirectoryUpload(Transfer):
     def _format_planned_counts(self) -> str:
         counts = self._report.counts
         return (
-            f"{format_znodes(counts['create'])} would be created, {format_count(counts['overwrite'])} overwritten and "
-            f"{format_count(counts['delete'])} deleted; {format_with_verb(counts['same'], 'is', 'are')} identical, "
+            f"{format_znodes(counts['create'])} would be created, {counts['overwrite']:,} overwritten and "
+            f"{counts['delete']:,} deleted; {format_with_verb(counts['same'], 'is', 'are')} identical, "
             f"{format_with_verb(counts['conflict'], 'is', 'are')} in conflict."
         )
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 from itertools import islice
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.transaction_size import close_session_bytes
+from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, name_of, parent_of, to_stat, unpack
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Path
@@ -154,8 +155,8 @@ class ZnodeCommands:
     async def _find_missing_parents(self, request: CreateZnode) -> list[Path]:
         """Return the ancestors that must be created, topmost first."""
         self._client.require_connection()
-        ancestors = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
-        stats = await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in ancestors))
+        parents = list(islice(ancestors(request.path), MAX_CREATED_PARENTS + 1))
+        stats = await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in parents))
         exists = [isinstance(stat, Reply) or stat.code == errors.NO_AUTH for stat in stats]
         if not any(exists):
             message = f"More than {MAX_CREATED_PARENTS} parents of {shorten_path(request.path)} do not exist."
@@ -164,7 +165,7 @@ class ZnodeCommands:
                 message,
                 f"Create some of them first. Zooscope creates at most {MAX_CREATED_PARENTS} at once.",
             )
-        missing = ancestors[: exists.index(True)][::-1]
+        missing = parents[: exists.index(True)][::-1]
         if missing and request.topmost_parent and not f"{missing[0]}/".startswith(f"{request.topmost_parent}/"):
             message = f"{shorten_path(missing[0])} does not exist, and you do not have permission to create it."
             raise CommandError("not-permitted", message, "Ask an administrator to create it.")
@@ -401,13 +402,6 @@ def _znode_from_replies(data: Reply | ZooKeeperError, stat: Reply | ZooKeeperErr
     if data.code in (errors.NO_AUTH, errors.NO_NODE):
         return None
     raise CommandError("failed", f"The verification read failed: {errors.format_error_code(data.code)}.")
-
-
-def _ancestors(path: Path) -> Iterator[Path]:
-    """Yield the ancestors of ``path``, nearest first."""
-    while path != "/":
-        path = parent_of(path)
-        yield path
 
 
 def validate_acl(acl: list[AclEntry]) -> None:

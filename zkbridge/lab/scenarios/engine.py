@@ -36,9 +36,9 @@ from zkbridge.lab.scenarios import (
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioContext, ScenarioError
 from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab
-from zkbridge.lab.scenarios.results import pluralize
 from zkbridge.lab.scenarios.script import Scenario, Script
 from zkbridge.model.observations import Member
+from zkbridge.model.text import format_count
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Message, Ms
 from zkbridge.protocol.frames import Call, Result
@@ -381,7 +381,7 @@ class ScenarioEngine:
             )
         if not script.run.checks:
             return "failed", "The scenario ran no checks."
-        return "passed", f"{pluralize(len(script.run.checks), 'check')} passed."
+        return "passed", f"{format_count(len(script.run.checks), 'check')} passed."
 
     async def _reset_lab(self, script: Script, initial_state: LabState) -> list[str]:
         async with script.step("Reset the lab") as result:
@@ -422,7 +422,7 @@ class ScenarioEngine:
             return "The state of the servers is not known yet."
         if not scenario.supports_size(conditions.servers):
             return (
-                f"Requires {scenario.requirements}, but this lab has {pluralize(conditions.servers, 'server')}. "
+                f"Requires {scenario.requirements}, but this lab has {format_count(conditions.servers, 'server')}. "
                 "Run it from a terminal to get a separate lab."
             )
         if self.is_running:
@@ -432,7 +432,7 @@ class ScenarioEngine:
         if not conditions.live:
             return "Zooscope is not connected to the ensemble."
         if conditions.nodes < scenario.min_nodes:
-            alive_text = f"{pluralize(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
+            alive_text = f"{format_count(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
             return f"Requires {scenario.requirements}, but {alive_text}. Add more nodes."
         return conditions.problem
 

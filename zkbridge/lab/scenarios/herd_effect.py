@@ -14,9 +14,9 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_exit,
     wait_for_failover,
 )
-from zkbridge.lab.scenarios.results import format_duration, pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
+from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
 
 HERD_SIZE = 5
@@ -94,7 +94,7 @@ async def _kill_leader(
         failover = await wait_for_failover(driver, before, exited_at, expected_notifications=expected_notifications)
         result.text = (
             f"In the {name}, killing <{leader.name}> [process_killed {leader.id}] woke up "
-            f"{pluralize(len(failover.notifications), 'node')} [watch_fired {leader.znode}]. {conclusion}."
+            f"{format_count(len(failover.notifications), 'node')} [watch_fired {leader.znode}]. {conclusion}."
         )
     return failover
 

@@ -11,9 +11,9 @@ import msgspec
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS, Candidates, get_candidates
-from zkbridge.lab.scenarios.results import pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.model.observations import format_hex
+from zkbridge.model.text import format_count
 from zkbridge.protocol.groups import Node
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 
@@ -78,7 +78,7 @@ async def play(script: Script) -> None:
         )
         result.text = (
             f"The servers confirmed that each of the {len(candidates.nodes)} candidates was watched by at most "
-            f"{pluralize(max_watchers, 'other node')}."
+            f"{format_count(max_watchers, 'other node')}."
         )
     script.table(
         "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows

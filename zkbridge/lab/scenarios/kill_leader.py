@@ -16,8 +16,8 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_exit,
     wait_for_failover,
 )
-from zkbridge.lab.scenarios.results import format_duration, pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_count, format_duration
 
 
 async def play(script: Script) -> None:
@@ -43,7 +43,7 @@ async def _stop_leader(script: Script) -> float:
         result.text = (
             f"<{leader.name}> closed its session [process_stopping {leader.id}]. {format_duration(failover_ms)} later, "
             f"<{failover.leader}> took over [leader_elected {failover.leader}]. "
-            f"{pluralize(len(failover.notifications), 'client')} got a notification."
+            f"{format_count(len(failover.notifications), 'client')} got a notification."
         )
     script.highlight(stop_records[-1].at)
     script.check("Leader after the graceful stop", before.successor.name, failover.leader, answer=failover.leader)

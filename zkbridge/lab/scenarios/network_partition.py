@@ -15,8 +15,8 @@ from zkbridge.lab.scenarios.elections import (
     is_in_expiry_window,
     wait_for_failover,
 )
-from zkbridge.lab.scenarios.results import format_duration
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_duration
 from zkbridge.protocol.groups import Node
 
 # The latency that is added in each direction.

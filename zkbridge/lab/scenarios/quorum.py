@@ -7,8 +7,8 @@ import asyncio
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
-from zkbridge.lab.scenarios.results import format_duration, pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_count, format_duration
 
 SIZES = (3, 4, 5)
 
@@ -30,7 +30,7 @@ async def play(script: Script) -> None:
     tolerated = [measured_tolerance for _, _, _, measured_tolerance, _ in rows]
     async with script.step("Compare the three ensembles") as result:
         result.text = (
-            f"An ensemble of 3 tolerates {pluralize(int(tolerated[0]), 'failure')}, "
+            f"An ensemble of 3 tolerates {format_count(int(tolerated[0]), 'failure')}, "
             f"an ensemble of 4 tolerates {tolerated[1]}, and "
             f"an ensemble of 5 tolerates {tolerated[2]}."
         )
@@ -89,7 +89,7 @@ async def _measure_tolerance(script: Script, size: int) -> list[str]:
     script.check(
         f"Write with {tolerance + 1} of {size} servers down", "rejected", outcome_without_quorum, answer=answer
     )
-    async with script.step(f"Restart {pluralize(tolerance + 1, 'server')}") as result:
+    async with script.step(f"Restart {format_count(tolerance + 1, 'server')}") as result:
         restarted_at = driver.now
         await asyncio.gather(*(driver.call("server.start", id=victim) for victim in victims))
         await _wait_until_all_serving(driver, size)

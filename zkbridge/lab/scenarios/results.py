@@ -57,14 +57,3 @@ def compile_result(markup: str) -> tuple[str, list[ResultSpan]]:
                 spans.append(ResultSpan(match["text"], kind, match[kind]))
     spans.append(ResultSpan(markup[position:]))
     return "".join(span.text for span in spans), [span for span in spans if span.text or span.event]
-
-
-def format_duration(duration_ms: float) -> str:
-    """Format a duration, such as '12 ms' or '4.2 s'."""
-    return f"{duration_ms:.0f} ms" if duration_ms < 1_000 else f"{duration_ms / 1_000:.1f} s"
-
-
-def pluralize(number: int, noun: str) -> str:
-    """Format a count with its noun, such as '1 node' or '2 watches'."""
-    plural = f"{noun}es" if noun.endswith(("s", "ch")) else f"{noun}s"
-    return f"{number} {noun if number == 1 else plural}"

@@ -14,7 +14,8 @@ from typing import Literal
 import msgspec
 
 from zkbridge.lab.scenarios.driver import LabDriver
-from zkbridge.lab.scenarios.results import StepResult, compile_result, pluralize
+from zkbridge.lab.scenarios.results import StepResult, compile_result
+from zkbridge.model.text import format_count
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
@@ -197,7 +198,7 @@ class Scenario(msgspec.Struct, frozen=True):
             servers = "one server"
         elif self.sizes:
             servers = " or ".join(map(str, self.sizes)) + " servers"
-        return f"{servers} and at least {pluralize(self.min_nodes, 'node')}" if self.min_nodes else servers
+        return f"{servers} and at least {format_count(self.min_nodes, 'node')}" if self.min_nodes else servers
 
     def supports_size(self, servers: int) -> bool:
         """Return whether the scenario can run with this many servers. Return True for 0, which means unknown."""

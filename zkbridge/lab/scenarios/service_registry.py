@@ -14,9 +14,9 @@ from zkbridge.lab.scenarios.elections import (
     is_in_expiry_window,
     wait_for_exit,
 )
-from zkbridge.lab.scenarios.results import format_duration, pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import CHAIN
+from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.groups import Node
 from zkbridge.protocol.znodes import Children, Row
 
@@ -33,7 +33,9 @@ async def play(script: Script) -> None:
         worker = workers[-1]
         entry = entries[worker.id]
         address = await _read_address(driver, entry)
-        result.text = f"{pluralize(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
+        result.text = (
+            f"{format_count(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
+        )
     script.check("Registry entries owned by the leader", 0, len(_entries_owned_by(driver, before.leader)))
     await script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
     async with script.step(f"Kill {worker.name} and immediately start a new node") as result:

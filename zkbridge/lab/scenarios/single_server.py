@@ -6,8 +6,8 @@ from zkbridge.lab.records import RecordKind
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS, get_candidates
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
-from zkbridge.lab.scenarios.results import format_duration
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.status import SERVED_STATES
 

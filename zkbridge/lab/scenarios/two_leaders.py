@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, get_candidates
-from zkbridge.lab.scenarios.results import format_duration
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_duration
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Node
 

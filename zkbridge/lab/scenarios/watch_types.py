@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable
 
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
-from zkbridge.lab.scenarios.results import pluralize
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.scenarios.watcher import Watcher, WatchKind, WatchRequest, open_watcher, parse_version
 from zkbridge.model.observations import WatchEvent
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Path
 
 WATCH_KINDS: tuple[WatchKind, ...] = ("exists", "getData", "getChildren")
@@ -116,7 +116,7 @@ async def _show_one_time_trigger(script: Script, client: Watcher) -> None:
         for data in (b"1", b"2"):
             await script.driver.set(path, data)
         await client.catch_up(path)
-        event_count = pluralize(len(client.events), "event")
+        event_count = format_count(len(client.events), "event")
         result.text = f"After two writes, the client received {event_count}, because a watch is a one-time trigger."
     script.check("Events for two writes and one watch", 1, len(client.events), answer=len(client.events))
 
