@@ -84,7 +84,7 @@ class _Parser(JavaStreamParser):
     def _create_instance(self, descriptor: JavaClassDesc) -> JavaInstance:
         for _ in range(_MAX_SUPERCLASSES):
             if descriptor.super_class is None:
-                return _Instance()
+                return _Instance()  # type: ignore[no-untyped-call]
             descriptor = descriptor.super_class
         raise ValueError("Too many superclasses.")
 

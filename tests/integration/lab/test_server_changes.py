@@ -9,7 +9,6 @@ import time
 from typing import Any
 
 import pytest
-from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 
 from tests.support import latency_targets
 from tests.support.cli import Command
@@ -17,6 +16,7 @@ from tests.support.ensemble import TIMEOUT_SCALE, connected
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.lab import description
+from zkbridge.lab.rolling_restart import AUTO_START_AFTER_SECONDS
 from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
