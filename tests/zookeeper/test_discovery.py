@@ -184,6 +184,18 @@ async def test_foreign_standalone_server_is_distinguished_from_a_second_address_
         assert list(harness.known_ports.values()) == harness.ports[:1]
 
 
+@pytest.mark.parametrize("has_same_znodes", [True, False])
+async def test_server_in_a_later_epoch_than_a_deposed_leader_is_foreign_only_if_its_tree_differs(
+    has_same_znodes: bool,
+) -> None:
+    deposed, elected = Installation(1 << 32).server(1), Installation(2 << 32).server(2)
+    async with connected(STATIC_CONFIG, deposed, elected) as harness:
+        if not has_same_znodes:
+            harness.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
+        await harness.step()
+        assert harness.discovery.foreign_addresses == (() if has_same_znodes else ((HOST, harness.ports[1]),))
+
+
 async def test_session_does_not_move_to_an_unverified_server_with_a_different_tree() -> None:
     async with connected("", Installation().server(1), Installation(500).server(1)) as harness:
         harness.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})

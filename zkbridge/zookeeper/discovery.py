@@ -27,7 +27,7 @@ from zkbridge.protocol.backoff import Backoff
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.probe_session import ProbeSessionError, connect, sample_session
+from zkbridge.zookeeper.probe_session import ProbeSessionError, close_session, connect, open_session, sample_session
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.srvr import SrvrReply
 from zkbridge.zookeeper.timers import aligned_delay
@@ -337,4 +337,20 @@ class Discovery:
             self._on_probe_session()
         if epoch != self._session.epoch:
             raise ProbeSessionError("Zooscope's session moved during the comparison")
+        # A leader answers a sync without asking its followers, so a deposed one keeps reporting its old zxid until it
+        # notices. Zxids of different epochs therefore prove nothing about a server that looks like one of ours.
+        spans_epochs = sample.first_zxid >> 32 != zxid_before >> 32
+        if not is_same and spans_epochs and await self._has_same_members_and_znodes(address, ip, credentials):
+            raise ProbeSessionError("the servers disagree about the current epoch")
         return sample.server_byte if is_same else FOREIGN_SERVER
+
+    async def _has_same_members_and_znodes(
+        self, address: Address, ip: str, credentials: ClusterCredentials | None
+    ) -> bool:
+        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection:
+            async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
+                await open_session(connection, address[0], credentials)
+                has_same_members = await installation.has_same_members(connection, self._config() or "")
+                has_same_znodes = await installation.has_same_znodes(connection, self._hosts(), self._tree)
+            await close_session(connection)
+        return has_same_members and has_same_znodes

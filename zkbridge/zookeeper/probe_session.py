@@ -75,6 +75,25 @@ async def connect(
             connection.abort("the probe is complete")
 
 
+async def open_session(connection: WireConnection, host: str, credentials: ClusterCredentials | None) -> int:
+    """Open a short-lived session, and return its ID."""
+    granted = await connection.handshake(
+        Connect(
+            protocol_version=0,
+            last_zxid_seen=0,
+            time_out=SESSION_TIMEOUT_MS,
+            session_id=0,
+            passwd=bytes(16),
+            read_only=False,
+        )
+    )
+    if granted.timeout_ms <= 0 or granted.session == 0:
+        raise ProbeSessionError("the server did not open a session")
+    if credentials is not None:
+        await credentials.authenticate(connection, host)
+    return granted.session
+
+
 async def sample_session(
     connection: WireConnection,
     host: str,
@@ -88,27 +107,15 @@ async def sample_session(
     The sync is needed because a server with ``localSessionsEnabled`` opens sessions without contacting the leader. If
     the server's zxid is then below ``min_zxid``, the sync is repeated once after a short delay.
     """
-    connect_request = Connect(
-        protocol_version=0,
-        last_zxid_seen=0,
-        time_out=SESSION_TIMEOUT_MS,
-        session_id=0,
-        passwd=bytes(16),
-        read_only=False,
-    )
     async with asyncio.timeout(timeout_seconds):
-        granted = await connection.handshake(connect_request)
-        if granted.timeout_ms <= 0 or granted.session == 0:
-            raise ProbeSessionError("the server did not open a session")
-        if credentials is not None:
-            await credentials.authenticate(connection, host)
+        session_id = await open_session(connection, host, credentials)
         await request(connection, Sync("/"))
         if 0 < connection.zxid < min_zxid:
             await asyncio.sleep(COMMIT_DELAY_SECONDS)
             await request(connection, Sync("/"))
     first_zxid = connection.zxid
     await close_session(connection)
-    return SessionSample(server_byte=(granted.session >> 56) & 0xFF, first_zxid=first_zxid, last_zxid=connection.zxid)
+    return SessionSample(server_byte=(session_id >> 56) & 0xFF, first_zxid=first_zxid, last_zxid=connection.zxid)
 
 
 async def try_commits(servers: Sequence[Member], tls: TlsContext | None) -> dict[str, bool]:
