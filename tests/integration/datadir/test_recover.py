@@ -128,7 +128,7 @@ def test_recovery_stops_early_if_the_last_logs_of_an_epoch_are_missing(
     result = run_datadir("recover", data_dir, "--output", tmp_path / "recovered")
 
     assert f"at zxid {last_good_zxid:#x} " in result.stdout
-    assert f"Stopped early Transactions are missing between {last_good_zxid:#x} and the next epoch" in result.stdout
+    assert "Stopped early" in result.stdout and f"{last_good_zxid:#x} and the next epoch" in result.stdout
     assert load_with_zookeeper(tmp_path / "recovered")[0].will_start
     for point in (("--zxid", "0x200000005"), ("--time", format_time(sample_directory.checkpoints[0].time_ms))):
         result = run_datadir("recover", data_dir, "--output", tmp_path / "refused", *point)

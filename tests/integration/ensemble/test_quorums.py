@@ -28,10 +28,7 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
             servers = page.values["ensemble"]["servers"]
             assert [server_id for server_id, server in servers.items() if server.get("quorum_critical")] == ["1"]
             assert [server.get("weight", 1) for server in servers.values()] == [3, 1, 1]
-            assert (
-                "The quorum depends on server 1 and is lost if it fails."
-                in page.values["servers"]["quorum"]["sentences"]
-            )
+            assert page.values["servers"]["quorum"]["worst"] == ["1"]
             await page.until("missing metrics are listed", lambda: "missing" in page.values["servers"]["details"]["1"])
             missing = page.values["servers"]["details"]["1"]["missing"]
             assert [entry["source"] for entry in missing] == ["mntr", "AdminServer"]

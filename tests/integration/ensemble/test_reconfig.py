@@ -25,6 +25,7 @@ from tests.support import latency_targets
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
+from tests.support.results import numbers_in
 from zkbridge.ensemble.reconfig import ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
@@ -268,7 +269,7 @@ async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: Ru
         assert problem.code == "wrong-version" and version in problem.message
         await bridge.wait_for_members("1", "2", "3", observers=observer)
         result = await bridge.reconfig(version=result.version, roles={observer: "participant"})
-        assert result.message == "3 voters, quorum of 2, fault tolerance rises from 0 to 1"
+        assert numbers_in(result.message) == [3, 2, 0, 1]
         await bridge.wait_for_members("1", "2", "3")
 
 

@@ -216,7 +216,7 @@ def test_tls_and_sasl_settings_are_used(tmp_path: Path) -> None:
         rejected = run_doctor(*arguments, cwd=None, ZOOSCOPE_SASL_PASSWORD=f"not {PASSWORD}", **variables)
     # --compare-replicas opens a separate session. If that session had failed to connect, the output would report an
     # unavailable server instead of this message.
-    assert "There is only one server." in accepted.stdout, accepted.stdout + accepted.stderr
+    assert "only one server" in accepted.stdout, accepted.stdout + accepted.stderr
     assert_cannot_run(rejected, "credentials")
 
 

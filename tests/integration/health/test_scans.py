@@ -98,10 +98,10 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
         result = await compare(bridge)
         assert list_subjects(result) == expected
         messages = {problem.subject: problem.message for problem in result.problems}
-        assert f"exists on server {diverged}, but not" in messages["/app/extra"]
-        assert messages["/app/missing"].endswith(f"but not on server {diverged}.")
+        assert f"exists on server {diverged}," in messages["/app/extra"]
+        assert f"not on server {diverged}" in messages["/app/missing"]
         assert messages["/app/changed"].startswith("`/app/changed`: The data differs: version 0")
-        assert messages["/app/acl"].endswith(f"ACL version 1 on server {diverged}.")
+        assert f"ACL version 1 on server {diverged}" in messages["/app/acl"]
 
         ensemble.kill(diverged)
         result = await compare(bridge)

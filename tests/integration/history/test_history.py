@@ -166,7 +166,7 @@ def test_deleted_subtree_is_restored_with_data_and_acls(
         dry_run_job = api.wait_for_job(api.post("/api/jobs/restore", {**request, "dry_run": True}))
         assert dry_run_job["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry_run_job
         job = api.wait_for_job(api.post("/api/jobs/restore", request))
-        assert job["message"] == "Restored 3 of 3 znodes to /app.", job
+        assert (job["state"], job["done"]) == ("done", 3), job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
 
 

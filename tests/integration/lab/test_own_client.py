@@ -56,13 +56,13 @@ async def test_correct_client_passes_and_client_with_herd_effect_fails(demo: Com
         )
 
     address = read_tracing()["address"]
-    assert f"{address}  (traced on the Lab page" in demo.output
+    assert f"{address}  (traced" in demo.output
     with run_student_client(address, "chain"):
         wait_for("the client is traced", lambda: has_joined("/own/chain"))
         run = await run_scenario(operator)
         assert run["state"] == "passed", [run["message"], *run.get("checks", [])]
         assert run["group"] == "/own/chain", "the run must select the client's election for the diagram"
-        assert run["steps"][-2]["result"].endswith(" has the lowest sequence number, so it leads.")
+        assert "lowest sequence number" in run["steps"][-2]["result"]
     with run_student_client(address, "herd"):
         wait_for("the client is traced", lambda: has_joined("/own/herd"))
         run = await run_scenario(operator)

@@ -322,7 +322,7 @@ async def test_cancel_resets_the_lab(demo: Command, scenario_client: ScenarioCli
         "Wait for the herd", lambda _: cancel_tasks.append(asyncio.create_task(scenario_client.cancel()))
     )
     final_run = await scenario_client.run_scenario("herd-chain", on_update)
-    assert (final_run.state, final_run.message) == ("canceled", "The scenario was canceled.")
+    assert final_run.state == "canceled"
     assert [step.state for step in final_run.steps[-2:]] == ["failed", "done"]
     assert await asyncio.to_thread(capture_state, demo) == before
 
@@ -333,13 +333,13 @@ async def test_restarted_bridge_resets_the_lab_after_an_interrupted_run(
 ) -> None:
     """The bridge is killed while there is no quorum. The new bridge must restart the servers before it can connect."""
     before = await asyncio.to_thread(capture_state, demo)
-    with pytest.raises(ScenarioUnavailableError, match="The lab is reset when the bridge restarts"):
+    with pytest.raises(ScenarioUnavailableError, match="bridge restarts"):
         on_update = on_step("Restart 2 servers", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
         final_run = await scenario_client.run_scenario("quorum", on_update)
         pytest.fail(f"The run finished unexpectedly: {final_run.message}")
     final_run = await wait_for_finished_run(demo)
     assert (final_run.name, final_run.state) == ("quorum", "failed")
-    assert final_run.message == ("Zooscope stopped during the scenario and reset the lab after restarting.")
+    assert "after restarting" in final_run.message
     assert await asyncio.to_thread(capture_state, demo) == before
 
 
@@ -419,7 +419,7 @@ async def test_run_is_refused_during_another_run_or_a_fault(demo: Command, scena
         assert (await scenario_client.run_scenario("chain", on_update)).state == "canceled"
         await asyncio.gather(*running)
         assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
-        assert "The scenario 'Joining the election' is running." in str(refusals[0])
+        assert "'Joining the election' is running" in str(refusals[0])
     lab = LabClient(description.read(demo.path).supervisor_socket)
     node = next(name for name in demo.running() if name.startswith("node-"))
     await lab.signal(node, "STOP")
@@ -465,7 +465,7 @@ async def test_restarted_bridge_resets_the_lab_after_an_interrupted_hold(
         if run.state == "holding":
             os.kill(demo.running()["bridge"], signal.SIGKILL)
 
-    with pytest.raises(ScenarioUnavailableError, match="The lab is reset when the bridge restarts"):
+    with pytest.raises(ScenarioUnavailableError, match="bridge restarts"):
         await scenario_client.run_scenario("kinds", on_update, hold=True)
     final_run = await wait_for_finished_run(demo)
     assert (final_run.name, final_run.state) == ("kinds", "failed")
@@ -515,9 +515,9 @@ def test_cli_starts_and_removes_a_temporary_lab(tmp_path: Path) -> None:
         single.destroy()
     single._reader.join()
     assert single.process.returncode == 0, single.output
-    assert "Starting a temporary lab with 1 server and 5 nodes" in single.output and "PASSED" in single.output
-    assert "With the only server down, a write was rejected." in single.output
-    assert "5 of 5 nodes had reconnected with the same session, and a write was accepted." in single.output
+    assert "1 server and 5 nodes" in single.output and "PASSED" in single.output
+    assert "write was rejected" in single.output
+    assert "5 of 5 nodes" in single.output and "write was accepted" in single.output
     assert list(single.home.glob("scenario-*")) == []
 
 

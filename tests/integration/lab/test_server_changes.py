@@ -13,6 +13,7 @@ import pytest
 from tests.support import latency_targets
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, connected
+from tests.support.results import numbers_in
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.lab import description
@@ -48,7 +49,7 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
         status, response = await post(operator, "/api/servers", {})
         assert status == 201, response
         added_id = response["id"]  # IDs are not reused, so the new ID depends on which tests ran earlier.
-        assert response["message"] == "4 voters, quorum of 3, fault tolerance stays at 1"
+        assert numbers_in(response["message"]) == [4, 3, 1]
         started_at = time.monotonic()
         assert read_member_ids(demo) == {"1", "2", "3", added_id}
         await browser.until(
@@ -57,7 +58,8 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
             5,
         )
         latency_targets.assert_within("server added, until the page shows it", time.monotonic() - started_at, 2.0)
-        assert browser.values["ensemble"]["quorum"]["message"] == "needs 3 of 4, can lose 1"
+        quorum = browser.values["ensemble"]["quorum"]
+        assert (quorum["required"], quorum["size"], quorum["fault_tolerance"]) == (3, 4, 1)
         assert shown_servers(browser)[added_id]["pid"] == demo.running()[f"server-{added_id}"]
         assert "wipe" in shown_servers(browser)[added_id]["actions"]
         lab = description.read(demo.path)

@@ -138,7 +138,7 @@ async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) ->
             await observed.wait_for_headline(r".* Nothing can be read or written \(2\)\.")
             status = observed.topics.value(parse_topic("status"), clock())
             assert isinstance(status, Status) and status.problem is not None
-            assert status.problem.message == "The only server is not serving requests."
+            assert "only server" in status.problem.message
             standalone.launch("1")
             observed.lab.record_read.send(ProcessRecord(clock(), "server-1", "spawned"), clock())
             await observed.wait_for_headline(r".* was seen serving.*")

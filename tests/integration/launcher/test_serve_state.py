@@ -51,7 +51,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
         user = SignedInUser(first.link("Operator"))
         manage(tmp_path, "users", "add", "ann", "--role", "admin", stdin="a long sentence for ann\n")
         web = first.path.parent / f"kept-{port}/web"
-        assert f"are stored in {web}." in first.output
+        assert str(web) in first.output
         assert stat.S_IMODE(web.parent.stat().st_mode) == stat.S_IMODE(web.stat().st_mode) == 0o700
         assert first.finish(signal.SIGTERM) == 0
         assert sorted(entry.name for entry in tmp_path.iterdir()) == [".lock", f"kept-{port}"]

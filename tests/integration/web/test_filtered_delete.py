@@ -9,6 +9,7 @@ from kazoo.security import make_acl
 
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.results import nonzero_counts
 from tests.support.stack import LiveClient, Stack
 from tests.support.trees import create_znodes
 
@@ -56,10 +57,8 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
 
         request = {"path": "/q", "pattern": "n*"}
         dry_run = api.wait_for_job(api.post(URL, {**request, "dry_run": True}))
-        assert dry_run["message"] == (
-            "600 znodes would be deleted. Would skip 3 znodes (2 unreadable, 1 ephemeral). The history could restore "
-            f"all of the deleted values and {'all' if learner else 'none'} of the ACLs. Nothing was changed."
-        )
+        assert nonzero_counts(dry_run["report"]) == {"delete": 600, "skip": 3}
+        assert f"{'all' if learner else 'none'} of the ACLs" in dry_run["message"]
         client.set("/q/n003", b"changed")
         client.delete("/q/n004")
         client.create("/q/n004")

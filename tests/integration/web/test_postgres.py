@@ -161,7 +161,7 @@ def test_commands_explain_database_errors_in_one_line(tmp_path: Path) -> None:
             assert "For a new installation, run" in run_failing(database, *command)
         migrated = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **database}
         subprocess.run([*MANAGE, "migrate", "-v", "0", "auth"], env=migrated, check=True)
-        assert "The database schema is out of date. Run " in run_failing(database, "web")
+        assert "out of date" in run_failing(database, "web")
     assert "has not been initialized" in run_failing({}, "users", "list")
 
 

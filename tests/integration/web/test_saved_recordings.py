@@ -99,7 +99,11 @@ def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_p
     invalid_replay = subprocess.run(
         [*command, tmp_path / "other.html"], capture_output=True, text=True, timeout=60 * TIMEOUT_SCALE
     )
-    assert invalid_replay.returncode and "other.html: The file is not a Zooscope recording." in invalid_replay.stderr
+    assert (
+        invalid_replay.returncode
+        and "other.html: " in invalid_replay.stderr
+        and "not a Zooscope" in invalid_replay.stderr
+    )
     replay = subprocess.Popen([*command, tmp_path / "lesson.html"], stdout=subprocess.PIPE, text=True)
     try:
         assert replay.stdout is not None

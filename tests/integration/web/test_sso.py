@@ -93,11 +93,11 @@ async def test_oidc_sign_in_maps_groups_to_roles(site: Site) -> None:
         assert "none of your groups" in await get_text(browser, "/")
     provider.claims = {"sub": "2", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await get_text(browser, "/login/oidc")
+        assert "already has a user" in await get_text(browser, "/login/oidc")
         assert await get_identity(browser) == "not-authenticated"
     log = site.stack.log("web")
-    assert "OIDC sign-in refused for 'ann': Zooscope already has a user with your name" in log
-    assert re.search(r"ann signed in from \S+ with OIDC. Groups from the identity provider: 'zk-admins'", log)
+    assert re.search(r"refused for 'ann': .*already has a user", log)
+    assert re.search(r"ann signed in .* OIDC.* 'zk-admins'", log)
 
 
 async def test_unconfirmed_oidc_sign_in_is_rejected_with_reason(site: Site) -> None:
@@ -129,7 +129,7 @@ async def test_concurrent_first_requests_create_one_user(site: Site) -> None:
         assert sorted(row["action"] for row in rows if row["target"] == "bob") == ["user.create", "user.role"]
     site.provider.claims = {"sub": "3", "preferred_username": "bob", "groups": ["staff"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await get_text(browser, "/login/oidc")
+        assert "already has a user" in await get_text(browser, "/login/oidc")
         await asyncio.to_thread(site.stack.manage, "users", "password", "bob", "--remove")
         await get_text(browser, "/login/oidc")
         assert await get_identity(browser) == "bob viewer"

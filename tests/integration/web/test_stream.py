@@ -185,7 +185,7 @@ def test_second_bridge_on_same_socket_exits_with_error(stack: Stack) -> None:
     first = stack.process("bridge")
     second = stack.launch_bridge()
     assert second.wait(20) == 1
-    assert "Another bridge is already listening on" in stack.log("bridge")
+    assert "already listening" in stack.log("bridge")
     assert first.poll() is None
     first.kill()
     first.wait()

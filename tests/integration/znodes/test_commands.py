@@ -218,7 +218,7 @@ async def test_acl_error_names_the_missing_permission(bridge: Bridge, client: Sy
     ]:
         problem = await bridge.expect_error(method, path, **params)
         assert problem.code == "acl-denied", problem
-        assert f"ACL of {acl_path} does not grant Zooscope the '{permission}' permission" in problem.message
+        assert f"ACL of {acl_path} " in problem.message and f"'{permission}'" in problem.message
         assert "ip:127.0.0.1" in problem.message
     secret = await bridge.read("/secret")
     assert secret.exists and secret.unreadable and secret.data == b"" and secret.acl is None

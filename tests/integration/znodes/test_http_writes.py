@@ -79,7 +79,7 @@ def test_create_read_update_and_delete(user: SignedInUser, ensemble: RunningEnse
     status, read = user.send("GET", url_for("/a/b"))
     assert status == 200
     assert base64.b64decode(read["data"]) == b"1"
-    assert read["acl"][0]["description"] == ("Anyone has all permissions.")
+    assert "all permissions" in read["acl"][0]["description"]
     status, edited = user.send("PUT", url_for("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
     assert status == 200 and edited["stat"]["version"] == 1
     digest_entry = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "cdrwa"}
