@@ -113,8 +113,8 @@ export function actionUrl(method: ActionMethod, id: string): string {
 }
 
 /**
- * The web server waits up to 10 s for the bridge, which is the process that talks to ZooKeeper. This timeout must be
- * longer, so that the web server can report its own timeout first.
+ * The web server waits up to 10 s for the bridge. This timeout must be longer, so that the web server can report its
+ * own timeout first.
  */
 const DEFAULT_TIMEOUT_MS = 15_000;
 

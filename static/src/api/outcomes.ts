@@ -1,10 +1,7 @@
 import type { Outcome } from "./client";
 import type { ToastQueue } from "../ui/toasts";
 
-/**
- * Error codes that mean that no write can succeed at the moment. The top bar shows this state. The bridge is the
- * Zooscope process that talks to ZooKeeper.
- */
+/** Error codes that mean that no write can succeed at the moment. The top bar shows this state. */
 export const UNAVAILABLE_CODES: ReadonlySet<string> = new Set([
   "bridge-unavailable",
   "not-live",

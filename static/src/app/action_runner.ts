@@ -22,8 +22,8 @@ export function describeAction(method: string, id: string): string {
 /**
  * Runs an action: asks for confirmation, sends the request and reports the outcome.
  *
- * The target is a server, a node (a client process in the demo lab) or a network link. The imported `lab` module is
- * null unless the page shows the demo lab.
+ * The target is a server, a node or a network link. The imported `lab` module is null unless the page shows the demo
+ * lab.
  */
 export class ActionRunner {
   constructor(

@@ -20,10 +20,7 @@ import { type Route, type Router, showRouteTime } from "./router";
 import { closeTopmost, focusSearch, openDialog, reportLoadError } from "./shell_commands";
 import { buildViewState, getZnodeTargets } from "./view_state";
 
-/**
- * Closes the open group if it has been deleted, and notifies the user. A group is a znode whose children represent an
- * application's processes.
- */
+/** Closes the open group if it has been deleted, and notifies the user. */
 function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], getView: () => ViewState): void {
   const { path, isDeleted } = navigation.group;
   if (!isDeleted) return;
@@ -39,7 +36,7 @@ function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], g
  */
 const MINOR_CHANGE_DELAY_MS = 1_000;
 
-/** Subscribes to the topics (named values that the backend keeps up to date) that every page needs. */
+/** Subscribes to the topics that every page needs. */
 function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigation, render: () => void): void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const renderLater = (): void => {
@@ -95,7 +92,7 @@ const NAVIGATION_COMMANDS = new Set<Command["type"]>([
 
 /**
  * The page's central controller. It routes commands to the parts of the page, and combines their state into the view
- * state. Most of that state comes from the store, whose topics are named values that the backend keeps up to date.
+ * state. Most of that state comes from the store.
  */
 export class App {
   readonly connection: ConnectionMonitor;
@@ -126,8 +123,7 @@ export class App {
       clock,
       getSocketState,
       onHello: (hello) => this.handleHello(hello),
-      // The bridge is the backend process that connects to ZooKeeper. Transient toasts report actions that failed
-      // because of an outage, so they are obsolete once it has recovered.
+      // Transient toasts report actions that failed because of an outage, so they are obsolete once it has recovered.
       onBridgeRecovered: toasts.dismissTransient,
       onChange,
     });
@@ -152,7 +148,6 @@ export class App {
     const { services, router, onChange } = this.options;
     const { store } = services;
     renderOnTopicChanges(services, this.navigation, onChange);
-    // A group is a znode whose children represent an application's processes.
     store.subscribe("groups", () => {
       if (this.timeTravel.isLive) closeDeletedGroup(this.navigation, services.toasts, () => this.view());
     });

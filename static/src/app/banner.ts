@@ -17,7 +17,6 @@ import "./banner.css";
 
 const TITLES: Record<Exclude<ConnectionStatus["state"], "LIVE" | "DATA DIRECTORY">, string> = {
   OFFLINE: "Offline",
-  // The bridge is the backend process that talks to ZooKeeper.
   "BRIDGE DOWN": "Bridge down",
   CONNECTING: "Connecting",
   // The reason that follows says that there is no quorum.

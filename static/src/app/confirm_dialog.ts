@@ -19,7 +19,7 @@ import { form, formButtons, messageDialog } from "../ui/form";
 import { icon } from "../ui/icons";
 import { lab } from "./lab_loader";
 
-/** An action on a server, a node (a client process in the demo lab), a network link or the classroom. */
+/** An action on a server, a node, a network link or the classroom. */
 export interface ActionRequest<Method = ActionMethod | "classroom.end"> {
   method: Method;
   /** The ID of the target, or "" if the action has none. */

@@ -1,7 +1,7 @@
 // The indicator in the top bar that shows whether the page's data is live.
 //
-// "BRIDGE DOWN" means that the Zooscope process that talks to ZooKeeper is down. "DATA DIRECTORY" means that the data
-// comes from ZooKeeper's files. During time travel (`view.playback`), the page shows a recorded state.
+// "DATA DIRECTORY" means that the data comes from ZooKeeper's files. During time travel (`view.playback`), the page
+// shows a recorded state.
 import { type SVGTemplateResult, svg, type TemplateResult, html, nothing } from "lit";
 import { formatAge, formatDate, formatTimeOfDay } from "../format/times";
 import type { ClusterSummary, ConnectionStatus, ViewState } from "../live/view";

@@ -17,8 +17,8 @@ import { type InspectorTabs, NO_TABS } from "./navigation";
 import "./inspector.css";
 
 /**
- * The right column, which shows the details of the selected server, znode or node (a client process). Without a
- * selection, it shows the open application or else a summary of the cluster.
+ * The right column, which shows the details of the selected server, znode or node. Without a selection, it shows the
+ * open application or else a summary of the cluster.
  */
 @customElement("zs-inspector")
 export class Inspector extends AppComponent {
@@ -51,8 +51,8 @@ export class Inspector extends AppComponent {
 }
 
 /**
- * Outside the demo lab, the overview page lists the applications that use ZooKeeper, and the user can open one of them.
- * Returns the path of that application's znode, or "" if none is open.
+ * Outside the demo lab, the overview page lists the applications, and the user can open one of them. Returns the path
+ * of that application's znode, or "" if none is open.
  */
 function getOpenApplicationPath(view: ViewState): string {
   return view.page === "overview" && hasApplicationList(view) ? view.group : "";

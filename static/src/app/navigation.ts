@@ -7,8 +7,8 @@ import { BREAKPOINTS } from "../ui/breakpoints";
 import type { Route } from "./router";
 
 /**
- * The two tabs of the inspector, which is the side panel with the details of the selection. Each tab keeps the last
- * selected item of its kind, so that a znode and its owner are both one click away.
+ * The two tabs of the inspector. Each tab keeps the last selected item of its kind, so that a znode and its owner are
+ * both one click away.
  */
 export interface InspectorTabs {
   /** An item from the diagram: a node (client process) or a server. */
@@ -26,10 +26,7 @@ export function updateTabs(tabs: InspectorTabs, selection: Selection): Inspector
 
 type GroupTopic = "diagram" | "timeline";
 
-/**
- * Subscribes to the data for the diagram and the timeline of one group. A group is a znode whose children form an
- * election, a lock or a list of members.
- */
+/** Subscribes to the data for the diagram and the timeline of one group. */
 export class GroupSubscription {
   /** The group's path, or "" for the group that the backend shows by default. */
   path = "";
@@ -90,12 +87,11 @@ export const DEFAULT_GROUP = "";
 /**
  * What the user is looking at: the page, the selection and the open group.
  *
- * A group is a znode whose children form an election, a lock or a list of members. The UI calls it an "application".
  * In the demo lab, the overview always shows the diagram of one group. Elsewhere, it starts with a list of them.
  */
 export class Navigation {
   page: PageName = "overview";
-  /** The znode, server or node (client process) whose details the inspector, a side panel, shows. */
+  /** The znode, server or node whose details the inspector shows. */
   selection: Selection = null;
   /** The inspector has one tab for the last selected node or server, and one for the last selected znode. */
   tabs: InspectorTabs = NO_TABS;

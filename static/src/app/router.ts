@@ -112,7 +112,7 @@ export function showRouteTime(
   });
 }
 
-/** The query parameters of the table of a group, which is an application or election on the overview page. */
+/** The query parameters of a group's table. */
 const GROUP_PARAMS = ["table", "filter", "problems", "sort", "page"];
 
 /**

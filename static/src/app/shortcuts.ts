@@ -126,7 +126,7 @@ function showNextEntry(view: ViewState): Command | null {
   return { type: "show-event-chain", id: getNextEntryId(view) };
 }
 
-/** Resets a finished scenario (a scripted experiment in the demo lab) whose end state is still on display. */
+/** Resets a finished scenario whose end state is still on display. */
 function resetScenario(view: ViewState): Command | null {
   const run = lab?.getHeldRun(view);
   return run ? { type: "run-action", method: "scenario.reset", id: run.name } : null;

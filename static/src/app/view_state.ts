@@ -70,11 +70,11 @@ export function buildViewState(app: AppState, { services, recording, role, label
   const { player, isLive } = app.timeTravel;
   const status = store.value("status");
   const view: ViewState = {
-    // Topics, which are values that the backend keeps up to date, as of the displayed time.
+    // Topics, as of the displayed time.
     store,
     status,
     ensemble: store.value("ensemble"),
-    // The protocol calls an application, such as an election or a lock, a group.
+    // Groups.
     groups: store.value("groups"),
     summary: getEventSummary(store, player.at),
     // `group` is the application that the user has opened. The one that the overview shows by default, such as the main
@@ -107,7 +107,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     width: innerWidth,
     height: innerHeight,
 
-    // The installation. A bridge is a backend process that connects to ZooKeeper.
+    // The installation.
     clusters: listClusters(hello, heartbeat),
     label,
     viewers: heartbeat?.viewers ?? 0,

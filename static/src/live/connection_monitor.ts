@@ -1,7 +1,7 @@
 // Tracks the page's WebSocket connection, and whether the data that arrives through it is current.
 //
-// The bridge is the backend process that talks to ZooKeeper. Each connection starts with a "hello" frame. Heartbeat
-// frames then report the bridge's state, and the other frames carry the values of topics to which the page subscribes.
+// Each connection starts with a "hello" frame. Heartbeat frames then report the bridge's state, and the other frames
+// carry the values of topics.
 import { getConnectionStatus, HEARTBEAT_TIMEOUT_MS, type SocketState } from "./connection_status";
 import type { Heartbeat, Hello } from "./protocol";
 import type { ServerFrame } from "./socket";

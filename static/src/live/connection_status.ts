@@ -1,8 +1,8 @@
 // Derives the connection status from the socket, the heartbeats and the `status` topic.
 //
 // Data passes from ZooKeeper through the bridge process and the web server to the browser. The socket's state covers
-// the last hop. Heartbeats report whether the web server can reach the bridge. The `status` topic, a value that the
-// bridge keeps up to date, reports whether the bridge can reach ZooKeeper.
+// the last hop. Heartbeats report whether the web server can reach the bridge. The `status` topic reports whether the
+// bridge can reach ZooKeeper.
 import { statusFromTopic } from "./cluster_status";
 import type { Heartbeat, Status } from "./protocol";
 import type { ConnectionStatus } from "./view";

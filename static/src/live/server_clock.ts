@@ -3,11 +3,10 @@ const MAX_CLOCK_SAMPLES = 30;
 const CLOCK_JUMP_THRESHOLD_MS = 5_000;
 
 /**
- * Estimates by how many ms the bridge's clock is ahead of the browser's. The bridge is the server process that talks to
- * ZooKeeper and timestamps the WebSocket frames.
+ * Estimates by how many ms the bridge's clock is ahead of the browser's. The bridge timestamps the WebSocket frames.
  *
- * Each sample is a frame's send time minus its arrival time, which equals the true offset minus the network delay.
- * The largest recent sample had the least delay, so it is the best estimate.
+ * Each sample is a frame's send time minus its arrival time, which equals the true offset minus the network delay. The
+ * largest recent sample had the least delay, so it is the best estimate.
  */
 export class ServerClock {
   private samples: number[] = [];

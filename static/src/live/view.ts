@@ -6,7 +6,7 @@ import type { PathPermissions } from "./permissions";
 import type { Classroom, Diagram, Ensemble, Groups, Lab, Status, Summary, Timeline } from "./protocol";
 import type { TopicStore } from "./store";
 
-/** What the inspector (the details panel) shows. A node is a client process in the overview's diagram. */
+/** What the inspector shows. */
 export type Selection =
   { kind: "node"; id: string } | { kind: "server"; id: string } | { kind: "znode"; path: string } | null;
 
@@ -153,7 +153,7 @@ export interface Participation {
 
 /** An immutable description of what the page shows. `App.view` creates it. */
 export interface ViewState {
-  // The next six fields are live values that the browser subscribes to. Each is null while it is not available.
+  // The next six fields are topics. Each is null while it is not available.
   /** The state of the bridge's connection to ZooKeeper. */
   status: Status | null;
   ensemble: Ensemble | null;
@@ -165,7 +165,7 @@ export interface ViewState {
   summary: Summary | null;
   timeline: Timeline | null;
 
-  /** The faults and resource usage of the lab, a demo cluster in which users inject faults. Null elsewhere. */
+  /** The faults and resource usage of the lab. Null elsewhere. */
   lab: Lab | null;
   /** The class and its participants, or null outside the lab. */
   classroom: Classroom | null;
@@ -189,7 +189,7 @@ export interface ViewState {
   /** Null if recording is disabled, in which case time travel is unavailable. */
   recording: Recording | null;
 
-  /** The path of the open application or group (an election, a lock or a list of members), or "". */
+  /** The path of the open group, or "". */
   group: string;
   /** The ID of the chain of related events that the overview's summary shows, or null for the latest chain. */
   eventChainId: string | null;

@@ -27,10 +27,7 @@ interface TopicOptions<Key extends TopicKey> {
   onValue?: (value: TopicValue<Key> | null) => void;
 }
 
-/**
- * Subscribes to a topic (a named value that the backend keeps up to date) while the host is connected. Updates
- * re-render the host at most once per animation frame.
- */
+/** Subscribes to a topic while the host is connected. Updates re-render the host at most once per animation frame. */
 export class TopicController<Key extends TopicKey> implements ReactiveController {
   private topic: Key | null = null;
   private unsubscribe: (() => void) | undefined;

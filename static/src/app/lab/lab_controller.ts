@@ -54,8 +54,8 @@ interface LabControllerOptions {
 }
 
 /**
- * Connects the demo lab and the classroom to the page: subscribes to their state and handles their commands. The lab
- * runs scenarios, which are scripted experiments. In a class, the students' pages can follow the lecturer's page.
+ * Connects the demo lab and the classroom to the page: subscribes to their state and handles their commands. In a
+ * class, the students' pages can follow the lecturer's page.
  */
 export class LabController {
   readonly participation: ClassParticipation;

@@ -1,5 +1,5 @@
-// Names and health of applications, such as Kafka. The protocol calls an application a `Group`. Its `layout` names the
-// pattern of its znodes, and its `kind` is a category such as "election", or "" if no pattern was recognized.
+// Names and health of applications, such as Kafka. A group's `kind` is a category such as "election", or "" if no
+// pattern was recognized.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";

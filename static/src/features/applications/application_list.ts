@@ -1,4 +1,4 @@
-// The list of applications that Zooscope has detected from their znodes. The protocol calls an application a `Group`.
+// The list of applications that Zooscope has detected from their znodes.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
@@ -27,7 +27,7 @@ const LEADER_BAR_INTERVAL_MS = 10_000;
 /** The detected applications. Those that need attention come first. */
 @customElement("zs-application-list")
 export class ApplicationList extends AppComponent {
-  /** A layout is a type of application, such as Kafka. Many applications of one layout collapse into a single row. */
+  /** Many applications of one layout collapse into a single row. */
   @state() private expandedLayouts: readonly string[] = [];
   private readonly filter = new QueryParam<string>(this, "application", "");
   private rows: readonly ApplicationRow[] = [];

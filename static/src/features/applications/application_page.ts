@@ -34,12 +34,11 @@ import "./application_page.css";
 const SHORT_TABLE_ROWS = 10;
 
 /**
- * Shows the tables that describe the state of an application that uses ZooKeeper, with a tab for each table. The
- * backend filters, sorts and paginates the rows, so only the visible ones are loaded.
+ * Shows the tables that describe the state of an application, with a tab for each table. The backend filters, sorts and
+ * paginates the rows, so only the visible ones are loaded.
  */
 @customElement("zs-application-tables")
 export class ApplicationTables extends AppComponent {
-  /** The application, which the protocol calls a group. */
   @property({ attribute: false }) group!: Group;
 
   /** The open table, its filters, its sort order and the page number, which are stored in the URL. */
@@ -193,8 +192,8 @@ function renderProgress(progress: number): TemplateResult {
 }
 
 /**
- * The page of one application that uses ZooKeeper, such as Kafka. It shows the status, the members, the failovers
- * and tables of application-specific data, followed by the list of all applications.
+ * The page of one application, such as Kafka. It shows the status, the members, the failovers and tables of
+ * application-specific data, followed by the list of all applications.
  */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
@@ -211,7 +210,6 @@ export class ApplicationPage extends AppComponent {
 
   protected override render(): TemplateResult | typeof nothing {
     const { view } = this;
-    // The protocol calls an application a group. `view.group` is the path of the one that the user has opened.
     const group = view.groups?.groups[view.group];
     if (!group) return nothing;
     // Opening the empty path closes the application.

@@ -145,7 +145,7 @@ interface RowOptions {
   onToggleLayout: (layout: string) => void;
 }
 
-/** Renders the rows of the list of applications. The protocol calls an application a `Group`. */
+/** Renders the rows of the list of applications. */
 export class RowRenderer {
   constructor(
     private readonly view: ViewState,
@@ -193,7 +193,7 @@ export class RowRenderer {
     </a>`;
   }
 
-  /** Renders the row that expands or collapses applications of one layout (a type of application, such as Kafka). */
+  /** Renders the row that expands or collapses applications of one layout. */
   private renderLayoutToggle(row: Extract<ApplicationRow, { type: "layout" }>, tabIndex: number): TemplateResult {
     const { name, groups, isExpanded } = row;
     const toggle = () => this.options.onToggleLayout(name);

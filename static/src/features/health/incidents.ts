@@ -1,4 +1,4 @@
-// An incident is the period during which a problem was active. The events and charts of that period describe it.
+// Lists incidents, and describes each with the events and charts of its period.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";

@@ -173,8 +173,8 @@ interface Submission {
 }
 
 /**
- * A form that starts a job, which is a long operation on a subtree. The job can be previewed with a dry run. From the
- * dry run's report, the user can apply the changes or return to the form.
+ * A form that starts a job. The job can be previewed with a dry run. From the dry run's report, the user can apply the
+ * changes or return to the form.
  */
 export class DryRunForm {
   private readonly form: FormController<JobResponse>;

@@ -1,4 +1,3 @@
-// Jobs are long-running operations on a subtree, such as a copy or an import, that run in the background.
 import "./job_tray";
 
 export { BackupController } from "./backup_controller";

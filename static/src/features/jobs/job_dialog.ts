@@ -37,7 +37,7 @@ interface JobDialogOptions {
 }
 
 /**
- * Shows the progress and the result of a job, which is a background operation such as a copy or an import.
+ * Shows the progress and the result of a job.
  *
  * A form opens it in `onSuccess`: `({ job }) => this.services.dialogs.open(new JobDialog(job.id))`.
  */

@@ -22,7 +22,7 @@ const POLL_INTERVAL_MS = 600;
 const RETRY_DELAY_MS = 4_000;
 
 /**
- * Starts jobs and polls their progress. A job is a long operation on a subtree, such as a copy or an import.
+ * Starts jobs and polls their progress.
  *
  * Jobs run in the backend, so they continue after the page is closed.
  */

@@ -27,7 +27,7 @@ function recentJobs(jobs: readonly Job[], nowMs: number): Job[] {
     .slice(0, MAX_JOBS);
 }
 
-/** The popover that lists the user's recent jobs. A job is a long operation on a subtree, such as a copy. */
+/** The popover that lists the user's recent jobs. */
 @customElement("zs-job-tray")
 export class JobTray extends AppComponent {
   constructor() {

@@ -31,7 +31,7 @@ export function getPageOffsets(from: number, to: number): number[] {
 const MAX_REMEMBERED_DELETIONS = 50;
 
 /**
- * Lists the tombstones under one parent in the tree. A tombstone is the row of a deleted child.
+ * Lists the tombstones under one parent in the tree.
  *
  * A child has a tombstone while the backend lists it as recently deleted. After that, it keeps a faded one for as long
  * as the summary of events on the overview page mentions it.

@@ -17,7 +17,7 @@ interface WaitOptions<Value> {
   timeoutMs?: number | null;
 }
 
-/** Reads topics through promises. A topic is a value that the browser subscribes to, such as a znode. */
+/** Reads topics through promises. */
 class TopicWaiter {
   private pendingWaitCount = 0;
 

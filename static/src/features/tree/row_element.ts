@@ -1,5 +1,4 @@
 // One row of the tree: its markup, accessible name, tooltip and highlight.
-// A znode is "unreadable" if Zooscope has no access to it, and "redacted" if Zooscope hides its data.
 import { html, nothing, render, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
@@ -155,7 +154,7 @@ export const MAX_INDENT_LEVEL = 24;
 export interface RowContext {
   now: number;
   selectedPath: string | null;
-  /** The ephemeral znodes of the client process that is selected in the diagram. */
+  /** The ephemeral znodes of the node that is selected in the diagram. */
   ownedPaths: ReadonlySet<string>;
   /** The overview's summary numbers the steps of an event. These are the step numbers to show on each znode. */
   stepsByPath: ReadonlyMap<string, readonly number[]>;

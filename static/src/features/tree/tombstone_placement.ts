@@ -1,4 +1,4 @@
-// A tombstone is the row of a deleted child, which stays in the tree for a while.
+// Decides where tombstones appear among a znode's children.
 import { sequenceNumber } from "../../format/sequential_names";
 import type { Children } from "../../live/protocol";
 import type { ChildOrder } from "../../live/topics";

@@ -111,7 +111,6 @@ export class TreeModel {
   readonly childQueries: ChildQueries;
   /** Holds a list of children for each expanded znode, and loads those lists in pages. */
   readonly cache: ChildPageCache;
-  /** The elections, locks and so on that Zooscope has recognized in the tree. The protocol calls them groups. */
   private applications: ViewState["groups"] | undefined;
 
   constructor(
