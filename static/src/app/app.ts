@@ -20,45 +20,11 @@ import { type Route, type Router, showRouteTime } from "./router";
 import { closeTopmost, focusSearch, openDialog, reportLoadError } from "./shell_commands";
 import { buildViewState, getZnodeTargets } from "./view_state";
 
-/** Closes the open group if it has been deleted, and notifies the user. */
-function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], getView: () => ViewState): void {
-  const { path, isDeleted } = navigation.group;
-  if (!isDeleted) return;
-  navigation.switchGroup(DEFAULT_GROUP);
-  // The overview now shows either the list of applications or the default group, which the UI calls the main group.
-  const hint = hasApplicationList(getView()) ? "" : "Showing the main group instead.";
-  toasts.add("done", `${path} no longer exists.`, hint);
-}
-
 /**
  * Some values, such as the zxid, change with every transaction. Such minor changes are rendered after this delay, so
  * that many of them share one render.
  */
 const MINOR_CHANGE_DELAY_MS = 1_000;
-
-/** Subscribes to the topics that every page needs. */
-function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigation, render: () => void): void {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const renderLater = (): void => {
-    timer ??= setTimeout(() => {
-      timer = undefined;
-      render();
-    }, MINOR_CHANGE_DELAY_MS);
-  };
-
-  // Only a change of the cluster's state is urgent. Other changes to the status are minor.
-  let previousState: string | undefined;
-  store.subscribe("status", (status) => {
-    if (status?.state === previousState) return renderLater();
-    previousState = status?.state;
-    if (status?.state === "live") toasts.dismissTransient();
-    render();
-  });
-  for (const topic of ["ensemble", "groups", "health", "workload"] as const) store.subscribe(topic, render);
-  store.subscribe("events", renderLater);
-  // The lab's summary changes constantly under load. Only the overview shows it.
-  store.subscribe("summary", () => (navigation.page === "overview" ? render() : renderLater()));
-}
 
 export interface AppOptions {
   services: Services;
@@ -336,4 +302,38 @@ export class App {
     this.labController?.shareRoute(this.route);
     this.options.onChange();
   };
+}
+
+/** Closes the open group if it has been deleted, and notifies the user. */
+function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], getView: () => ViewState): void {
+  const { path, isDeleted } = navigation.group;
+  if (!isDeleted) return;
+  navigation.switchGroup(DEFAULT_GROUP);
+  // The overview now shows either the list of applications or the default group, which the UI calls the main group.
+  const hint = hasApplicationList(getView()) ? "" : "Showing the main group instead.";
+  toasts.add("done", `${path} no longer exists.`, hint);
+}
+
+/** Subscribes to the topics that every page needs. */
+function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigation, render: () => void): void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const renderLater = (): void => {
+    timer ??= setTimeout(() => {
+      timer = undefined;
+      render();
+    }, MINOR_CHANGE_DELAY_MS);
+  };
+
+  // Only a change of the cluster's state is urgent. Other changes to the status are minor.
+  let previousState: string | undefined;
+  store.subscribe("status", (status) => {
+    if (status?.state === previousState) return renderLater();
+    previousState = status?.state;
+    if (status?.state === "live") toasts.dismissTransient();
+    render();
+  });
+  for (const topic of ["ensemble", "groups", "health", "workload"] as const) store.subscribe(topic, render);
+  store.subscribe("events", renderLater);
+  // The lab's summary changes constantly under load. Only the overview shows it.
+  store.subscribe("summary", () => (navigation.page === "overview" ? render() : renderLater()));
 }

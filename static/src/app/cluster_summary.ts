@@ -13,85 +13,6 @@ import { isConnected } from "../live/staleness";
 import type { ViewState } from "../live/view";
 import "./cluster_summary.css";
 
-/** Says who leads the group in the diagram, or why there is no leader. */
-function describeLeadership(view: ViewState): TemplateResult {
-  const { diagram } = view;
-  if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
-  if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
-  // An "orphaned" node is a candidate znode that no session owns.
-  const nodes = Object.values(diagram.nodes ?? {}).filter(({ state }) => state !== "dead" && state !== "orphaned");
-  if (!nodes.length) return html`No nodes are running.`;
-  const group = view.groups?.groups[diagram.group ?? ""];
-  // A group without a kind matches no known recipe. `reason` describes how the group was detected.
-  if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
-  const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
-  if (leader) {
-    const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
-    const otherCount = nodes.length - 1;
-    return describeLeader(view, leader, successor, otherCount);
-  }
-  const isLeaderlessKind = group?.kind === "registry" || group?.kind === "membership";
-  if (isLeaderlessKind)
-    return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
-    leader${describeMainGroupLeader(view)}.`;
-  return html`${pluralize(nodes.length, "node")}. There is no leader.`;
-}
-
-/** Returns a sentence such as "node-1 leads 4 other nodes; node-2 is next in line." */
-function describeLeader(
-  view: ViewState,
-  leader: Node,
-  successor: Node | undefined,
-  otherCount: number,
-): TemplateResult {
-  const nodeLink = ({ id, name }: Node) =>
-    html`<button class="name" @click=${() => view.dispatch({ type: "select", selection: { kind: "node", id } })}>
-      ${escapeInvisible(name)}
-    </button>`;
-  const others = otherCount === 0 ? "no other node" : pluralize(otherCount, "other node");
-  const leaderLink = nodeLink(leader);
-  const successorLink = successor && nodeLink(successor);
-  const isOutdated = !["LIVE", "READ-ONLY", "SERVERS ONLY"].includes(view.connection.state);
-  if (isOutdated) {
-    const succession = successorLink ? html`, and ${successorLink} was next in line` : nothing;
-    return html`At the last update, ${leaderLink} led ${others}${succession}.`;
-  }
-  const succession = successorLink ? html`; ${successorLink} is next in line` : nothing;
-  return html`${leaderLink} leads ${others}${succession}.`;
-}
-
-/**
- * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`followed`) is the one whose
- * events the timeline shows, even while the diagram shows another group.
- */
-function describeMainGroupLeader(view: ViewState): string {
-  const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
-  return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
-}
-
-/** Renders Zooscope's own load on the ensemble, and the result of comparing its copy of the tree with ZooKeeper. */
-function renderOverheadNote(overhead: Overhead): TemplateResult {
-  return html`<p class="pane-note">
-      Overhead: ${pluralize(overhead.watches ?? 0, "watch", "watches")},
-      ${pluralize(Math.round(overhead.requests ?? 0), "request")}/s
-    </p>
-    <p class="pane-note">Self-check: ${formatSelfCheck(overhead)}</p>`;
-}
-
-function formatSelfCheck({ checked = 0, mismatches = 0, last_mismatch_at: lastMismatchAt }: Overhead): string {
-  if (checked === 0) return "no samples yet";
-  const samples = `${pluralize(checked, "sample")} compared with ZooKeeper`;
-  if (mismatches === 0 || lastMismatchAt === undefined) return `${samples}, no mismatches`;
-  const mismatchText =
-    mismatches === 1
-      ? `1 mismatch, at ${formatTimeOfDay(lastMismatchAt)}`
-      : `${formatCount(mismatches)} mismatches, the last at ${formatTimeOfDay(lastMismatchAt)}`;
-  return (
-    `${samples}; ${mismatchText}. Zooscope has corrected the tree. This is a bug in Zooscope. ` +
-    `Please report it with the bridge’s log, which names the znode.`
-  );
-}
-
 const MAX_LISTED_GROUPS = 12;
 
 /** `diagram.layout` names the application in the diagram. The demo lab's election has this name, which is hidden. */
@@ -195,4 +116,83 @@ function openGroup(view: ViewState, path: string): void {
   view.dispatch({ type: "open-group", path });
   // An application opens on the overview page. Switching the diagram's group does not leave the current page.
   if (hasApplicationList(view)) view.dispatch({ type: "navigate", page: "overview" });
+}
+
+/** Says who leads the group in the diagram, or why there is no leader. */
+function describeLeadership(view: ViewState): TemplateResult {
+  const { diagram } = view;
+  if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
+  if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
+  // An "orphaned" node is a candidate znode that no session owns.
+  const nodes = Object.values(diagram.nodes ?? {}).filter(({ state }) => state !== "dead" && state !== "orphaned");
+  if (!nodes.length) return html`No nodes are running.`;
+  const group = view.groups?.groups[diagram.group ?? ""];
+  // A group without a kind matches no known recipe. `reason` describes how the group was detected.
+  if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
+  const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
+  if (leader) {
+    const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
+    const otherCount = nodes.length - 1;
+    return describeLeader(view, leader, successor, otherCount);
+  }
+  const isLeaderlessKind = group?.kind === "registry" || group?.kind === "membership";
+  if (isLeaderlessKind)
+    return html`${pluralize(nodes.length, "member")}. A ${group.kind === "registry" ? "registry" : "group"} has no
+    leader${describeMainGroupLeader(view)}.`;
+  return html`${pluralize(nodes.length, "node")}. There is no leader.`;
+}
+
+/** Returns a sentence such as "node-1 leads 4 other nodes; node-2 is next in line." */
+function describeLeader(
+  view: ViewState,
+  leader: Node,
+  successor: Node | undefined,
+  otherCount: number,
+): TemplateResult {
+  const nodeLink = ({ id, name }: Node) =>
+    html`<button class="name" @click=${() => view.dispatch({ type: "select", selection: { kind: "node", id } })}>
+      ${escapeInvisible(name)}
+    </button>`;
+  const others = otherCount === 0 ? "no other node" : pluralize(otherCount, "other node");
+  const leaderLink = nodeLink(leader);
+  const successorLink = successor && nodeLink(successor);
+  const isOutdated = !["LIVE", "READ-ONLY", "SERVERS ONLY"].includes(view.connection.state);
+  if (isOutdated) {
+    const succession = successorLink ? html`, and ${successorLink} was next in line` : nothing;
+    return html`At the last update, ${leaderLink} led ${others}${succession}.`;
+  }
+  const succession = successorLink ? html`; ${successorLink} is next in line` : nothing;
+  return html`${leaderLink} leads ${others}${succession}.`;
+}
+
+/**
+ * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`followed`) is the one whose
+ * events the timeline shows, even while the diagram shows another group.
+ */
+function describeMainGroupLeader(view: ViewState): string {
+  const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
+  return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
+}
+
+/** Renders Zooscope's own load on the ensemble, and the result of comparing its copy of the tree with ZooKeeper. */
+function renderOverheadNote(overhead: Overhead): TemplateResult {
+  return html`<p class="pane-note">
+      Overhead: ${pluralize(overhead.watches ?? 0, "watch", "watches")},
+      ${pluralize(Math.round(overhead.requests ?? 0), "request")}/s
+    </p>
+    <p class="pane-note">Self-check: ${formatSelfCheck(overhead)}</p>`;
+}
+
+function formatSelfCheck({ checked = 0, mismatches = 0, last_mismatch_at: lastMismatchAt }: Overhead): string {
+  if (checked === 0) return "no samples yet";
+  const samples = `${pluralize(checked, "sample")} compared with ZooKeeper`;
+  if (mismatches === 0 || lastMismatchAt === undefined) return `${samples}, no mismatches`;
+  const mismatchText =
+    mismatches === 1
+      ? `1 mismatch, at ${formatTimeOfDay(lastMismatchAt)}`
+      : `${formatCount(mismatches)} mismatches, the last at ${formatTimeOfDay(lastMismatchAt)}`;
+  return (
+    `${samples}; ${mismatchText}. Zooscope has corrected the tree. This is a bug in Zooscope. ` +
+    `Please report it with the bridge’s log, which names the znode.`
+  );
 }

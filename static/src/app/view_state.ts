@@ -15,22 +15,6 @@ import type { Navigation } from "./navigation";
 
 const CLUSTER_STATE_LABELS = { ...STATE_LABELS, critical: "CRITICAL" } as const;
 
-/** Lists all clusters with their states. The list is empty if there is only one cluster. */
-export function listClusters(hello: Hello | null, heartbeat: Heartbeat | null): ClusterSummary[] {
-  return (hello?.clusters ?? []).map(({ name, title, label }) => ({
-    name,
-    title,
-    label: label ?? "",
-    state: CLUSTER_STATE_LABELS[heartbeat?.states?.[name] ?? "connecting"],
-    isCurrent: name === hello?.name,
-  }));
-}
-
-/** Returns the znodes that an action applies to: those that are checked in the tree, or else the selected one. */
-export function getZnodeTargets({ store, znodeSelection }: Services, { selection }: Navigation): ActionTarget[] {
-  return currentTargets({ selection, store }, znodeSelection);
-}
-
 /** The parts of `App` that contribute to the view state. */
 interface AppState {
   connection: ConnectionMonitor;
@@ -144,4 +128,20 @@ function getEventSummary(store: TopicStore, displayedAt: number | null): Summary
 function getAvailableZnodeActions(services: Services, navigation: Navigation): ZnodeActionId[] {
   const paths = getZnodeTargets(services, navigation).map(({ path }) => path);
   return paths.length ? services.znodeActions.available(paths).map(({ id }) => id) : [];
+}
+
+/** Lists all clusters with their states. The list is empty if there is only one cluster. */
+export function listClusters(hello: Hello | null, heartbeat: Heartbeat | null): ClusterSummary[] {
+  return (hello?.clusters ?? []).map(({ name, title, label }) => ({
+    name,
+    title,
+    label: label ?? "",
+    state: CLUSTER_STATE_LABELS[heartbeat?.states?.[name] ?? "connecting"],
+    isCurrent: name === hello?.name,
+  }));
+}
+
+/** Returns the znodes that an action applies to: those that are checked in the tree, or else the selected one. */
+export function getZnodeTargets({ store, znodeSelection }: Services, { selection }: Navigation): ActionTarget[] {
+  return currentTargets({ selection, store }, znodeSelection);
 }

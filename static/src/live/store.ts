@@ -7,13 +7,6 @@ import type { TopicKey, TopicValue } from "./topics";
 /** Measurements that change constantly. */
 const GAUGE_FIELDS = new Set(["last_seen_at", "latency", "cpu", "memory", "free"]);
 
-/** Returns whether a JSON merge patch only sets gauges to new numbers, at any depth. */
-function changesOnlyGauges(patch: JsonObject): boolean {
-  return Object.entries(patch).every(([key, change]) =>
-    isObject(change) ? changesOnlyGauges(change) : typeof change === "number" && GAUGE_FIELDS.has(key),
-  );
-}
-
 type Listener = (value: unknown) => void;
 
 interface TopicEntry {
@@ -35,54 +28,6 @@ interface TopicEntry {
   listeners: Set<Listener>;
   /** Listeners that receive the latest value even while the store is frozen. */
   liveListeners: Set<Listener>;
-}
-
-function createEntry(): TopicEntry {
-  return {
-    latest: null,
-    pinned: undefined,
-    epoch: 0,
-    seq: 0,
-    awaitingSnapshot: true,
-    problem: null,
-    listeners: new Set(),
-    liveListeners: new Set(),
-  };
-}
-
-function displayedValue(entry: TopicEntry): JsonObject | null {
-  return entry.pinned ? entry.pinned.value : entry.latest;
-}
-
-function pinLatestValue(entry: TopicEntry): void {
-  entry.pinned = { value: entry.latest, problem: entry.problem };
-}
-
-/** Notifies the listeners that the server has sent a new value or an error. */
-function notifyOfLatestValue(entry: TopicEntry, store: { readonly frozen: boolean }): void {
-  callListeners(entry.liveListeners, entry.latest);
-  // Read `frozen` only now, because a live listener may have frozen or unfrozen the store.
-  if (!store.frozen) {
-    callListeners(entry.listeners, entry.latest);
-  } else if (!entry.pinned) {
-    // A frozen store normally ignores updates, but this topic has nothing to display yet. Keep its first value.
-    pinLatestValue(entry);
-    callListeners(entry.listeners, entry.latest);
-  }
-}
-
-/**
- * Passes `value` to each listener.
- *
- * `isJump` means that the page has jumped to another time. Each listener then receives null first, so that it does not
- * mistake the differences from the previous value for events.
- */
-function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | null, isJump = false): void {
-  // Iterate over a copy, because a listener may subscribe or unsubscribe.
-  for (const listener of Array.from(listeners)) {
-    if (isJump && value) listener(null);
-    listener(value);
-  }
 }
 
 /** Receives a topic's value, or null if it has none. */
@@ -322,5 +267,60 @@ export class TopicStore {
       // After a jump, even a topic that is still loading must be notified, to clear its value from the other time.
       if (isJump || hasLoaded) callListeners(entry.listeners, entry.latest, isJump);
     }
+  }
+}
+
+/** Returns whether a JSON merge patch only sets gauges to new numbers, at any depth. */
+function changesOnlyGauges(patch: JsonObject): boolean {
+  return Object.entries(patch).every(([key, change]) =>
+    isObject(change) ? changesOnlyGauges(change) : typeof change === "number" && GAUGE_FIELDS.has(key),
+  );
+}
+
+function createEntry(): TopicEntry {
+  return {
+    latest: null,
+    pinned: undefined,
+    epoch: 0,
+    seq: 0,
+    awaitingSnapshot: true,
+    problem: null,
+    listeners: new Set(),
+    liveListeners: new Set(),
+  };
+}
+
+function displayedValue(entry: TopicEntry): JsonObject | null {
+  return entry.pinned ? entry.pinned.value : entry.latest;
+}
+
+function pinLatestValue(entry: TopicEntry): void {
+  entry.pinned = { value: entry.latest, problem: entry.problem };
+}
+
+/** Notifies the listeners that the server has sent a new value or an error. */
+function notifyOfLatestValue(entry: TopicEntry, store: { readonly frozen: boolean }): void {
+  callListeners(entry.liveListeners, entry.latest);
+  // Read `frozen` only now, because a live listener may have frozen or unfrozen the store.
+  if (!store.frozen) {
+    callListeners(entry.listeners, entry.latest);
+  } else if (!entry.pinned) {
+    // A frozen store normally ignores updates, but this topic has nothing to display yet. Keep its first value.
+    pinLatestValue(entry);
+    callListeners(entry.listeners, entry.latest);
+  }
+}
+
+/**
+ * Passes `value` to each listener.
+ *
+ * `isJump` means that the page has jumped to another time. Each listener then receives null first, so that it does not
+ * mistake the differences from the previous value for events.
+ */
+function callListeners(listeners: ReadonlySet<Listener>, value: JsonObject | null, isJump = false): void {
+  // Iterate over a copy, because a listener may subscribe or unsubscribe.
+  for (const listener of Array.from(listeners)) {
+    if (isJump && value) listener(null);
+    listener(value);
   }
 }

@@ -21,48 +21,6 @@ import "./application_pane.css";
 /** A shorter prefix is not distinctive enough to identify an application's znodes. */
 const MIN_PREFIX_LENGTH = 3;
 
-/**
- * Explains how to make Zooscope recognize an unknown application. The user writes a declaration, which is a Python
- * object that describes the application's layout (the way it names and arranges its znodes).
- */
-function renderDeclarationHelp(group: Group): TemplateResult {
-  return html`<h3 class="pane-heading">Declare this application</h3>
-    <p class="pane-note">
-      Zooscope does not recognize this layout, so it cannot identify a leader. You can declare it in a few lines of
-      Python:
-    </p>
-    <pre class="declaration" tabindex="0" aria-label="Declaration template">${buildDeclaration(group)}</pre>
-    <p class="pane-note">
-      See <code>docs/guide/applications.md</code> for how to install a declaration and report member names and the
-      leader.
-    </p>`;
-}
-
-/** Returns Python code that matches the members by their common prefix or, failing that, by their parent's name. */
-export function buildDeclaration(group: Group): string {
-  const prefix = getCommonPrefix(group.members.map(({ path }) => nameOf(path)));
-  const parent = nameOf(group.path);
-  const isPrefixDistinctive = prefix.length >= MIN_PREFIX_LENGTH;
-  const canUseParentUnescaped = /^[\w-]+$/.test(parent);
-  const pattern = !isPrefixDistinctive && canUseParentUnescaped ? `${parent}/.+` : `${prefix}.+`;
-  return (
-    "from zkbridge.applications.declarations import Declaration\n\n" +
-    `MY_APPLICATION = Declaration("My application", "${pattern}", "membership")`
-  );
-}
-
-/**
- * Returns the prefix that all names share, without trailing digits, which could be part of a sequence number. The
- * prefix contains only characters that need no escaping in a regular expression.
- */
-function getCommonPrefix(names: readonly string[]): string {
-  let prefix = /^[\w-]*/.exec(names[0] ?? "")![0];
-  for (const name of names) {
-    while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
-  }
-  return prefix.replace(/\d+$/, "");
-}
-
 const CROWN = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
 
 /** A current member, or a former one that is expected back. */
@@ -72,39 +30,6 @@ interface MemberEntry {
   isLeader: boolean;
   /** Null if the member is missing. */
   member: Member | null;
-}
-
-/** Returns the current and missing members. The order is that of the group, or by name if any member is missing. */
-function getMemberEntries(group: Group): MemberEntry[] {
-  const { members, missing = [] } = group;
-  const entries = [
-    ...members.map((member) => ({ name: getMemberName(member), isLeader: member.path === group.leader, member })),
-    ...missing.map(({ name }) => ({ name, isLeader: false, member: null })),
-  ];
-  if (missing.length) entries.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
-  // `kind` is "" if Zooscope does not recognize the application. The avatars then have no labels.
-  const shortLabels = group.kind ? getShortLabels(entries.map(({ name }) => name)) : [];
-  return entries.map((entry, index) => ({ ...entry, shortLabel: shortLabels[index] ?? "" }));
-}
-
-/** Returns the leader first, then the missing members, then the others. */
-function sortByImportance(entries: readonly MemberEntry[]): MemberEntry[] {
-  return entries.toSorted((a, b) => Number(b.isLeader) - Number(a.isLeader) || Number(!b.member) - Number(!a.member));
-}
-
-function renderMemberAvatar(group: Group, entry: MemberEntry): TemplateResult {
-  const tooltip = `${escapeInvisible(entry.name)}${entry.member ? "" : " is missing"}`;
-  return html`<span class="member-avatar" data-variant=${getVariant(group, entry)} data-tooltip=${tooltip}>
-    ${entry.isLeader ? CROWN : nothing}${entry.shortLabel}
-  </span>`;
-}
-
-function getVariant(group: Group, { isLeader, member }: MemberEntry): string {
-  if (isLeader) return "leader";
-  if (!member) return "missing";
-  // A member without a session is a persistent znode.
-  if (!member.session) return "persistent";
-  return group.kind ? "member" : "unrecognized";
 }
 
 const MAX_LISTED_MEMBERS = 40;
@@ -232,4 +157,79 @@ function renderMissingMember(group: Group, entry: MemberEntry): TemplateResult {
     ${renderMemberAvatar(group, entry)}
     <span><b>${escapeInvisible(entry.name)}</b> <small class="is-critical">${status}</small></span>
   </div>`;
+}
+
+/**
+ * Explains how to make Zooscope recognize an unknown application. The user writes a declaration, which is a Python
+ * object that describes the application's layout (the way it names and arranges its znodes).
+ */
+function renderDeclarationHelp(group: Group): TemplateResult {
+  return html`<h3 class="pane-heading">Declare this application</h3>
+    <p class="pane-note">
+      Zooscope does not recognize this layout, so it cannot identify a leader. You can declare it in a few lines of
+      Python:
+    </p>
+    <pre class="declaration" tabindex="0" aria-label="Declaration template">${buildDeclaration(group)}</pre>
+    <p class="pane-note">
+      See <code>docs/guide/applications.md</code> for how to install a declaration and report member names and the
+      leader.
+    </p>`;
+}
+
+/** Returns Python code that matches the members by their common prefix or, failing that, by their parent's name. */
+export function buildDeclaration(group: Group): string {
+  const prefix = getCommonPrefix(group.members.map(({ path }) => nameOf(path)));
+  const parent = nameOf(group.path);
+  const isPrefixDistinctive = prefix.length >= MIN_PREFIX_LENGTH;
+  const canUseParentUnescaped = /^[\w-]+$/.test(parent);
+  const pattern = !isPrefixDistinctive && canUseParentUnescaped ? `${parent}/.+` : `${prefix}.+`;
+  return (
+    "from zkbridge.applications.declarations import Declaration\n\n" +
+    `MY_APPLICATION = Declaration("My application", "${pattern}", "membership")`
+  );
+}
+
+/**
+ * Returns the prefix that all names share, without trailing digits, which could be part of a sequence number. The
+ * prefix contains only characters that need no escaping in a regular expression.
+ */
+function getCommonPrefix(names: readonly string[]): string {
+  let prefix = /^[\w-]*/.exec(names[0] ?? "")![0];
+  for (const name of names) {
+    while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  }
+  return prefix.replace(/\d+$/, "");
+}
+
+/** Returns the current and missing members. The order is that of the group, or by name if any member is missing. */
+function getMemberEntries(group: Group): MemberEntry[] {
+  const { members, missing = [] } = group;
+  const entries = [
+    ...members.map((member) => ({ name: getMemberName(member), isLeader: member.path === group.leader, member })),
+    ...missing.map(({ name }) => ({ name, isLeader: false, member: null })),
+  ];
+  if (missing.length) entries.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  // `kind` is "" if Zooscope does not recognize the application. The avatars then have no labels.
+  const shortLabels = group.kind ? getShortLabels(entries.map(({ name }) => name)) : [];
+  return entries.map((entry, index) => ({ ...entry, shortLabel: shortLabels[index] ?? "" }));
+}
+
+/** Returns the leader first, then the missing members, then the others. */
+function sortByImportance(entries: readonly MemberEntry[]): MemberEntry[] {
+  return entries.toSorted((a, b) => Number(b.isLeader) - Number(a.isLeader) || Number(!b.member) - Number(!a.member));
+}
+
+function renderMemberAvatar(group: Group, entry: MemberEntry): TemplateResult {
+  const tooltip = `${escapeInvisible(entry.name)}${entry.member ? "" : " is missing"}`;
+  return html`<span class="member-avatar" data-variant=${getVariant(group, entry)} data-tooltip=${tooltip}>
+    ${entry.isLeader ? CROWN : nothing}${entry.shortLabel}
+  </span>`;
+}
+
+function getVariant(group: Group, { isLeader, member }: MemberEntry): string {
+  if (isLeader) return "leader";
+  if (!member) return "missing";
+  // A member without a session is a persistent znode.
+  if (!member.session) return "persistent";
+  return group.kind ? "member" : "unrecognized";
 }

@@ -25,193 +25,13 @@ import { FORMATTABLE_SYNTAXES } from "./syntax_tools";
 import { describeLayout } from "./text_layout";
 import "./editor.css";
 
-/** Renders the title, a summary of the value, and the toolbar. */
-function renderEditorHeader(editor: EditorController): TemplateResult {
-  const { path, codeEditor, metadata } = editor;
-  const isReviewing = editor.saveWorkflow.review !== null;
-  return html`<header class="edit-head">
-    <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
-    <p class="edit-summary">${summarize(editor)}</p>
-    ${codeEditor && metadata && !isReviewing ? renderToolbar(editor, codeEditor.syntax, metadata) : nothing}
-  </header>`;
-}
-
-/** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
-function summarize(editor: EditorController): string {
-  const { session, metadata } = editor;
-  const { base, conflict } = session;
-  if (!base || !metadata) return "";
-  if (conflict) return summarizeConflict(conflict, base);
-  return [`Version ${base.version}`, ...describeValue(editor, metadata)].join(" · ");
-}
-
-/**
- * Lists how the value will be saved, as in ["gzip", "UTF-8, CRLF line endings", "12 bytes decoded"]. `encodings` are
- * the layers, such as gzip, that were removed for editing.
- */
-function describeValue({ keepsEncodings, changes }: EditorController, { encodings, layout }: ValueMetadata): string[] {
-  const { byteLength } = changes;
-  // `describeLayout` appends the text's properties, such as its line endings, to the label. Binary data has no layout.
-  const describeContent = (label: string) => (layout ? describeLayout(layout, label) : "bytes");
-  const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
-  if (encodings.length === 0) return [describeContent("UTF-8"), ...describeSize()];
-
-  const encodingNames = describeEncodings(encodings);
-  if (!keepsEncodings) return [`${encodingNames} (removed on save)`, describeContent("UTF-8"), ...describeSize()];
-
-  // A charset other than UTF-8 counts as an encoding, so it is already named, and the label is just "text".
-  // `byteLength` assumes UTF-8, so omit the size.
-  const hasOtherCharset = encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
-  if (hasOtherCharset) return [encodingNames, describeContent("text")];
-
-  return [encodingNames, describeContent("UTF-8"), ...describeSize(" decoded")];
-}
-
-/** `base` is the version that the user edited, and `conflict` is the one that another client has written since. */
-function summarizeConflict(conflict: VersionedData, base: VersionedData): string {
-  if (!wasRecreated(conflict, base))
-    return `The znode is now at version ${conflict.version}. You edited version ${base.version}.`;
-  return (
-    `The znode was deleted and re-created. It is now at version ${conflict.version}, ` +
-    `and you edited version ${base.version} of the original.`
-  );
-}
-
-function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: ValueMetadata): TemplateResult {
-  const isBusy = editor.session.phase !== "editing";
-  const selectSyntax = (event: Event) => editor.toolbar.setSyntax((event.target as HTMLSelectElement).value as Syntax);
-  const syntaxOptions = SYNTAXES.map(
-    (option) => html`<option value=${option} ?selected=${option === syntax}>${SYNTAX_LABELS[option]}</option>`,
-  );
-  const formatButton = html`<button
-    type="button"
-    class="btn-quiet"
-    ?disabled=${isBusy || editor.toolbar.isFormatting}
-    @click=${() => void editor.toolbar.format()}
-  >
-    Format
-  </button>`;
-  const oneLineOption = renderCheckbox("Save on one line", {
-    isChecked: editor.savesOnOneLine,
-    isDisabled: isBusy,
-    onChange: (isChecked) => editor.toolbar.setSavesOnOneLine(isChecked),
-  });
-  const encodingOption = renderCheckbox(`Re-encode as ${describeEncodings(encodings)}`, {
-    isChecked: editor.keepsEncodings,
-    isDisabled: isBusy,
-    onChange: (isChecked) => editor.toolbar.setKeepsEncodings(isChecked),
-  });
-  return html`<div class="edit-tools">
-    <label class="edit-syntax">
-      <span>Syntax</span>
-      <select class="znode-select" .value=${live(syntax)} ?disabled=${isBusy} @change=${selectSyntax}>
-        ${syntaxOptions}
-      </select>
-    </label>
-    ${FORMATTABLE_SYNTAXES.includes(syntax) ? formatButton : nothing} ${syntax === "json" ? oneLineOption : nothing}
-    ${encodings.length ? encodingOption : nothing}
-  </div>`;
-}
-
 interface CheckboxOptions {
   isChecked: boolean;
   isDisabled: boolean;
   onChange: (isChecked: boolean) => void;
 }
 
-function renderCheckbox(label: string, { isChecked, isDisabled, onChange }: CheckboxOptions): TemplateResult {
-  const handleChange = (event: Event) => onChange((event.target as HTMLInputElement).checked);
-  return html`<label class="edit-option">
-    <input type="checkbox" .checked=${live(isChecked)} ?disabled=${isDisabled} @change=${handleChange} />
-    ${label}
-  </label>`;
-}
-
 const STORAGE_FULL_MESSAGE = "The draft could not be saved because browser storage is full.";
-
-/** Renders the notes above the text: the restored draft, concurrent changes and errors. */
-function renderEditorNotices(editor: EditorController): TemplateResult {
-  const { session, changes, metadata } = editor;
-  const { problem } = session;
-  return html`<div class="edit-notes">
-    ${renderRestoredDraft(editor)} ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
-    ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
-    ${problem ? renderNotice("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing}
-    ${renderUnknownSave(session)}
-    ${changes.isDraftStorageFull && changes.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
-    ${renderSizeLimit(editor)}
-  </div>`;
-}
-
-function renderRestoredDraft(editor: EditorController): TemplateResult | typeof nothing {
-  const { restoredDraft: draft, session } = editor;
-  if (!draft || session.phase === "opening" || session.conflict) return nothing;
-  return renderNotice(
-    "plain",
-    `Restored your draft from ${formatTimeOfDay(draft.editedAtMs)}, based on version ${draft.base.version}.`,
-    renderLink("Discard draft", () => editor.discardDraft()),
-  );
-}
-
-function renderDeleted(editor: EditorController): TemplateResult {
-  // `acl` is null if the old ACL cannot be restored. The znode would then be re-created with the open ACL.
-  const aclWarning = editor.session.acl ? "" : " If you re-create it, any client can modify it until you set its ACL.";
-  const copyText = async () => {
-    const wasCopied = await copyToClipboard(editor.text);
-    editor.footer.showMessage(wasCopied ? "Copied." : "The browser denied access to the clipboard.");
-  };
-  const canCreate = editor.services.permissions.paths.allows("znode.create", editor.path);
-  return renderNotice(
-    "problem",
-    html`<b>This znode was deleted.</b> Your edits are preserved.${aclWarning}`,
-    renderLink("Copy text", copyText),
-    canCreate ? renderLink("Re-create znode", () => editor.saveWorkflow.recreate()) : nothing,
-  );
-}
-
-function renderRemoteChange(session: EditSession): TemplateResult | typeof nothing {
-  if (!session.remoteChange) return nothing;
-  const { version, isRecreated, noticedAtMs } = session.remoteChange;
-  const headline = isRecreated ? `Deleted and re-created, now at version ${version}` : `Changed to version ${version}`;
-  return renderNotice(
-    "unknown",
-    html`<b>${headline}</b>, ${formatTimeAgo(Math.max(0, Date.now() - noticedAtMs))}.`,
-    renderLink(session.conflict ? "Show conflict" : "Show diff", () => session.loadConflict()),
-  );
-}
-
-function renderUnknownSave(session: EditSession): TemplateResult | typeof nothing {
-  if (!session.unknownSave) return nothing;
-  return renderNotice(
-    "unknown",
-    html`<b>The outcome of this save is unknown.</b> ${session.unknownSave}`,
-    renderLink("Show the current version", () => session.loadConflict()),
-  );
-}
-
-/** Warns if the value is too large to save. */
-function renderSizeLimit(editor: EditorController): TemplateResult | typeof nothing {
-  const { byteLength } = editor.changes;
-  const { metadata, keepsEncodings } = editor;
-  // Text that was decoded for editing, for example from gzip, has an unknown size until it is encoded again on save.
-  const willBeEncoded = keepsEncodings && Boolean(metadata?.encodings.length);
-  if (willBeEncoded) return nothing;
-  const isTooLarge = byteLength !== null && byteLength > MAX_DATA_BYTES;
-  if (!isTooLarge) return nothing;
-  const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. Use an import for larger values.`;
-  return renderNotice("problem", html`<b>The data is ${formatCount(byteLength)} bytes.</b> ${advice}`);
-}
-
-/** The tone selects the style: "plain" for information, "problem" for an error, and "unknown" for a warning. */
-function renderNotice(tone: "plain" | "problem" | "unknown", content: unknown, ...links: unknown[]): TemplateResult {
-  return html`<div class="note" data-tone=${tone} role=${tone === "plain" ? "note" : "status"}>
-    ${icon(tone === "plain" ? "i-info" : "i-warn")}<span>${content}</span>${links}
-  </div>`;
-}
-
-function renderLink(label: string, onClick: () => unknown): TemplateResult {
-  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
-}
 
 /**
  * The dialog for editing the data of a znode. Before saving, it shows a review: a diff between the current data and the
@@ -329,4 +149,184 @@ export class EditorDialog extends Dialog {
     this.editor.changes.saveDraft();
     event.preventDefault();
   };
+}
+
+/** Renders the title, a summary of the value, and the toolbar. */
+function renderEditorHeader(editor: EditorController): TemplateResult {
+  const { path, codeEditor, metadata } = editor;
+  const isReviewing = editor.saveWorkflow.review !== null;
+  return html`<header class="edit-head">
+    <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
+    <p class="edit-summary">${summarize(editor)}</p>
+    ${codeEditor && metadata && !isReviewing ? renderToolbar(editor, codeEditor.syntax, metadata) : nothing}
+  </header>`;
+}
+
+/** Returns a line such as "Version 3 · UTF-8 · 12 bytes". */
+function summarize(editor: EditorController): string {
+  const { session, metadata } = editor;
+  const { base, conflict } = session;
+  if (!base || !metadata) return "";
+  if (conflict) return summarizeConflict(conflict, base);
+  return [`Version ${base.version}`, ...describeValue(editor, metadata)].join(" · ");
+}
+
+/**
+ * Lists how the value will be saved, as in ["gzip", "UTF-8, CRLF line endings", "12 bytes decoded"]. `encodings` are
+ * the layers, such as gzip, that were removed for editing.
+ */
+function describeValue({ keepsEncodings, changes }: EditorController, { encodings, layout }: ValueMetadata): string[] {
+  const { byteLength } = changes;
+  // `describeLayout` appends the text's properties, such as its line endings, to the label. Binary data has no layout.
+  const describeContent = (label: string) => (layout ? describeLayout(layout, label) : "bytes");
+  const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
+  if (encodings.length === 0) return [describeContent("UTF-8"), ...describeSize()];
+
+  const encodingNames = describeEncodings(encodings);
+  if (!keepsEncodings) return [`${encodingNames} (removed on save)`, describeContent("UTF-8"), ...describeSize()];
+
+  // A charset other than UTF-8 counts as an encoding, so it is already named, and the label is just "text".
+  // `byteLength` assumes UTF-8, so omit the size.
+  const hasOtherCharset = encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
+  if (hasOtherCharset) return [encodingNames, describeContent("text")];
+
+  return [encodingNames, describeContent("UTF-8"), ...describeSize(" decoded")];
+}
+
+/** `base` is the version that the user edited, and `conflict` is the one that another client has written since. */
+function summarizeConflict(conflict: VersionedData, base: VersionedData): string {
+  if (!wasRecreated(conflict, base))
+    return `The znode is now at version ${conflict.version}. You edited version ${base.version}.`;
+  return (
+    `The znode was deleted and re-created. It is now at version ${conflict.version}, ` +
+    `and you edited version ${base.version} of the original.`
+  );
+}
+
+function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: ValueMetadata): TemplateResult {
+  const isBusy = editor.session.phase !== "editing";
+  const selectSyntax = (event: Event) => editor.toolbar.setSyntax((event.target as HTMLSelectElement).value as Syntax);
+  const syntaxOptions = SYNTAXES.map(
+    (option) => html`<option value=${option} ?selected=${option === syntax}>${SYNTAX_LABELS[option]}</option>`,
+  );
+  const formatButton = html`<button
+    type="button"
+    class="btn-quiet"
+    ?disabled=${isBusy || editor.toolbar.isFormatting}
+    @click=${() => void editor.toolbar.format()}
+  >
+    Format
+  </button>`;
+  const oneLineOption = renderCheckbox("Save on one line", {
+    isChecked: editor.savesOnOneLine,
+    isDisabled: isBusy,
+    onChange: (isChecked) => editor.toolbar.setSavesOnOneLine(isChecked),
+  });
+  const encodingOption = renderCheckbox(`Re-encode as ${describeEncodings(encodings)}`, {
+    isChecked: editor.keepsEncodings,
+    isDisabled: isBusy,
+    onChange: (isChecked) => editor.toolbar.setKeepsEncodings(isChecked),
+  });
+  return html`<div class="edit-tools">
+    <label class="edit-syntax">
+      <span>Syntax</span>
+      <select class="znode-select" .value=${live(syntax)} ?disabled=${isBusy} @change=${selectSyntax}>
+        ${syntaxOptions}
+      </select>
+    </label>
+    ${FORMATTABLE_SYNTAXES.includes(syntax) ? formatButton : nothing} ${syntax === "json" ? oneLineOption : nothing}
+    ${encodings.length ? encodingOption : nothing}
+  </div>`;
+}
+
+function renderCheckbox(label: string, { isChecked, isDisabled, onChange }: CheckboxOptions): TemplateResult {
+  const handleChange = (event: Event) => onChange((event.target as HTMLInputElement).checked);
+  return html`<label class="edit-option">
+    <input type="checkbox" .checked=${live(isChecked)} ?disabled=${isDisabled} @change=${handleChange} />
+    ${label}
+  </label>`;
+}
+
+/** Renders the notes above the text: the restored draft, concurrent changes and errors. */
+function renderEditorNotices(editor: EditorController): TemplateResult {
+  const { session, changes, metadata } = editor;
+  const { problem } = session;
+  return html`<div class="edit-notes">
+    ${renderRestoredDraft(editor)} ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
+    ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
+    ${problem ? renderNotice("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing}
+    ${renderUnknownSave(session)}
+    ${changes.isDraftStorageFull && changes.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
+    ${renderSizeLimit(editor)}
+  </div>`;
+}
+
+function renderRestoredDraft(editor: EditorController): TemplateResult | typeof nothing {
+  const { restoredDraft: draft, session } = editor;
+  if (!draft || session.phase === "opening" || session.conflict) return nothing;
+  return renderNotice(
+    "plain",
+    `Restored your draft from ${formatTimeOfDay(draft.editedAtMs)}, based on version ${draft.base.version}.`,
+    renderLink("Discard draft", () => editor.discardDraft()),
+  );
+}
+
+function renderDeleted(editor: EditorController): TemplateResult {
+  // `acl` is null if the old ACL cannot be restored. The znode would then be re-created with the open ACL.
+  const aclWarning = editor.session.acl ? "" : " If you re-create it, any client can modify it until you set its ACL.";
+  const copyText = async () => {
+    const wasCopied = await copyToClipboard(editor.text);
+    editor.footer.showMessage(wasCopied ? "Copied." : "The browser denied access to the clipboard.");
+  };
+  const canCreate = editor.services.permissions.paths.allows("znode.create", editor.path);
+  return renderNotice(
+    "problem",
+    html`<b>This znode was deleted.</b> Your edits are preserved.${aclWarning}`,
+    renderLink("Copy text", copyText),
+    canCreate ? renderLink("Re-create znode", () => editor.saveWorkflow.recreate()) : nothing,
+  );
+}
+
+function renderRemoteChange(session: EditSession): TemplateResult | typeof nothing {
+  if (!session.remoteChange) return nothing;
+  const { version, isRecreated, noticedAtMs } = session.remoteChange;
+  const headline = isRecreated ? `Deleted and re-created, now at version ${version}` : `Changed to version ${version}`;
+  return renderNotice(
+    "unknown",
+    html`<b>${headline}</b>, ${formatTimeAgo(Math.max(0, Date.now() - noticedAtMs))}.`,
+    renderLink(session.conflict ? "Show conflict" : "Show diff", () => session.loadConflict()),
+  );
+}
+
+function renderUnknownSave(session: EditSession): TemplateResult | typeof nothing {
+  if (!session.unknownSave) return nothing;
+  return renderNotice(
+    "unknown",
+    html`<b>The outcome of this save is unknown.</b> ${session.unknownSave}`,
+    renderLink("Show the current version", () => session.loadConflict()),
+  );
+}
+
+/** Warns if the value is too large to save. */
+function renderSizeLimit(editor: EditorController): TemplateResult | typeof nothing {
+  const { byteLength } = editor.changes;
+  const { metadata, keepsEncodings } = editor;
+  // Text that was decoded for editing, for example from gzip, has an unknown size until it is encoded again on save.
+  const willBeEncoded = keepsEncodings && Boolean(metadata?.encodings.length);
+  if (willBeEncoded) return nothing;
+  const isTooLarge = byteLength !== null && byteLength > MAX_DATA_BYTES;
+  if (!isTooLarge) return nothing;
+  const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. Use an import for larger values.`;
+  return renderNotice("problem", html`<b>The data is ${formatCount(byteLength)} bytes.</b> ${advice}`);
+}
+
+/** The tone selects the style: "plain" for information, "problem" for an error, and "unknown" for a warning. */
+function renderNotice(tone: "plain" | "problem" | "unknown", content: unknown, ...links: unknown[]): TemplateResult {
+  return html`<div class="note" data-tone=${tone} role=${tone === "plain" ? "note" : "status"}>
+    ${icon(tone === "plain" ? "i-info" : "i-warn")}<span>${content}</span>${links}
+  </div>`;
+}
+
+function renderLink(label: string, onClick: () => unknown): TemplateResult {
+  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
 }

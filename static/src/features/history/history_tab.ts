@@ -13,16 +13,6 @@ import { HistoryController } from "./history_controller";
 import { HistoryList, renderChangeAuthor, renderRestoreButton, UNKNOWN_AUTHOR } from "./history_list";
 import "./history.css";
 
-function formatHistoryRange({ from, to }: TimeRange, path: string): string {
-  return `${Math.floor(from)}-${Math.ceil(to)}:${path}`;
-}
-
-/** Returns null if the parameter is malformed or belongs to another znode. */
-function parseHistoryRange(param: string, path: string): TimeRange | null {
-  const [, from, to, rangePath] = /^(\d+)-(\d+):(.*)$/s.exec(param) ?? [];
-  return rangePath === path ? { from: Number(from), to: Number(to) } : null;
-}
-
 type HistoryScope = "znode" | "subtree";
 
 /** Lists the recorded changes of a znode or its subtree, with their time, author and diff. */
@@ -144,4 +134,14 @@ export class DeletionNotice extends AppComponent {
       ${deletion ? renderRestoreButton(this, deletion) : nothing}
     </div>`;
   }
+}
+
+function formatHistoryRange({ from, to }: TimeRange, path: string): string {
+  return `${Math.floor(from)}-${Math.ceil(to)}:${path}`;
+}
+
+/** Returns null if the parameter is malformed or belongs to another znode. */
+function parseHistoryRange(param: string, path: string): TimeRange | null {
+  const [, from, to, rangePath] = /^(\d+)-(\d+):(.*)$/s.exec(param) ?? [];
+  return rangePath === path ? { from: Number(from), to: Number(to) } : null;
 }

@@ -12,27 +12,6 @@ import { znodeTopic } from "../../live/topics";
 import type { Services } from "../../ui/services";
 import { findExportedZnode } from "./export_file";
 
-/** Returns the absolute path of a difference, or null if the znode exists only in an uploaded file. */
-export function resolveDifferencePath(job: Job, { path, status }: Difference): string | null {
-  const { to: destinationRoot, right: rightRoot } = job.parameters;
-  // A diff compares a left and a right side. The right side has no root if it is an uploaded file.
-  if (status === "only-right") return typeof rightRoot === "string" ? resolvePath(rightRoot, path) : null;
-  // A job without a destination works on the subtree at `job.path`.
-  if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
-  // A job with a destination reports the znodes there, except for those that a move has left at the source.
-  const wasLeftAtSource = isMove(job) && status === "skip";
-  return resolvePath(wasLeftAtSource ? job.path : destinationRoot, path);
-}
-
-export function resolvePath(root: string, relativePath: string): string {
-  return relativePath ? joinPath(root, relativePath) : root;
-}
-
-/** Only the report of a move has a count of moved znodes. */
-function isMove(job: Job): boolean {
-  return job.report?.counts["moved"] !== undefined;
-}
-
 export interface DiffSide {
   /** Where the value comes from. Only a "live" side can be written to. */
   source: "live" | "history" | "file";
@@ -59,6 +38,71 @@ interface ZnodeFields {
   stale_since?: number | null;
   acl?: readonly AclEntry[] | null;
   stat?: DiffSide["stat"] | null;
+}
+
+/** Two values of a znode, which are shown side by side. */
+export type Comparison =
+  // Both sides are live znodes.
+  | { kind: "two-subtrees"; left: DiffSide; right: DiffSide }
+  // The left side is the live znode, and the right side is from an uploaded file.
+  | { kind: "export-file" | "zip-upload"; left: DiffSide; right: DiffSide }
+  // Both sides are from the history, and the left side is the earlier one.
+  | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
+
+/**
+ * Loads both values of a znode for which a background job has reported a difference. The job's parameters and its
+ * uploaded file determine the kind of comparison.
+ */
+export async function loadComparison(services: Services, job: Job, difference: Difference): Promise<Comparison> {
+  const { api } = services;
+  const { parameters } = job;
+  const { left: leftRoot = job.path, right: rightRoot, directory: zipDirectory } = parameters;
+  const { path: relativePath, differs: differingProperties = [] } = difference;
+  const path = resolvePath(String(leftRoot), relativePath);
+  const file = services.jobs.uploads.get(job.id);
+  const loadingLive = loadLiveSide(api, path);
+
+  if (file && typeof zipDirectory === "string") {
+    const [left, right] = await Promise.all([loadingLive, loadZipSide(file, path, zipDirectory, relativePath)]);
+    return { kind: "zip-upload", left, right };
+  }
+  if (file) {
+    // If a property such as the ACL differs, the job must have found the znode in the file.
+    const mustExistInFile = differingProperties.length > 0;
+    const [left, right] = await Promise.all([loadingLive, loadFileSide(file, path, relativePath, mustExistInFile)]);
+    return { kind: "export-file", left, right };
+  }
+  if (typeof rightRoot === "string") {
+    const [left, right] = await Promise.all([loadingLive, loadLiveSide(api, resolvePath(rightRoot, relativePath))]);
+    return { kind: "two-subtrees", left, right };
+  }
+  const [live, earlier, later] = await Promise.all([
+    loadingLive,
+    loadHistorySide(api, path, Number(parameters["from"])),
+    loadHistorySide(api, path, Number(parameters["to"])),
+  ]);
+  return { kind: "two-times", left: earlier, right: later, isDeletedNow: !live.exists && !live.error };
+}
+
+/** Returns the absolute path of a difference, or null if the znode exists only in an uploaded file. */
+export function resolveDifferencePath(job: Job, { path, status }: Difference): string | null {
+  const { to: destinationRoot, right: rightRoot } = job.parameters;
+  // A diff compares a left and a right side. The right side has no root if it is an uploaded file.
+  if (status === "only-right") return typeof rightRoot === "string" ? resolvePath(rightRoot, path) : null;
+  // A job without a destination works on the subtree at `job.path`.
+  if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
+  // A job with a destination reports the znodes there, except for those that a move has left at the source.
+  const wasLeftAtSource = isMove(job) && status === "skip";
+  return resolvePath(wasLeftAtSource ? job.path : destinationRoot, path);
+}
+
+export function resolvePath(root: string, relativePath: string): string {
+  return relativePath ? joinPath(root, relativePath) : root;
+}
+
+/** Only the report of a move has a count of moved znodes. */
+function isMove(job: Job): boolean {
+  return job.report?.counts["moved"] !== undefined;
 }
 
 async function loadLiveSide(api: ApiClient, path: string): Promise<DiffSide> {
@@ -149,48 +193,4 @@ export function haveSameAcl(first: DiffSide, second: DiffSide, reported: Differe
   // A version from a file, or the last known one during an outage, may lack its ACL. That is not a difference.
   const mayLackAcl = [first, second].some((side) => side.source === "file" || side.isStale);
   return lookEqual || mayLackAcl;
-}
-
-/** Two values of a znode, which are shown side by side. */
-export type Comparison =
-  // Both sides are live znodes.
-  | { kind: "two-subtrees"; left: DiffSide; right: DiffSide }
-  // The left side is the live znode, and the right side is from an uploaded file.
-  | { kind: "export-file" | "zip-upload"; left: DiffSide; right: DiffSide }
-  // Both sides are from the history, and the left side is the earlier one.
-  | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
-
-/**
- * Loads both values of a znode for which a background job has reported a difference. The job's parameters and its
- * uploaded file determine the kind of comparison.
- */
-export async function loadComparison(services: Services, job: Job, difference: Difference): Promise<Comparison> {
-  const { api } = services;
-  const { parameters } = job;
-  const { left: leftRoot = job.path, right: rightRoot, directory: zipDirectory } = parameters;
-  const { path: relativePath, differs: differingProperties = [] } = difference;
-  const path = resolvePath(String(leftRoot), relativePath);
-  const file = services.jobs.uploads.get(job.id);
-  const loadingLive = loadLiveSide(api, path);
-
-  if (file && typeof zipDirectory === "string") {
-    const [left, right] = await Promise.all([loadingLive, loadZipSide(file, path, zipDirectory, relativePath)]);
-    return { kind: "zip-upload", left, right };
-  }
-  if (file) {
-    // If a property such as the ACL differs, the job must have found the znode in the file.
-    const mustExistInFile = differingProperties.length > 0;
-    const [left, right] = await Promise.all([loadingLive, loadFileSide(file, path, relativePath, mustExistInFile)]);
-    return { kind: "export-file", left, right };
-  }
-  if (typeof rightRoot === "string") {
-    const [left, right] = await Promise.all([loadingLive, loadLiveSide(api, resolvePath(rightRoot, relativePath))]);
-    return { kind: "two-subtrees", left, right };
-  }
-  const [live, earlier, later] = await Promise.all([
-    loadingLive,
-    loadHistorySide(api, path, Number(parameters["from"])),
-    loadHistorySide(api, path, Number(parameters["to"])),
-  ]);
-  return { kind: "two-times", left: earlier, right: later, isDeletedNow: !live.exists && !live.error };
 }

@@ -39,40 +39,6 @@ const MASKED_ACL_PROBLEM: ErrorInfo = {
   hint: "Copy the subtree instead to preserve them.",
 };
 
-/** Gives one side of a diff the data and the ACL of the other. Stops at the first problem, and returns it. */
-async function overwriteZnode(options: OverwriteOptions): Promise<ErrorInfo | null> {
-  const dataProblem = await writeData(options);
-  return dataProblem ?? writeAcl(options);
-}
-
-async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
-  const { path, data: oldData, stat } = to;
-  if (bytesEqual(from.data, oldData)) return null;
-  // The version and the mzxid make the write fail if the znode has changed since it was loaded.
-  const { problem } = await services.api.request("PUT", "/api/znodes", {
-    query: { path },
-    body: { data: { encoding: "base64", value: toBase64(from.data) }, version: stat.version, mzxid: stat.mzxid },
-  });
-  if (problem) return problem;
-  const openEditorWith = services.editor.open;
-  const undo = openEditorWith ? () => openEditorWith(path, oldData) : undefined;
-  onWrite({ message: `Saved ${truncateName(path)}.`, undo });
-  return null;
-}
-
-async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
-  const { path, stat } = to;
-  if (haveSameAcl(from, to, difference)) return null;
-  if (from.acl.some(isMaskedDigest)) return MASKED_ACL_PROBLEM;
-  if (!services.permissions.paths.allows("znode.acl", path))
-    return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
-  const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
-  const body = { acl, aversion: stat.aversion };
-  const { problem } = await services.api.request("PUT", "/api/acl", { query: { path }, body });
-  if (!problem) onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
-  return problem;
-}
-
 type OptionalButton = TemplateResult | typeof nothing;
 
 // These classes give a caption the color of its side. They are shared with the diff in the znode editor.
@@ -212,4 +178,38 @@ export class ValueDiff extends AppComponent {
     const areReadable = [left, right].every((side) => side.exists && !side.error);
     return areReadable && bytesEqual(left.data, right.data) && haveSameAcl(left, right, this.difference);
   }
+}
+
+/** Gives one side of a diff the data and the ACL of the other. Stops at the first problem, and returns it. */
+async function overwriteZnode(options: OverwriteOptions): Promise<ErrorInfo | null> {
+  const dataProblem = await writeData(options);
+  return dataProblem ?? writeAcl(options);
+}
+
+async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
+  const { path, data: oldData, stat } = to;
+  if (bytesEqual(from.data, oldData)) return null;
+  // The version and the mzxid make the write fail if the znode has changed since it was loaded.
+  const { problem } = await services.api.request("PUT", "/api/znodes", {
+    query: { path },
+    body: { data: { encoding: "base64", value: toBase64(from.data) }, version: stat.version, mzxid: stat.mzxid },
+  });
+  if (problem) return problem;
+  const openEditorWith = services.editor.open;
+  const undo = openEditorWith ? () => openEditorWith(path, oldData) : undefined;
+  onWrite({ message: `Saved ${truncateName(path)}.`, undo });
+  return null;
+}
+
+async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
+  const { path, stat } = to;
+  if (haveSameAcl(from, to, difference)) return null;
+  if (from.acl.some(isMaskedDigest)) return MASKED_ACL_PROBLEM;
+  if (!services.permissions.paths.allows("znode.acl", path))
+    return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
+  const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
+  const body = { acl, aversion: stat.aversion };
+  const { problem } = await services.api.request("PUT", "/api/acl", { query: { path }, body });
+  if (!problem) onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
+  return problem;
 }

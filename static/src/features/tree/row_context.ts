@@ -18,35 +18,6 @@ export interface ViewHighlights {
   summaryZnodes: { path: string; at: number; step: number | null }[];
 }
 
-function getViewHighlights(view: ViewState, isSummaryVisible: boolean): ViewHighlights {
-  const { selection, summary, diagram } = view;
-  // Unless the user has chosen a chain of events, the summary shows the latest one.
-  const eventChainId = view.eventChainId ?? summary?.order.at(-1);
-  // The protocol calls the steps `marks`, and their numbers `n`.
-  const steps = summary?.entries[eventChainId ?? ""]?.marks ?? [];
-  return {
-    selectedPath: selection?.kind === "znode" ? selection.path : null,
-    ownedPaths: (selection?.kind === "node" && diagram?.nodes[selection.id]?.ephemerals) || [],
-    summaryZnodes: steps.flatMap(({ path, at, n: step }) =>
-      path && path !== ROOT ? [{ path, at, step: isSummaryVisible ? step : null }] : [],
-    ),
-  };
-}
-
-/** Returns the children of `parent` that the summary mentions, as a map from the child's name to the step's time. */
-export function getSummaryChildren({ summaryZnodes }: ViewHighlights, parent: string): Map<string, number> {
-  return new Map(
-    summaryZnodes.filter(({ path }) => parentOf(path) === parent).map(({ path, at }) => [nameOf(path), at]),
-  );
-}
-
-function getStepsByPath({ summaryZnodes }: ViewHighlights): Map<string, number[]> {
-  const stepsByPath = new Map<string, number[]>();
-  for (const { path, step } of summaryZnodes)
-    if (step !== null) stepsByPath.set(path, [...(stepsByPath.get(path) ?? []), step]);
-  return stepsByPath;
-}
-
 /** Collects what the rows of the znode tree need besides their own data, such as the selection and the time. */
 export class RowContextBuilder {
   /** The znodes that are selected, that the selected client owns, or that the overview's event summary mentions. */
@@ -103,4 +74,33 @@ export class RowContextBuilder {
     const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
     return (view?.now ?? 0) + viewAgeMs;
   }
+}
+
+function getViewHighlights(view: ViewState, isSummaryVisible: boolean): ViewHighlights {
+  const { selection, summary, diagram } = view;
+  // Unless the user has chosen a chain of events, the summary shows the latest one.
+  const eventChainId = view.eventChainId ?? summary?.order.at(-1);
+  // The protocol calls the steps `marks`, and their numbers `n`.
+  const steps = summary?.entries[eventChainId ?? ""]?.marks ?? [];
+  return {
+    selectedPath: selection?.kind === "znode" ? selection.path : null,
+    ownedPaths: (selection?.kind === "node" && diagram?.nodes[selection.id]?.ephemerals) || [],
+    summaryZnodes: steps.flatMap(({ path, at, n: step }) =>
+      path && path !== ROOT ? [{ path, at, step: isSummaryVisible ? step : null }] : [],
+    ),
+  };
+}
+
+/** Returns the children of `parent` that the summary mentions, as a map from the child's name to the step's time. */
+export function getSummaryChildren({ summaryZnodes }: ViewHighlights, parent: string): Map<string, number> {
+  return new Map(
+    summaryZnodes.filter(({ path }) => parentOf(path) === parent).map(({ path, at }) => [nameOf(path), at]),
+  );
+}
+
+function getStepsByPath({ summaryZnodes }: ViewHighlights): Map<string, number[]> {
+  const stepsByPath = new Map<string, number[]>();
+  for (const { path, step } of summaryZnodes)
+    if (step !== null) stepsByPath.set(path, [...(stepsByPath.get(path) ?? []), step]);
+  return stepsByPath;
 }

@@ -13,90 +13,11 @@ import type { VirtualTree } from "./virtual_tree";
 /** A line of the flattened tree that shows a znode whose details (`row`) have been loaded. */
 type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: Row };
 
-function isLoaded(line: TreeLine | undefined): line is LoadedLine {
-  return line?.kind === "znode" && line.row !== null;
-}
-
-function toSelectedZnode({ path, row }: LoadedLine): SelectedZnode {
-  return { path, version: row.version ?? 0, czxid: row.czxid ?? "", children: row.children ?? 0 };
-}
-
 /** A range selection, such as a Shift-click, examines at most this many lines after its first line. */
 const MAX_RANGE_LINES = 2_000;
 
-/**
- * Adds a range of the tree's znodes to the selection, and notifies the user if some of them could not be added.
- *
- * The range runs from the selection's anchor, which an earlier click has set, to the line number `endLine`. If there is
- * no anchor yet, the line that had the keyboard focus (`previousLine`) becomes the anchor.
- */
-function selectRange(
-  host: AppComponent,
-  selection: ZnodeSelection,
-  previousLine: TreeLine | undefined,
-  endLine: number,
-): void {
-  const { layout } = host.services.tree;
-  const fallbackAnchorPath = isLoaded(previousLine) ? previousLine.path : null;
-  const anchorPath = selection.rangeStart(fallbackAnchorPath);
-  if (anchorPath !== null) selection.setAnchor(anchorPath);
-  // Without an anchor, or if the anchor has no line in the tree, the range is only `endLine`.
-  const anchorLine = anchorPath === null ? undefined : layout.find(anchorPath);
-  const startLine = anchorLine ?? endLine;
-
-  const { znodes, skippedCount } = collectZnodes(layout, startLine, endLine);
-  // The selection has a maximum size. `extend` adds as many znodes as fit, and returns whether all of them did.
-  const isWithinLimit = selection.extend(znodes);
-  if (isWithinLimit && skippedCount === 0) return;
-  const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
-  const reason = isWithinLimit
-    ? `${skipped} not loaded yet. Scroll through the range first.`
-    : "This is the selection limit.";
-  host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
-}
-
-/**
- * Returns the loaded znodes between two lines, including both. `skippedCount` counts the znodes that are not loaded and
- * the lines beyond `MAX_RANGE_LINES`.
- */
-function collectZnodes(layout: TreeLayout, startLine: number, endLine: number) {
-  const first = Math.min(startLine, endLine);
-  const last = Math.max(startLine, endLine);
-  const lastExamined = Math.min(last, first + MAX_RANGE_LINES);
-  const znodes: SelectedZnode[] = [];
-  let skippedCount = last - lastExamined;
-  for (let lineNumber = first; lineNumber <= lastExamined; lineNumber += 1) {
-    const line = layout.at(lineNumber);
-    if (isLoaded(line)) znodes.push(toSelectedZnode(line));
-    else if (line?.kind === "znode") skippedCount += 1;
-  }
-  return { znodes, skippedCount };
-}
-
 const LONG_PRESS_MS = 500;
 const LONG_PRESS_TOLERANCE_PX = 10;
-
-/**
- * Calls `onLongPress` if the pointer stays down and in place after the `pointerdown` event `start`. Abort the returned
- * controller to stop waiting.
- */
-function detectLongPress(start: PointerEvent, onLongPress: () => void): AbortController {
-  const controller = new AbortController();
-  const { signal } = controller;
-  const stop = (): void => controller.abort();
-  const timer = setTimeout(() => {
-    stop();
-    onLongPress();
-  }, LONG_PRESS_MS);
-  const handleMove = ({ clientX, clientY }: PointerEvent): void => {
-    if (Math.hypot(clientX - start.clientX, clientY - start.clientY) > LONG_PRESS_TOLERANCE_PX) stop();
-  };
-  signal.addEventListener("abort", () => clearTimeout(timer));
-  addEventListener("pointermove", handleMove, { signal });
-  addEventListener("pointerup", stop, { signal });
-  addEventListener("pointercancel", stop, { signal });
-  return controller;
-}
 
 const KEYBOARD_MENU_INDENT_PX = 40;
 const TYPE_AHEAD_TIMEOUT_MS = 800;
@@ -286,4 +207,83 @@ export class TreeInput {
 /** Returns the number of the line that an event occurred on, or -1 if it was not on a tree item. */
 function getLineNumber(event: Event): number {
   return Number((event.target as Element).closest<HTMLElement>("[data-line]")?.dataset["line"] ?? -1);
+}
+
+function isLoaded(line: TreeLine | undefined): line is LoadedLine {
+  return line?.kind === "znode" && line.row !== null;
+}
+
+function toSelectedZnode({ path, row }: LoadedLine): SelectedZnode {
+  return { path, version: row.version ?? 0, czxid: row.czxid ?? "", children: row.children ?? 0 };
+}
+
+/**
+ * Adds a range of the tree's znodes to the selection, and notifies the user if some of them could not be added.
+ *
+ * The range runs from the selection's anchor, which an earlier click has set, to the line number `endLine`. If there is
+ * no anchor yet, the line that had the keyboard focus (`previousLine`) becomes the anchor.
+ */
+function selectRange(
+  host: AppComponent,
+  selection: ZnodeSelection,
+  previousLine: TreeLine | undefined,
+  endLine: number,
+): void {
+  const { layout } = host.services.tree;
+  const fallbackAnchorPath = isLoaded(previousLine) ? previousLine.path : null;
+  const anchorPath = selection.rangeStart(fallbackAnchorPath);
+  if (anchorPath !== null) selection.setAnchor(anchorPath);
+  // Without an anchor, or if the anchor has no line in the tree, the range is only `endLine`.
+  const anchorLine = anchorPath === null ? undefined : layout.find(anchorPath);
+  const startLine = anchorLine ?? endLine;
+
+  const { znodes, skippedCount } = collectZnodes(layout, startLine, endLine);
+  // The selection has a maximum size. `extend` adds as many znodes as fit, and returns whether all of them did.
+  const isWithinLimit = selection.extend(znodes);
+  if (isWithinLimit && skippedCount === 0) return;
+  const skipped = pluralize(skippedCount, "row in the range is", "rows in the range are");
+  const reason = isWithinLimit
+    ? `${skipped} not loaded yet. Scroll through the range first.`
+    : "This is the selection limit.";
+  host.services.toasts.add("note", `${pluralize(selection.size, "znode")} selected.`, reason);
+}
+
+/**
+ * Returns the loaded znodes between two lines, including both. `skippedCount` counts the znodes that are not loaded and
+ * the lines beyond `MAX_RANGE_LINES`.
+ */
+function collectZnodes(layout: TreeLayout, startLine: number, endLine: number) {
+  const first = Math.min(startLine, endLine);
+  const last = Math.max(startLine, endLine);
+  const lastExamined = Math.min(last, first + MAX_RANGE_LINES);
+  const znodes: SelectedZnode[] = [];
+  let skippedCount = last - lastExamined;
+  for (let lineNumber = first; lineNumber <= lastExamined; lineNumber += 1) {
+    const line = layout.at(lineNumber);
+    if (isLoaded(line)) znodes.push(toSelectedZnode(line));
+    else if (line?.kind === "znode") skippedCount += 1;
+  }
+  return { znodes, skippedCount };
+}
+
+/**
+ * Calls `onLongPress` if the pointer stays down and in place after the `pointerdown` event `start`. Abort the returned
+ * controller to stop waiting.
+ */
+function detectLongPress(start: PointerEvent, onLongPress: () => void): AbortController {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const stop = (): void => controller.abort();
+  const timer = setTimeout(() => {
+    stop();
+    onLongPress();
+  }, LONG_PRESS_MS);
+  const handleMove = ({ clientX, clientY }: PointerEvent): void => {
+    if (Math.hypot(clientX - start.clientX, clientY - start.clientY) > LONG_PRESS_TOLERANCE_PX) stop();
+  };
+  signal.addEventListener("abort", () => clearTimeout(timer));
+  addEventListener("pointermove", handleMove, { signal });
+  addEventListener("pointerup", stop, { signal });
+  addEventListener("pointercancel", stop, { signal });
+  return controller;
 }

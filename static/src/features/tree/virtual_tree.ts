@@ -35,39 +35,6 @@ interface ChildToolbarOptions extends ChildQuery {
   onFilterInput: (filter: string) => void;
 }
 
-/** Renders the sort menu and the name filter below a parent with many children. */
-function childToolbar(options: ChildToolbarOptions): TemplateResult {
-  const { order, filter, depth, topPx, onOrderChange, onFilterInput } = options;
-  const parent = escapeInvisible(options.parent);
-  const indentLevel = String(Math.min(depth - 1, MAX_INDENT_LEVEL));
-  const orderOptions = Object.entries(ORDER_LABELS).map(
-    ([value, label]) => html`<option value=${value} ?selected=${value === order}>${label}</option>`,
-  );
-  return html`<div
-    class="tree-tools"
-    role="group"
-    aria-label="Sort and filter ${parent}"
-    style=${styles({ transform: `translateY(${topPx}px)`, "--level": indentLevel })}
-  >
-    <select
-      aria-label="Sort the children of ${parent}"
-      .value=${live(order)}
-      @change=${(event: Event) => onOrderChange((event.target as HTMLSelectElement).value as ChildOrder)}
-    >
-      ${orderOptions}
-    </select>
-    <input
-      type="search"
-      placeholder="Filter by name"
-      aria-label="Filter the children of ${parent} by name"
-      spellcheck="false"
-      autocomplete="off"
-      .value=${filter}
-      @input=${(event: Event) => onFilterInput((event.target as HTMLInputElement).value.slice(0, MAX_FILTER_LENGTH))}
-    />
-  </div>`;
-}
-
 declare module "../../ui/services" {
   interface Services {
     readonly tree: VirtualTree;
@@ -299,4 +266,37 @@ export class VirtualTree implements RenderableTree {
     if (wasActiveVisible) this.moveActiveLine(this.activeLine);
     else this.renderer.render();
   };
+}
+
+/** Renders the sort menu and the name filter below a parent with many children. */
+function childToolbar(options: ChildToolbarOptions): TemplateResult {
+  const { order, filter, depth, topPx, onOrderChange, onFilterInput } = options;
+  const parent = escapeInvisible(options.parent);
+  const indentLevel = String(Math.min(depth - 1, MAX_INDENT_LEVEL));
+  const orderOptions = Object.entries(ORDER_LABELS).map(
+    ([value, label]) => html`<option value=${value} ?selected=${value === order}>${label}</option>`,
+  );
+  return html`<div
+    class="tree-tools"
+    role="group"
+    aria-label="Sort and filter ${parent}"
+    style=${styles({ transform: `translateY(${topPx}px)`, "--level": indentLevel })}
+  >
+    <select
+      aria-label="Sort the children of ${parent}"
+      .value=${live(order)}
+      @change=${(event: Event) => onOrderChange((event.target as HTMLSelectElement).value as ChildOrder)}
+    >
+      ${orderOptions}
+    </select>
+    <input
+      type="search"
+      placeholder="Filter by name"
+      aria-label="Filter the children of ${parent} by name"
+      spellcheck="false"
+      autocomplete="off"
+      .value=${filter}
+      @input=${(event: Event) => onFilterInput((event.target as HTMLInputElement).value.slice(0, MAX_FILTER_LENGTH))}
+    />
+  </div>`;
 }

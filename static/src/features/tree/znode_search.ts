@@ -31,25 +31,6 @@ interface FullDataSearch {
   problem: ErrorInfo | null;
 }
 
-/** Searches the complete values. It keeps only the hits in data, because the regular search finds those in names. */
-async function fetchFullDataSearch(
-  api: ApiClient,
-  text: string,
-  mode: SearchMode,
-  limit: number,
-): Promise<FullDataSearch> {
-  const query = { q: text, mode, limit, full_data: true };
-  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS });
-  if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, problem };
-  return {
-    isLoading: false,
-    hits: value.hits.filter((hit) => hit.matched_in === "data"),
-    partialCount: value.partial_count,
-    isStale: typeof value.stale_since === "number",
-    problem,
-  };
-}
-
 declare module "../../ui/services" {
   interface Services {
     readonly znodeSearch: ZnodeSearch;
@@ -348,4 +329,23 @@ export class DeletedZnodeSearch {
       </button>
     </li>`;
   }
+}
+
+/** Searches the complete values. It keeps only the hits in data, because the regular search finds those in names. */
+async function fetchFullDataSearch(
+  api: ApiClient,
+  text: string,
+  mode: SearchMode,
+  limit: number,
+): Promise<FullDataSearch> {
+  const query = { q: text, mode, limit, full_data: true };
+  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS });
+  if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, problem };
+  return {
+    isLoading: false,
+    hits: value.hits.filter((hit) => hit.matched_in === "data"),
+    partialCount: value.partial_count,
+    isStale: typeof value.stale_since === "number",
+    problem,
+  };
 }

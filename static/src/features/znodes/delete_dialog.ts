@@ -23,20 +23,6 @@ interface ZnodeRevision {
   mzxid: string;
 }
 
-/** Returns null if the znode has not loaded or does not exist. */
-function getRevision(znode: Znode | null): ZnodeRevision | null {
-  if (!znode?.exists) return null;
-  const { version = 0, czxid = "", mzxid = "" } = znode.stat ?? {};
-  return { version, czxid, mzxid };
-}
-
-/** Returns what happened to a znode between two revisions. If either is missing, no change is reported. */
-function compareRevisions(before: ZnodeRevision | null, after: ZnodeRevision | null): "same" | "changed" | "recreated" {
-  if (!before || !after) return "same";
-  if (before.czxid !== after.czxid) return "recreated";
-  return before.mzxid === after.mzxid && before.version === after.version ? "same" : "changed";
-}
-
 /** Starts a job that deletes a subtree, after counting its znodes and having the user type its path. */
 @customElement("zs-recursive-delete-dialog")
 export class RecursiveDeleteDialog extends Dialog {
@@ -261,4 +247,18 @@ export class DeleteDialog extends Dialog {
 function renderWarning(content: TemplateResult | string): TemplateResult {
   // "unknown" is the tone for warnings as well as for uncertain outcomes.
   return note("unknown", content);
+}
+
+/** Returns null if the znode has not loaded or does not exist. */
+function getRevision(znode: Znode | null): ZnodeRevision | null {
+  if (!znode?.exists) return null;
+  const { version = 0, czxid = "", mzxid = "" } = znode.stat ?? {};
+  return { version, czxid, mzxid };
+}
+
+/** Returns what happened to a znode between two revisions. If either is missing, no change is reported. */
+function compareRevisions(before: ZnodeRevision | null, after: ZnodeRevision | null): "same" | "changed" | "recreated" {
+  if (!before || !after) return "same";
+  if (before.czxid !== after.czxid) return "recreated";
+  return before.mzxid === after.mzxid && before.version === after.version ? "same" : "changed";
 }

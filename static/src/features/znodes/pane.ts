@@ -25,34 +25,6 @@ import { toActionTarget } from "./selection";
 import "./watches";
 import "./pane.css";
 
-/** Names the owner of an ephemeral znode, with links to its client in the diagram and to its session. */
-function renderOwnerLine(
-  view: ViewState,
-  znode: Znode,
-  isDeleted: boolean,
-  showSession: (sessionId: string) => void,
-): TemplateResult | typeof nothing {
-  // Only an ephemeral znode has a session ID as its owner. For other kinds, the field is 0, a container flag or a TTL.
-  const sessionId = (znode.kind === "ephemeral" && znode.stat?.owner) || "";
-  const name = znode.owner_name;
-  const prefix = isDeleted ? "Was owned by" : "Owned by";
-  const handleClick = (): void => showSession(sessionId);
-  const sessionLink = html`<button type="button" class="link" @click=${handleClick}>session ${sessionId}</button>`;
-  if (!name) return sessionId ? html`<p class="znode-owner">${prefix} ${sessionLink}</p>` : nothing;
-
-  const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
-  const leader = znode.is_leader && !isDeleted ? html`${crown}the leader` : nothing;
-  const session = sessionId ? html`<span>in ${sessionLink}</span>` : nothing;
-  return html`<p class="znode-owner">${prefix} ${renderOwnerName(view, name)}${leader}${session}</p>`;
-}
-
-function renderOwnerName(view: ViewState, name: string): TemplateResult {
-  const node = Object.values(view.diagram?.nodes ?? {}).find((candidate) => candidate.name === name);
-  if (!node) return html`<b>${escapeInvisible(name)}</b>`;
-  const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id: node.id } });
-  return html`<button type="button" class="link" @click=${select}>${escapeInvisible(name)}</button>`;
-}
-
 /**
  * These fields are hidden for a deleted znode. Its children had to be deleted first, so the fields' last values
  * describe that cleanup and not the znode's normal state.
@@ -61,29 +33,6 @@ const CHILD_FIELDS: ReadonlySet<string> = new Set(["numChildren", "cversion", "p
 
 /** Later times are treated as invalid. */
 const MAX_TIMESTAMP_MS = Date.UTC(9999, 0);
-
-/** Lists the fields of a znode's Stat with their explanations. */
-function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
-  const fields = (znode.stat_fields ?? []).filter(({ field }) => !(isDeleted && CHILD_FIELDS.has(field)));
-  const rows = fields.map(
-    ({ field, value, description }) =>
-      html`<div>
-        <dt>${field}</dt>
-        <dd>${renderEscaped(formatTimeField(znode, field) ?? value)}</dd>
-        ${description ? html`<dd class="znode-stat-description">${renderEscaped(description)}</dd>` : nothing}
-      </div>`,
-  );
-  return html`<dl class="znode-stat">${rows}</dl>`;
-}
-
-/**
- * Formats ctime or mtime in the user's time zone, to replace the UTC text in `stat_fields`. Returns undefined for other
- * fields, and for unset or invalid times.
- */
-function formatTimeField(znode: Znode, field: string): string | undefined {
-  const timeMs = field === "ctime" || field === "mtime" ? znode.stat?.[field] : undefined;
-  return timeMs && timeMs > 0 && timeMs < MAX_TIMESTAMP_MS ? formatTimestamp(timeMs, 3) : undefined;
-}
 
 const TABS = ["data", "stat", "acl", "history"] as const;
 
@@ -293,4 +242,55 @@ export class ZnodePane extends AppComponent {
     this.tab.value = tab;
     this.querySelector<HTMLElement>(`#znode-tab-${tab}`)?.focus();
   };
+}
+
+/** Names the owner of an ephemeral znode, with links to its client in the diagram and to its session. */
+function renderOwnerLine(
+  view: ViewState,
+  znode: Znode,
+  isDeleted: boolean,
+  showSession: (sessionId: string) => void,
+): TemplateResult | typeof nothing {
+  // Only an ephemeral znode has a session ID as its owner. For other kinds, the field is 0, a container flag or a TTL.
+  const sessionId = (znode.kind === "ephemeral" && znode.stat?.owner) || "";
+  const name = znode.owner_name;
+  const prefix = isDeleted ? "Was owned by" : "Owned by";
+  const handleClick = (): void => showSession(sessionId);
+  const sessionLink = html`<button type="button" class="link" @click=${handleClick}>session ${sessionId}</button>`;
+  if (!name) return sessionId ? html`<p class="znode-owner">${prefix} ${sessionLink}</p>` : nothing;
+
+  const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
+  const leader = znode.is_leader && !isDeleted ? html`${crown}the leader` : nothing;
+  const session = sessionId ? html`<span>in ${sessionLink}</span>` : nothing;
+  return html`<p class="znode-owner">${prefix} ${renderOwnerName(view, name)}${leader}${session}</p>`;
+}
+
+function renderOwnerName(view: ViewState, name: string): TemplateResult {
+  const node = Object.values(view.diagram?.nodes ?? {}).find((candidate) => candidate.name === name);
+  if (!node) return html`<b>${escapeInvisible(name)}</b>`;
+  const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id: node.id } });
+  return html`<button type="button" class="link" @click=${select}>${escapeInvisible(name)}</button>`;
+}
+
+/** Lists the fields of a znode's Stat with their explanations. */
+function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
+  const fields = (znode.stat_fields ?? []).filter(({ field }) => !(isDeleted && CHILD_FIELDS.has(field)));
+  const rows = fields.map(
+    ({ field, value, description }) =>
+      html`<div>
+        <dt>${field}</dt>
+        <dd>${renderEscaped(formatTimeField(znode, field) ?? value)}</dd>
+        ${description ? html`<dd class="znode-stat-description">${renderEscaped(description)}</dd>` : nothing}
+      </div>`,
+  );
+  return html`<dl class="znode-stat">${rows}</dl>`;
+}
+
+/**
+ * Formats ctime or mtime in the user's time zone, to replace the UTC text in `stat_fields`. Returns undefined for other
+ * fields, and for unset or invalid times.
+ */
+function formatTimeField(znode: Znode, field: string): string | undefined {
+  const timeMs = field === "ctime" || field === "mtime" ? znode.stat?.[field] : undefined;
+  return timeMs && timeMs > 0 && timeMs < MAX_TIMESTAMP_MS ? formatTimestamp(timeMs, 3) : undefined;
 }
