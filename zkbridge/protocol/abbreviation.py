@@ -88,9 +88,12 @@ def _split_long_path(path: Path) -> tuple[str, str, str]:
 
 def abbreviate_json(value: Any) -> Any:
     """Abbreviate every key and string in a JSON value that is longer than `MAX_PATH_BYTES`."""
-    # Such strings are rare, and looking for them in the encoded value is much faster than visiting each item.
-    encoded = msgspec.json.encode(value)
-    if len(encoded) <= MAX_PATH_BYTES or max(map(len, encoded.replace(b'\\"', b"__").split(b'"'))) <= MAX_PATH_BYTES:
+    # Such strings are rare, and looking for them in the encoded value is much faster than visiting each item. Each one
+    # spans at least one whole block, which then has no closing quote.
+    encoded = msgspec.json.encode(value).replace(b'\\"', b"__")
+    block_bytes = MAX_PATH_BYTES // 2
+    block_ends = range(block_bytes, len(encoded), block_bytes)
+    if all(encoded.find(b'"', end - block_bytes, end) >= 0 for end in block_ends):
         return value
     return _abbreviate_strings(value)
 
