@@ -44,7 +44,7 @@ OVERRIDES = {
         "allContentReceived requestDone timeoutConnection pauseProducing resumeProducing"
     ),
     server.StreamingRequest: "gotLength handleContentChunk requestReceived finish handle_reply handle_exception",
-    server.AnyCloseCodeProtocol: "serverClose",
+    server.LiveProtocol: "serverSend serverClose",
     server.Server: "run create_application handle_reply",
 }
 
