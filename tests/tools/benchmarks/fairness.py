@@ -1,7 +1,4 @@
-"""Measure how users who generate maximum load affect the latency and the rejection rate of other users.
-
-All users share one IP address, as in a classroom or behind a proxy, so the server cannot tell them apart by address.
-"""
+"""Measure how one viewer who generates maximum load affects the latency and the rejection rate of other users."""
 
 from __future__ import annotations
 
@@ -12,10 +9,8 @@ import tempfile
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor, wait
-from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
 from kazoo.client import KazooClient
 from websockets.asyncio.client import ClientConnection, connect
@@ -85,23 +80,18 @@ async def measure_under_subscriptions(
     stack: Stack, client: KazooClient, name: str, topics_per_client: list[list[str]]
 ) -> list[Metric]:
     baseline = await measure_new_client_latencies(stack, client)
-    metrics = []
-    for user_count in (1, len(topics_per_client)):
-        prefix = f"{name}, {user_count} user(s)"
-        async with open_heavy_clients(stack, user_count, topics_per_client):
-            times = await measure_new_client_latencies(stack, client)
-            for fraction in (0.5, 0.99):
-                baseline_ms = percentile(baseline, fraction)
-                label = f"{prefix}: another user's latency, p{fraction * 100:.0f}"
-                metrics.append(Metric(label, percentile(times, fraction), "ms", baseline_ms, "no load"))
-            metrics.append(
-                Metric(
-                    f"{prefix}: new users rejected of {ATTEMPTS}",
-                    await count_rejected_users(stack, "search?q=n00001"),
-                    "",
-                )
-            )
-    return metrics
+    async with open_heavy_clients(stack, topics_per_client):
+        times = await measure_new_client_latencies(stack, client)
+        rejected_count = await count_rejected_users(stack, "search?q=n00001")
+    return [
+        Metric(
+            f"{name}: another user's latency, p50", percentile(times, 0.5), "ms", percentile(baseline, 0.5), "no load"
+        ),
+        Metric(
+            f"{name}: another user's latency, p99", percentile(times, 0.99), "ms", percentile(baseline, 0.99), "no load"
+        ),
+        Metric(f"{name}: new users rejected of {ATTEMPTS}", rejected_count, "", limit=0),
+    ]
 
 
 def make_children_topics(client_number: int) -> list[str]:
@@ -118,16 +108,13 @@ def make_slow_search_topics(client_number: int) -> list[str]:
 
 
 @contextlib.asynccontextmanager
-async def open_heavy_clients(stack: Stack, user_count: int, topics_per_client: list[list[str]]) -> AsyncIterator[None]:
-    """Open one WebSocket client for each list of topics, and divide the clients among ``user_count`` users.
-
-    The clients read and acknowledge every frame.
-    """
-    users = [await asyncio.to_thread(SignedInUser, stack.links["viewer"]) for _ in range(user_count)]
+async def open_heavy_clients(stack: Stack, topics_per_client: list[list[str]]) -> AsyncIterator[None]:
+    """Open one WebSocket of the same viewer for each list of topics. The clients read and acknowledge every frame."""
+    user = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
     async with contextlib.AsyncExitStack() as cleanup:
         tasks = []
-        for number, topics in enumerate(topics_per_client):
-            headers = {"Cookie": users[number % user_count].cookie}
+        for topics in topics_per_client:
+            headers = {"Cookie": user.cookie}
             url = stack.origin.replace("http", "ws", 1) + "/live"
             connecting = connect(url, origin=stack.origin, additional_headers=headers, max_size=None, compression=None)  # type: ignore[arg-type]
             socket = await cleanup.enter_async_context(connecting)
@@ -218,8 +205,8 @@ async def measure_jobs(stack: Stack, client: KazooClient) -> list[Metric]:
 
 
 def run_competing_jobs(stack: Stack) -> list[Metric]:
-    """Count how many jobs of two ordinary users are rejected while four heavy users keep comparing 20,000 znodes."""
-    heavy_users = [SignedInUser(stack.links["viewer"]) for _ in range(4)]
+    """Count how many jobs of two ordinary users are rejected while one viewer keeps comparing 20,000 znodes."""
+    heavy_user = SignedInUser(stack.links["viewer"])
     other_user = SignedInUser(stack.links["viewer"])
     operator = SignedInUser(stack.links["operator"])
     end = time.monotonic() + 60
@@ -237,7 +224,7 @@ def run_competing_jobs(stack: Stack) -> list[Metric]:
             time.sleep(0.02)
 
     with ThreadPoolExecutor(4) as pool:
-        futures = [pool.submit(compare_repeatedly, user) for user in heavy_users]
+        futures = [pool.submit(compare_repeatedly, heavy_user) for _ in range(4)]
         time.sleep(3)
         rejected_deletes = 0
         rejected_comparisons = 0
@@ -249,7 +236,7 @@ def run_competing_jobs(stack: Stack) -> list[Metric]:
         for future in futures:
             future.result()
     return [
-        Metric(f"4 users comparing 20,000 znodes: an operator's deletes rejected of {ATTEMPTS}", rejected_deletes, ""),
+        Metric(f"a viewer comparing 20,000 znodes: an operator's deletes rejected of {ATTEMPTS}", rejected_deletes, ""),
         Metric(f"  another user's small comparisons rejected of {ATTEMPTS}", rejected_comparisons, ""),
     ]
 
@@ -279,23 +266,6 @@ def run_competing_decodes(stack: Stack) -> list[Metric]:
     return [
         Metric("20 large documents: time to decode another user's small one", elapsed, "s", baseline, "no load"),
         Metric("  small document rejected", status != 200, ""),
-    ]
-
-
-async def measure_invite_flood(stack: Stack, client: KazooClient) -> list[Metric]:
-    """Count how many new users are rejected after one client has opened the invite link 2,050 times."""
-    url = urlsplit(stack.links["viewer"])
-
-    def open_link(_: int) -> None:
-        connection = HTTPConnection(url.netloc, timeout=60)
-        connection.request("GET", url.path)
-        connection.getresponse().read()
-        connection.close()
-
-    with ThreadPoolExecutor(8) as pool:
-        await asyncio.to_thread(lambda: list(pool.map(open_link, range(2_050))))
-    return [
-        Metric(f"2,050 invite link requests: new users rejected of {ATTEMPTS}", await count_rejected_users(stack), "")
     ]
 
 
@@ -335,6 +305,5 @@ PARTS = {
     "fairness: searches": make_part(measure_slow_searches),
     "fairness: jobs": make_part(measure_jobs),
     "fairness: decoding": make_part(measure_decoding),
-    "fairness: invite link": make_part(measure_invite_flood),
     "fairness: unfinished requests": make_part(measure_unfinished_requests),
 }

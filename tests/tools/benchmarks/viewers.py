@@ -29,6 +29,7 @@ from websockets.sync.client import unix_connect
 
 from tests.live.support import FakeBridge, until
 from tests.support.ensemble import wait_for
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import ROOT, Stack
 from tests.support.websocket_clients import FRAMES_PER_SECOND, PADDING, get_probe_value
 from tests.tools.benchmarks.ensemble import temporary_ensemble
@@ -132,14 +133,7 @@ def make_timestamped_delta(seq: int) -> Delta:
 
 
 def create_user_cookies(stack: Stack, count: int) -> list[str]:
-    """Create ``count`` signed-in users and return their cookies.
-
-    The invite link is not suitable for this. Users who open it from one address at the same time share a connection
-    limit, so many of their connections would be rejected.
-    """
-    command = [sys.executable, "-m", "tests.tools.benchmarks.create_users", str(count)]
-    output = subprocess.run(command, cwd=ROOT, env=stack.environment, stdout=subprocess.PIPE, check=True).stdout
-    return msgspec.json.decode(output, type=list[str])
+    return [SignedInUser(stack.links["viewer"]).cookie for _ in range(count)]
 
 
 def measure_baseline(count: int) -> PoolResult:
