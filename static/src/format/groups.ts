@@ -1,5 +1,4 @@
-// Labels for groups and their znodes. A group is a set of clients that coordinate through one znode, such as
-// the candidates of an election.
+// Labels for groups, their members and their znodes.
 import type { Group } from "../live/protocol";
 import { escapeInvisible } from "./names";
 import { nameOf } from "./paths";

@@ -1,7 +1,4 @@
-// Counts the voters of an ensemble and describes its fault tolerance.
-//
-// A voter is a server that takes part in elections and commits, as opposed to an observer. A server is a voter unless
-// its `voter` field is false.
+// Counts the voters of an ensemble and describes its fault tolerance. A server whose `voter` is false is an observer.
 
 import { pluralize } from "./numbers";
 import type { Ensemble, Quorum, Server } from "../live/protocol";

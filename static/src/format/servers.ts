@@ -1,4 +1,4 @@
-// Formats the role and the address of ZooKeeper servers, and sorts them for display.
+// The IDs, states, roles and addresses of servers.
 import type { Server } from "../live/protocol";
 import { escapeInvisible } from "./names";
 import { formatAge } from "./times";

@@ -1,10 +1,10 @@
-// Derives facts about a node, which is a client process in the diagram, typically a candidate in a leader election.
+// Derives facts about a node.
 //
 // A node is "dead" once its session has ended, even if its process is still running or paused. An "orphaned" node is a
 // candidate whose znode is persistent, and which has neither a process nor a session.
 //
-// `node.lab` is true if the demo lab has started the process. `node.actions` then lists what the lab can do to the
-// process now. For example, "resume" implies that it is paused.
+// `node.lab` is true if the lab has started the process. `node.actions` then lists what the lab can do to the process
+// now. For example, "resume" implies that it is paused.
 import { clamp } from "../ui/geometry";
 import type { Diagram, Node } from "./protocol";
 import type { ViewState } from "./view";

@@ -1,4 +1,4 @@
-// Lets the demo lab and the classroom customize the overview, without the overview importing either of them.
+// Decides what the overview page shows, and lets the lab and the classroom customize it without being imported.
 import type { Node, Summary, Write } from "./protocol";
 import type { ViewState } from "./view";
 
@@ -22,7 +22,7 @@ export function showsApplicationPage(view: ViewState): boolean {
   return view.page === "overview" && hasApplicationList(view) && group?.has_tables === true;
 }
 
-/** A set of hooks that the overview calls while rendering. A "node" is a client process in the overview's diagram. */
+/** A set of hooks that the overview calls while rendering. */
 interface OverviewExtension {
   /**
    * Whether to omit the diagram's captions and the texts that predict an action's effect. They could reveal the answer

@@ -1,4 +1,5 @@
-// The recording lags behind the present, by some seconds on a busy machine, so a recent time may not be in it yet.
+// Loads and caches the segments of the recording. The recording lags behind the present, by some seconds on a busy
+// machine, so a recent time may not be in it yet.
 import type { ErrorInfo } from "../live/protocol";
 import type { TopicStore } from "../live/store";
 import type { Recording } from "./recording";

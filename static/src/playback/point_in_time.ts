@@ -1,4 +1,4 @@
-// Displays points in time for "time travel", which shows the recorded state of the cluster at an earlier time.
+// Displays and parses points in time for time travel.
 import { html, type TemplateResult } from "lit";
 import { fromWallClock, toWallClock } from "../format/time_zone";
 import { formatPointInTime, formatTimeOfDay, isSameDay, MONTHS } from "../format/times";

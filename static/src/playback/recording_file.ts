@@ -1,6 +1,4 @@
 // Reads the data of a recording file, which is a standalone HTML page that replays a period of a cluster's history.
-//
-// A topic is a value that the page subscribes to. A segment holds the recorded values of topics for one time range.
 import type { Overview, RecordingSegment } from "../api/endpoints";
 import { isUnder } from "../format/paths";
 import { sequenceNumber } from "../format/sequential_names";

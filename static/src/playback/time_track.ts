@@ -1,4 +1,4 @@
-// The SVG shapes of the time bar's track. All coordinates are in pixels.
+// The time bar's track: its pointer and keyboard handling, and its SVG shapes. Coordinates are in pixels.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import type { Overview, RecordedMarker } from "../api/endpoints";

@@ -1,4 +1,4 @@
-// Time travel shows the page as it was at an earlier time, by replaying the recorded updates, which are called frames.
+// Shows the page as it was at an earlier time, by replaying recorded frames.
 import type { TopicStore } from "../live/store";
 import type { ToastQueue } from "../ui/toasts";
 import { Player } from "./player";

@@ -1,4 +1,4 @@
-// SVG paths for the symbols on the overview page. Each is centered on the origin unless stated otherwise.
+// Geometry and SVG paths for the diagram and the timeline. A path is centered on the origin unless stated otherwise.
 
 export interface Point {
   x: number;

@@ -1,3 +1,4 @@
+// The actions that an operator can run on nodes, servers, links and the lab, and their buttons.
 import { html, nothing, type TemplateResult } from "lit";
 import type { ActionMethod } from "../../api/client";
 import { overviewHooks } from "../../live/overview";
@@ -8,7 +9,7 @@ import { icon, severityMeter } from "../../ui/icons";
 /** How serious an action is. A "cosmetic" action changes only what Zooscope displays. */
 type ActionImpact = "cosmetic" | "reversible" | "destructive";
 
-/** Something that an operator can do to a node (a client process), a server, a network link or the whole demo lab. */
+/** Something that an operator can do to a node, a server, a network link or the whole demo lab. */
 export interface Action {
   /** The name of the command, such as "node.stop". */
   method: ActionMethod;
@@ -96,7 +97,7 @@ const IMPACT_GROUPS: readonly { impact: ActionImpact; title: string; severity: n
 ];
 
 /**
- * Renders the actions that the user is allowed to run on a node (client process) or server, grouped by impact.
+ * Renders the actions that the user is allowed to run on a node or server, grouped by impact.
  *
  * `availableVerbs` names the actions that currently apply to the target, such as "stop" for "node.stop". The other
  * actions are disabled, and a group without any available action is omitted.

@@ -1,9 +1,7 @@
-// Explains what an action would do to a node, which is a client process of the demo lab.
+// Explains what an action would do to a node, and dismisses exited nodes, which otherwise stay in the diagram.
 //
-// A node is "dead" once its session has ended, even if its process still exists. `diagram.leaderless` means that the
-// ZooKeeper ensemble has no leader, so no session can expire. `node.leads` and `node.position` refer to the nodes' own
-// election, in which the first position is 1.
-// A node (a ZooKeeper client process) stays in the diagram after it has exited. Dismissing the node removes it.
+// `diagram.leaderless` means that the ensemble has no leader, so no session can expire. `node.leads` and
+// `node.position` refer to the nodes' own election, in which the first position is 1.
 import { html, nothing, type TemplateResult } from "lit";
 import type { ApiClient } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";

@@ -1,7 +1,5 @@
-// Predicts whether the ensemble keeps its quorum when a server goes down. Only voters count toward the quorum. A server
-// whose `voter` field is false is an observer.
-// The text next to the buttons that act on a server. A server whose `voter` field is false is an observer.
-// The text of the dialog that confirms an action on a server.
+// Predicts whether the ensemble keeps its quorum after an action on a server, and explains that next to the action's
+// button and in its confirmation dialog.
 import { pluralize } from "../../format/numbers";
 import {
   countVoters,

@@ -1,4 +1,4 @@
-// In the classroom, the lecturer can present their view of the dashboard, and students' browsers can follow it.
+// The lecturer can present their view of the dashboard, and students' browsers can follow it.
 import { html, nothing, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
 import type { Classroom } from "../../live/protocol";

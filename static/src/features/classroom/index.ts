@@ -1,5 +1,3 @@
-// The classroom feature, in which students join a leader election from their phones and answer quiz questions.
-//
 // The phone page must not import this index, which would add the whole dashboard to the phone page's bundle.
 import "./overview_extension";
 

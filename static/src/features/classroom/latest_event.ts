@@ -1,9 +1,6 @@
-// Describes the latest event in the classroom's leader election, in which each student's phone is a candidate.
+// Describes the latest event in the classroom's election, for the projector and for the overview's summary.
+//
 // The `text` tag builds a sentence from strings, names and step numbers. A step number marks a phone in the diagram.
-// Describes departures from the classroom's leader election, in which each student's phone is a candidate. A phone
-// departs when its znode is deleted. The `text` tag builds a sentence from strings, names and step numbers.
-// Builds a sentence as a list of parts, so that names and step numbers can be rendered differently from plain text.
-// Summarizes the classroom's leader election for the overview page, whose diagram draws each student's phone as a node.
 import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { Classroom, Departure, Diagram, Part, Phone, Summary, Wave } from "../../live/protocol";

@@ -1,5 +1,4 @@
-// Adapts the overview page to the classroom, in which students join a leader election from their phones, and to
-// scenarios, which are scripted experiments in the demo lab.
+// Adapts the overview to the classroom and to scenarios.
 import { extendOverview } from "../../live/overview";
 import { getClassSummary } from "./latest_event";
 import { isQuestionOpen } from "./questions";

@@ -1,10 +1,6 @@
-// The page on a student's phone. Each phone takes part in a leader election with its own session and sequential znode.
-//
-// A phone's state is "in" normally, "unresponsive" once its heartbeats stop, and "gone" once its znode is deleted.
+// The page on a student's phone: a screen for each of its states, and the lecturer's question.
 //
 // Hundreds of students load this page at once, so it avoids the dashboard's components, icons and fonts.
-// Shows the lecturer's multiple-choice question, and later its result, on a student's phone.
-// Templates that the screens on a student's phone share.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
 import { formatCount, formatOrdinal } from "../../format/numbers";

@@ -1,9 +1,8 @@
-// In the classroom, students vote on questions that ask them to predict what the cluster will do. A question is "open"
-// during the vote. This module hides the information that would give away the answer.
-// A multiple-choice question on which a class votes.
+// Multiple-choice questions on which the class votes: asking one, showing it, and hiding whatever would give away the
+// answer.
 //
-// Its `source` is either the lecturer or a scenario, which is a scripted experiment in the demo lab. The question is
-// `open` while students can vote. Once the answer has been revealed, `correct` is the ID of the correct option.
+// A question's `source` is the lecturer or a scenario. It is `open` while students can vote. Once the answer has been
+// revealed, `correct` is the ID of the correct option.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { formatCount } from "../../format/numbers";

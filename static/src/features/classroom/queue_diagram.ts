@@ -1,10 +1,5 @@
-// Lays out the classroom's queue: the students' phones, in the order of their znodes in a leader election.
-// Draws a student's phone in the top row of the classroom's election queue. Lengths are in SVG units.
-// Draws the watches in the classroom's election queue, a row of circles in which each stands for a student's phone.
-// A watch is an arc from the top of the watcher's circle to the top of a circle on its left. Lengths are in SVG units.
-// Draws the classroom's leader election for the projector. Each student takes part from a phone, and the phones form a
-// queue in the order of their sequence numbers. The front of the queue is featured in the top row, with names and
-// watches. The other phones are dots below that row. Lengths are in SVG units.
+// Draws the queue of phones for the projector. The front of the queue is featured in the top row, with names and with
+// an arc for each watch. The other phones are dots below that row. Lengths are in SVG units.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
 import { guard } from "lit/directives/guard.js";

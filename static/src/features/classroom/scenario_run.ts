@@ -1,5 +1,4 @@
-// A scenario is a scripted experiment in the demo lab, and a run is one execution of a scenario.
-// A scenario is a scripted experiment in the lab. It can report its measurements as tables.
+// Finds the current run of a scenario, and renders the tables in which it reports its measurements.
 import { html, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import type { ScenarioRun, Scenarios, Table } from "../../live/protocol";

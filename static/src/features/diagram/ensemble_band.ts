@@ -1,7 +1,5 @@
-// Draws the band: the tinted lower part of the diagram, which shows the ZooKeeper servers. Lengths are in SVG units.
-// Draws one server of the diagram. The leader has a flag and a thick border.
-//
-// The badge is the square at the left of the box that shows the server's id. Lengths are in SVG units.
+// Draws the band, which is the tinted lower part of the diagram, and a box for each server on it. The leader's box has
+// a flag and a thick border.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";

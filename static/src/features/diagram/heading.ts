@@ -1,9 +1,5 @@
-// Renders the heading above the diagram. The diagram shows one group, such as an election or a lock, and a failover is
-// a change of that group's leader.
-// The caption that explains the group in the diagram. A group is a znode whose children represent an application's
-// processes ("nodes"), such as the candidates of an election.
-// Decides whether the diagram's heading shows the last failover, which is a change of the application's leader.
-// Shows how long the last failover, which is a change of the application's leader, took.
+// The heading above the diagram: the group selector, a caption that explains the group, and how long its last failover
+// took.
 import { html, nothing, type TemplateResult } from "lit";
 import { formatGroupKind, splitZnodeName } from "../../format/groups";
 import { escapeInvisible } from "../../format/names";
@@ -217,8 +213,8 @@ function abbreviateZnode(path: string): string {
 }
 
 /**
- * Describes the pattern of watches between the diagram's nodes (client processes), such as "each node watches its
- * predecessor". Returns "" if there are none.
+ * Describes the pattern of watches between the diagram's nodes, such as "each node watches its predecessor". Returns ""
+ * if there are none.
  */
 export function describeWatches(diagram: Diagram, now = 0): string {
   const nodes = Object.values(diagram.nodes);

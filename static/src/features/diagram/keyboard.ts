@@ -1,4 +1,4 @@
-// Keyboard navigation in the overview's diagram of nodes (client processes) and servers.
+// Keyboard navigation between the diagram's nodes and servers.
 import type { Point } from "../../ui/geometry";
 
 /** Targets count as being in the same row if their vertical distance is at most this. */

@@ -1,13 +1,6 @@
-// Places the servers' boxes in the diagram. A box holds a badge, which is a square with the server's id, and text next
-// to it. Lengths are in SVG units.
-// Stacks the two parts of the diagram: a grid of nodes (client processes), and a band with the ensemble's servers below
-// it. Lengths are in SVG units.
-// Stretches or shrinks the diagram toward a target height, in SVG units, by changing only its empty space.
-//
-// From top to bottom, the diagram has rows of nodes (client processes), a gap, and the ensemble's servers. Each row has
-// space above it for arcs, which show which node watches which. Only that space and the gap can change.
-// Fits the diagram of the nodes (client processes) and the ensemble into its container. The diagram is first arranged
-// at its natural size, and then enlarged or compressed to suit the container's height.
+// Fits the diagram into its container. From top to bottom, it has rows of nodes, a gap, and a band with the servers'
+// boxes. It is first arranged at its natural size, and then enlarged or compressed to suit the container's height. Only
+// the gap and the space for the arcs above each row can stretch or shrink.
 //
 // The container's size is in CSS pixels, while an arrangement is in SVG units. `scale` is the pixels per unit.
 import { sortServers } from "../../format/servers";
@@ -266,7 +259,7 @@ export function layoutDiagram(
   return { ...fit(natural, size, arrange, ensemble), naturalHeight: natural.height };
 }
 
-/** A slot is the grid cell of one node. Empty slots between nodes count too, and there is always at least one. */
+/** Empty slots between nodes count too, and there is always at least one. */
 function countSlots(diagram: Diagram | null): number {
   const countsUpToEachNode = Object.values(diagram?.nodes ?? {}).map(({ slot }) => slot + 1);
   return Math.max(1, diagram?.slots ?? 0, ...countsUpToEachNode);

@@ -1,7 +1,4 @@
-// Chooses a position for each step marker in the diagram, so that it covers no text, no node and no other marker.
-//
-// A step marker is a numbered disc that refers to a step in the summary of recent events. A node is a client process.
-// It is drawn as a disc inside a ring, and occupies one slot of a grid. Lengths are in SVG units.
+// Chooses a position for each step marker, so that it covers no text, no node and no other marker.
 
 import { type BoundingBox, getDistance, getDistanceToBox, type Point } from "../../ui/geometry";
 import type { SummaryStep } from "../summary";

@@ -1,12 +1,8 @@
-// Draws one node (client process) in the diagram. From top to bottom, it consists of a round symbol, its name, its
-// znode, status lines and an optional workload bar. Coordinates are relative to the center of the symbol.
-// The small elements on the right edge of a node's round symbol. Coordinates are relative to the symbol's center.
-// The parts that all symbols of a node (a client process) share. A symbol is a disc inside a ring.
-// `radius` is the ring's radius in SVG units. The fractions of it were chosen by eye.
-// Draws the round symbol of a node, which is a client process: a labeled disc for the process, inside a ring for its
-// session. `radius` is the ring's radius in SVG units, and the origin is its center. The fractions were chosen by eye.
-// Draws a node (a client process) whose session has ended. Its process may have exited, be paused or still be running.
-// `radius` is the symbol's radius in SVG units, and the origin is its center. The fractions were chosen by eye.
+// Draws one node. From top to bottom, it consists of a round symbol, its name, its znode, status lines and an optional
+// workload bar. The symbol is a labeled disc for the process, inside a ring for its session.
+//
+// Coordinates are relative to the center of the symbol. `radius` is that of the ring, and its fractions were chosen by
+// eye.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import {
@@ -267,8 +263,8 @@ const RingState = {
 } as const;
 
 /**
- * Draws the ring around a node (a client process) that shows how much of its session timeout remains. The ring is full
- * while heartbeats arrive, and drains when they stop.
+ * Draws the ring around a node that shows how much of its session timeout remains. The ring is full while heartbeats
+ * arrive, and drains when they stop.
  */
 function renderSessionRing(
   node: Node,

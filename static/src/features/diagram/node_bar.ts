@@ -31,8 +31,8 @@ interface ToolbarTarget {
 }
 
 /**
- * The toolbar for the selected server or node (client process). In presentation mode, which is meant for projectors, it
- * replaces the details pane.
+ * The toolbar for the selected server or node. In presentation mode, which is meant for projectors, it replaces the
+ * details pane.
  */
 @customElement("zs-node-bar")
 export class NodeBar extends AppComponent {

@@ -1,10 +1,5 @@
-// Describes a node, which is a client process, in sentences: its role, what it waits for, and what would happen next.
-//
-// In an election, each candidate creates a sequential znode, and the lowest sequence number leads. `node.position` is
-// the rank in that order, starting at 1. A node is "dead" once its session has ended, even if its process still runs.
-// Describes a node (a client process) that does not lead its election. The candidates wait in line, ordered by the
-// sequence numbers of their znodes. `node.position` is the place in that line, where 1 is the front.
-// A node (a client process) reports its own view of the election, which can disagree with the tree of znodes.
+// Describes a node in sentences: its role, what it waits for, what would happen next, and its own view of the election,
+// which can disagree with the tree. `node.position` is its rank among the candidates, starting at 1.
 import { formatOrdinal } from "../../format/numbers";
 import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
 import {
@@ -18,7 +13,7 @@ import {
 } from "../../live/nodes";
 import type { Diagram, Node } from "../../live/protocol";
 
-/** Plain text, or a link to a node (a client process) in the diagram. */
+/** Plain text, or a link to a node in the diagram. */
 export type SentencePart = string | { id: string; name: string };
 
 function linkTo(id: string, diagram: Diagram): SentencePart {
@@ -125,8 +120,8 @@ function describePromotion(node: Node, diagram: Diagram, predecessor: Node): Sen
 const SIMULTANEOUS_MS = 200;
 
 /**
- * Describes a node (a client process) whose ZooKeeper session has ended. The text starts with a space, because it
- * continues a sentence that starts with the node's name.
+ * Describes a node whose ZooKeeper session has ended. The text starts with a space, because it continues a sentence
+ * that starts with the node's name.
  */
 function describeEndedSession(node: Node): string {
   if (isPausedWithoutSession(node))

@@ -22,8 +22,8 @@ import { describeNode, formatNodeRole, getSelfReport, type SentencePart } from "
 const MAX_LISTED_EPHEMERALS = 8;
 
 /**
- * Shows the details of a node, which is a client process: its state according to the tree of znodes, what the node
- * reports about itself, and the actions that can be run on it.
+ * Shows the details of a node: its state according to the tree of znodes, what the node reports about itself, and the
+ * actions that can be run on it.
  */
 @customElement("zs-node-pane")
 export class NodePane extends AppComponent {

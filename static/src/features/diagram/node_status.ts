@@ -1,8 +1,5 @@
-// Chooses the lines of status text under a node in the diagram. A node is a client process, typically a candidate in a
-// leader election. `line(tone, ...variants)` takes alternative wordings, longest first. The first that fits is shown.
-// If the last wording is "", the line is omitted when no other fits.
-// The status lines under a node (a client process) whose ZooKeeper session has ended or is about to expire.
-// `line(tone, ...variants)` takes alternative wordings, longest first, and the diagram shows the first that fits.
+// Chooses the lines of status text under a node. `line(tone, ...variants)` takes alternative wordings, longest first,
+// and the first that fits is shown. If the last wording is "", the line is omitted when no other fits.
 import { escapeInvisible } from "../../format/names";
 import { formatOrdinal } from "../../format/numbers";
 import { formatList } from "../../format/text";
@@ -19,7 +16,7 @@ import {
 } from "../../live/nodes";
 import type { Diagram, Ensemble, Node } from "../../live/protocol";
 
-/** A line of status text under a node (a client process) in the diagram. */
+/** A line of status text under a node in the diagram. */
 export interface StatusLine {
   /**
    * Alternative texts, longest first. The diagram shows the first one that fits. If the list ends with "", the line is
@@ -173,7 +170,7 @@ function getCountdownVariants(node: Node, remainingMs: number): string[] {
   return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
 }
 
-/** Returns everything that the diagram shows about a node (a client process), for screen readers. */
+/** Returns everything that the diagram shows about a node, for screen readers. */
 export function getNodeAriaLabel(node: Node, diagram: Diagram, ensemble: Ensemble | null, now: number): string {
   // A line's first variant is its longest wording.
   const status = getNodeStatusLines(node, diagram, now).map(({ variants }) => variants[0]!);

@@ -1,12 +1,6 @@
-// Fits the text of a node (a client process in the diagram) into its slot (grid cell): the node's name, its znode and
-// its status lines. Lengths are in SVG units.
-// Chooses the status lines below a node (client process) in the diagram, and their wording, to fit the node's slot
-// (grid cell). The `variants` of a line are its alternative wordings, longest first. Widths are in SVG units.
-// Abbreviates the name of a client's znode to fit a width in the diagram, in SVG units.
+// Fits a node's name, znode and status lines into its slot, measures them and draws them.
 //
 // A sequential znode's name is split into `prefix`, `zeros` and `digits`: "c_0000000012" is "c_", eight zeros and "12".
-// Estimates the space that the text under a node (a client process) takes in the diagram. Lengths are in SVG units.
-// Draws the text under a node (client process) in the diagram. `SlotGrid` provides the font sizes and the baselines.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { splitZnodeName } from "../../format/groups";
 import { escapeInvisible } from "../../format/names";
@@ -144,7 +138,7 @@ function getUniformVariants({ variants, showsPosition, showsAge }: StatusLine, s
   return slots.rows > 1 && showsAge ? variants.slice(1) : variants;
 }
 
-/** In narrower slots (grid cells), an inline znode shows only its digits, so that all nodes look uniform. */
+/** In narrower slots, an inline znode shows only its digits, so that all nodes look uniform. */
 const MIN_SLOT_WIDTH_FOR_ZNODE_PREFIX = 118;
 /** An abbreviation replaces a longer prefix with an ellipsis. */
 const MAX_RETAINED_PREFIX_LENGTH = 3;

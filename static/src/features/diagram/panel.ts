@@ -1,11 +1,7 @@
-// Assembles the diagram's SVG drawing.
+// Assembles the diagram. The nodes are at the top. Arcs between them show their watches, and lines connect them to the
+// servers that hold their sessions. Hints fill the empty space.
 //
-// The application's client processes ("nodes") are at the top. Arcs between nodes show their watches, and lines connect
-// nodes to the servers that hold their sessions. The servers are on a tinted band at the bottom.
-// Hints that the overview diagram shows in its empty space.
-//
-// A node is a client process, and the ring around it represents its session. A slot is the grid cell of one node.
-// Lengths are in SVG units.
+// Throughout this directory, lengths are in SVG units unless their name says otherwise, and the y axis points down.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
@@ -35,7 +31,7 @@ import "./node_bar";
 import "./node_pane";
 import "./panel.css";
 
-/** The diagram of an application's client processes ("nodes") and the ZooKeeper ensemble. */
+/** The diagram of an application's nodes and the ZooKeeper ensemble. */
 @customElement("zs-diagram")
 export class DiagramPanel extends AppComponent {
   constructor() {

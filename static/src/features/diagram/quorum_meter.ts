@@ -1,6 +1,4 @@
-// Lays out the quorum meter from left to right: a square for each vote, and then a text. Lengths are in SVG units.
-// Draws the state of the quorum: a square for each voter, a line at the majority, and a description.
-// Lengths are in SVG units.
+// Lays out and draws the state of the quorum: a square for each voter, a line at the majority, and a description.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { isQuorumLost, usesMajorityQuorum } from "../../format/quorum";

@@ -1,6 +1,4 @@
-// Labels and renders the nodes of the diagram, which are the application's client processes.
-// The diagram shows nodes (client processes) in grid cells ("slots") above the ZooKeeper servers. Given that layout,
-// this module positions the text, lines and cards around them. Lengths are in SVG units.
+// Labels the nodes, and positions the text, lines and cards around them once the layout is known.
 import { repeat } from "lit/directives/repeat.js";
 import { getShortLabels } from "../../format/groups";
 import type { Diagram, Ensemble, Node, Write } from "../../live/protocol";
@@ -17,7 +15,7 @@ import { layoutWriteCards, type WriteCard } from "./storage";
 import { layoutWatchArcs, type WatchArc } from "./watch_arcs";
 import { getWorkloadBarTop, type WorkloadBar } from "./workload";
 
-/** The positioned elements of the overview's diagram. The maps are keyed by the ID of a node (a client process). */
+/** The positioned elements of the overview's diagram. The maps are keyed by the ID of a node. */
 export interface DiagramScene {
   diagram: Diagram | null;
   slots: SlotGrid;

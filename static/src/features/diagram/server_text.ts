@@ -1,5 +1,4 @@
-// Builds one line of text for a server's box in the diagram.
-// Fits a server's heading and two status lines into its box in the diagram. Lengths are in SVG units.
+// Chooses a server's heading and two status lines, and fits them into its box.
 import { escapeInvisible } from "../../format/names";
 import { formatZxid, pluralize } from "../../format/numbers";
 import { formatRole, formatRoleDuration } from "../../format/servers";

@@ -1,7 +1,7 @@
-// Draws a line from each node (a client process) in the diagram to the server that holds its session.
+// Draws a line from each node to the server that holds its session.
 //
-// `node.slot` is the node's index in the diagram's grid. `node.link` names a fault on the node's network link: "slow",
-// or a kind of partition. It is empty if the link is healthy. Lengths are in SVG units.
+// `node.link` names a fault on the node's network link: "slow", or a kind of partition. It is empty if the link is
+// healthy.
 
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";

@@ -1,11 +1,7 @@
-// Chooses the font sizes and line spacing of the text under a node (client process) in the diagram. Each node has a
-// slot, which is a cell of a grid. All lengths are in SVG units.
-// Divides the upper part of the diagram into a grid of slots, one for each node (client process). From top to bottom,
-// a slot holds the space for watch arcs, the ring that depicts the node, and the node's lines of text. A watch arc is a
-// curve from a node to the node whose znode it watches.
+// Divides the upper part of the diagram into slots, and chooses their font sizes. From top to bottom, a slot holds the
+// space for watch arcs, the node's ring, and its lines of text.
 //
 // The grid depends only on the width and the number of slots in use, so nodes rarely move when others join or leave.
-// All lengths are in SVG units.
 import { clamp, type Point } from "../../ui/geometry";
 
 /**

@@ -1,14 +1,5 @@
-// Positions the step markers in the diagram. The summary above the diagram describes events in numbered steps, and a
-// marker repeats a step's number next to the server or node (client process) that it concerns.
-// Lengths are in SVG units.
-// Lists the possible positions of a step marker, which is a numbered circle next to the part of the diagram that a step
-// of the event summary describes. A node (a client process) is drawn as a ring with text below.
-// Lengths are in SVG units.
-// Lists the parts of the diagram that step markers (numbered circles) should not cover. Lengths are in SVG units.
-// Approximates the parts of a node that step markers (numbered circles) should not cover. A node is a client process,
-// which the diagram draws as a disc inside a ring, with text below. Lengths are in SVG units.
-// Approximates the parts of a server's box in the diagram that step markers (numbered circles) must not cover.
-// Lengths are in SVG units, from the top left corner of the box.
+// Positions the step markers. Lists the possible positions of each, and approximates the parts of the diagram that it
+// should not cover. `marker_placement.ts` chooses among the positions.
 import type { Node } from "../../live/protocol";
 import { type BoundingBox, boxAround, type Point } from "../../ui/geometry";
 import { textWidth } from "../../ui/text_width";
@@ -29,7 +20,7 @@ const SMALL_MARKER_RADIUS = 8.5;
 const MIN_RING_RADIUS_FOR_LARGE_MARKER = 34;
 /**
  * A step's anchor is the element that its marker belongs to. These anchors are a node's disc and its lines of text, so
- * their markers should stay in the node's grid cell ("slot").
+ * their markers should stay in the node's slot.
  */
 const IN_SLOT_ANCHORS = new Set<AnchoredStep["anchor"]>(["disc", "status", "detail", "znode"]);
 
@@ -138,7 +129,7 @@ function getMaxOffsetFromCenter({ detailLevel, rows, slotWidth }: SlotGrid, mark
   // With several rows, the watch arcs are squeezed into a thin strip above the rings, where a marker would cover them.
   const isRingCrowded = rows > 1;
   if (areSlotsWide || isRingCrowded) return Infinity; // Always prefer a position next to the text.
-  // A marker that sticks out of a narrow slot (the node's grid cell) is wedged between the texts of two nodes.
+  // A marker that sticks out of a narrow slot is wedged between the texts of two nodes.
   return slotWidth / 2 - markerRadius;
 }
 
@@ -187,7 +178,7 @@ function getPointsNextToBox(box: BoundingBox | undefined, markerRadius: number):
   ];
 }
 
-// A watch is drawn as an arc between two nodes (client processes).
+// A watch is drawn as an arc between two nodes.
 const ARROWHEAD_RADIUS = 7;
 /** From the baseline of an arc's label to the label's center. */
 const ARC_LABEL_CENTER_OFFSET_Y = -5;

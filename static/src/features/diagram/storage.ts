@@ -1,8 +1,5 @@
-// Draws the external storage of the fencing scenario, to which leaders write with a fencing token. In that scenario,
-// the storage takes the place of the ensemble in the diagram.
-//
-// A fencing token is a number that grows with each new leader, so that the storage can refuse the writes of a former
-// leader. Lengths are in SVG units.
+// Draws the external storage of the fencing scenario, which takes the place of the ensemble. Leaders write to it with a
+// fencing token, a number that grows with each new leader, so that the storage can refuse a former leader's writes.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatZxid } from "../../format/numbers";
@@ -12,7 +9,7 @@ import type { Point } from "../../ui/geometry";
 import { CHECK_PATH, CROSS_PATH } from "../../ui/geometry";
 import "./storage.css";
 
-/** A card that shows the latest write of a node, which is a client process in the diagram. */
+/** A card that shows the latest write of a node. */
 export interface WriteCard {
   write: Write;
   writerName: string;

@@ -1,10 +1,5 @@
-// The geometry of the arrow from a node (a client process) to the node that it watches. Each node is drawn as a ring.
-// Lengths are in SVG units, and the y axis points down.
-// A stub is a short upward arrow on top of a node (a client process), with a label that names the node that it watches.
-// It replaces an arc to a node in another row. Lengths are in SVG units, and the y axis points down.
-// Lays out each watch as an arc between two nodes (client processes): from the watcher to the watched znode's owner.
-// The nodes are arranged in a grid, whose cells are called slots and are numbered row by row.
-// Draws each watch as an arrow from the watching client to the owner of the watched znode.
+// Lays out and draws each watch as an arc from the watcher to the owner of the watched znode. If that node is in
+// another row, a stub replaces the arc: a short upward arrow, labeled with the node's name.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
@@ -129,7 +124,7 @@ function layoutStub({ x, y }: Point, slots: SlotGrid, targetLabel: string): ArcS
   };
 }
 
-/** If a node's grid cell (its slot) is wider than this, the label is above the arrow. Otherwise it is to the left. */
+/** If a node's slot is wider than this, the label is above the arrow. Otherwise it is to the left. */
 const WIDE_SLOT_WIDTH = 90;
 // The height of the label's baseline above the ring, in each of the two positions.
 const LABEL_ABOVE_RISE = 22;

@@ -1,10 +1,5 @@
-// Describes the lab's workload, which is a stream of tasks that the leader assigns and the other nodes run.
-// Computes the bar that shows the queued tasks of each node (client process) while the lab's workload runs. The leader
-// assigns the tasks, and the other nodes are workers that run them.
-// Draws the bar that shows a node's queued tasks while the lab's workload runs.
-//
-// A node (client process) is drawn as a ring in a slot, which is its grid cell. Below the ring are the node's text, the
-// bar and the bar's label. Lengths are in SVG units, relative to the center of the ring.
+// Shows the lab's workload: a caption, and a bar of queued tasks under each node's text. Coordinates are relative to
+// the center of the node's ring.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { formatCount, formatTaskRate } from "../../format/numbers";
 import type { Diagram, Workload } from "../../live/protocol";

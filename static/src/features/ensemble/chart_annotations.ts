@@ -1,5 +1,5 @@
-// Positions and formats the labels at the right edge of a chart, which show the server ID of each line.
-// Marks the gaps in a chart. Time is divided into buckets of equal length, and a gap is a run of buckets without data.
+// Draws what a chart shows besides its lines: the server ID at the end of each line, a limit, and the gaps, which are
+// runs of buckets without data.
 import type uPlot from "uplot";
 import type { ChartColors } from "./chart_colors";
 import { type ChartData, findGaps, RECENT_BUCKET_COUNT, type TimeSeries } from "./chart_data";

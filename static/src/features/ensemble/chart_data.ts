@@ -1,4 +1,5 @@
-// Statistics of a time series, which has a minimum, a mean and a maximum for each bucket (interval) of time.
+// The data of the charts, its statistics and its formatting. Time is divided into buckets of equal length, and each
+// series has a minimum, a mean and a maximum for each bucket.
 import type { IncidentReport } from "../../api/endpoints";
 import { formatBytes, formatCount } from "../../format/numbers";
 import { compareServerIds } from "../../format/servers";

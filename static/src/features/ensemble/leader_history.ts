@@ -1,7 +1,3 @@
-// Sorts and formats leader terms. A term is the period in which one server was the leader.
-//
-// `since` is when Zooscope first saw the term or, if `exact` is set, the start that the leader reported.
-// `first_observed` marks a term that was already running when Zooscope started.
 // Renders the "Leader elections" section of the Servers page, which has one row for each leader term.
 //
 // A term is the period in which one server was the leader, from `since` to `until`. Its other fields are:

@@ -1,6 +1,4 @@
-// The chart of one server metric, with its title and legend. `TimeSeriesChart` draws the plot itself.
-//
-// Time is divided into buckets of equal length. Each series has a minimum, a mean and a maximum for each bucket.
+// The chart of one server metric, with its title, legend and table. `TimeSeriesChart` draws the plot itself.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";

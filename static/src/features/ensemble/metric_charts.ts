@@ -1,6 +1,4 @@
-// The "Charts" section of the Servers page. Its data comes from the `charts` topic, a value that the server keeps up to
-// date. The data is divided into time buckets that are `step` milliseconds long.
-// The notes below the charts of the Servers page.
+// The "Charts" section of the Servers page, which shows the `charts` topic. A bucket is `step` milliseconds long.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";

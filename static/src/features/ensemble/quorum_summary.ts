@@ -1,4 +1,5 @@
-// Renders the quorum meter, which shows each server's vote and how many votes a majority needs.
+// The top of the Servers page: the state of the quorum, facts about the leader, and a meter that shows each server's
+// vote.
 //
 // In a hierarchical quorum, the voters are divided into groups and their votes have weights. A simple majority quorum
 // is a single unnamed group in which every weight is 1. The threshold is the weight that a group needs for a majority.

@@ -1,5 +1,4 @@
-// The part of the reconfiguration dialog that adds a server. The draft holds the dialog's unsaved edits, and every
-// change calls `onEdit` with a new copy of it.
+// The dialog that changes the ensemble's membership. A draft holds its unsaved edits, and every edit makes a new copy.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";

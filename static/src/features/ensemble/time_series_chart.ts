@@ -1,5 +1,4 @@
 // Draws a time series chart on a canvas. This module is loaded on demand, to keep uPlot out of the main bundle.
-// The range and the tick labels of a chart's vertical axis.
 import uPlot from "uplot";
 import { timeZone } from "../../format/time_zone";
 import { formatTimeOfDay } from "../../format/times";

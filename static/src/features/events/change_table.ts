@@ -1,4 +1,4 @@
-// One row in the table of znode changes.
+// The table of znode changes, which shows the change log or, during time travel, the recorded changes.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ref } from "lit/directives/ref.js";

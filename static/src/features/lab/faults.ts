@@ -1,10 +1,7 @@
-// Descriptions of the faults that users inject into the demo lab, and the actions that undo them.
+// Describes and lists the active faults, with the buttons that undo them.
 //
-// A fault affects its `subject`, which is a node (a client process) or a server. A link fault affects the packets from
-// `subject` to `to`, and also those in the other direction if `both` is true. `undo` names the action that ends the
-// fault.
-// Lists the active faults of the demo lab, such as a network partition or a paused process. A "node" is one of the
-// lab's client processes.
+// A fault affects its `subject`, a node or a server. A link fault affects the packets from `subject` to `to`, and also
+// those in the other direction if `both` is true. `undo` names the action that ends the fault.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { join } from "lit/directives/join.js";

@@ -165,7 +165,7 @@ interface ResourceTotals {
   cpuCores: number;
 }
 
-/** Renders the memory and CPU usage of the demo lab: its servers, its nodes (client processes) and Zooscope itself. */
+/** Renders the memory and CPU usage of the demo lab: its servers, its nodes and Zooscope itself. */
 function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
   if (!lab?.machine) return nothing;
   const { free, total } = lab.machine;

@@ -1,6 +1,4 @@
-// The form fields that set how much a simulated network link is slowed down.
-// The form that injects faults into a simulated network link of the lab. A link connects a node (a client process) or a
-// server to a server. It is "open" if it is healthy, and "cut" if it is partitioned.
+// The form that partitions, slows down or heals a link.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";

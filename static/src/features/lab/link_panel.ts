@@ -34,8 +34,8 @@ const SYMBOL_PATHS: Record<LinkState, string> = {
 };
 
 /**
- * Shows the network links between the demo lab's servers and nodes (client processes), and a form that injects a fault
- * into the selected link.
+ * Shows the network links between the demo lab's servers and nodes, and a form that injects a fault into the selected
+ * link.
  */
 @customElement("zs-link-panel")
 export class LinkPanel extends AppComponent {

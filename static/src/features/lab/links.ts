@@ -1,11 +1,8 @@
-// An endpoint is one end of a network link in the demo lab: a client process ("node-3"), a server ("server-2") or all
-// servers ("ensemble").
-// Warns about simulated network partitions in the lab that would cost the ensemble its quorum.
-// The buttons that inject faults into the simulated network links of a node (a client process of the lab) or a server.
-// They appear in the inspector, the side panel for the selected item.
+// The lab's links: their endpoints and states, the warnings about partitions that would cost the quorum, and the
+// inspector's buttons that inject faults.
 //
-// An endpoint is a node or a server, and its peers are the servers to which it has network links. A link is "open" if
-// it is healthy, and "cut" if it is partitioned.
+// An endpoint is a node ("node-3"), a server ("server-2") or all servers ("ensemble"), and its peers are the servers to
+// which it has links. A link is "open" if it is healthy, and "cut" if it is partitioned.
 import { html, nothing, type TemplateResult } from "lit";
 import type { LinkActionRequest } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";

@@ -1,5 +1,4 @@
-// Adds the demo lab's network faults to the actions for a node (client process) or a server. These actions partition,
-// slow down or heal its network links.
+// Adds the actions that partition, slow down or heal links to the panes of nodes and servers.
 import { extendOverview } from "../../live/overview";
 import { renderLinkActions } from "./links";
 

@@ -1,11 +1,4 @@
-// Describes the status of a run, which is one execution of a scripted demo scenario. After its last step, a run can be
-// "holding": it keeps the cluster in its final state for inspection, until it is reset.
-// The buttons that run, cancel and reset scenarios.
-//
-// A run is one execution of a scenario. It is "holding" when it has finished and keeps the lab in its end state until a
-// reset.
-// The one-line progress bar of a run, which is one execution of a scenario. A run is "holding" when it has finished and
-// keeps the lab in its end state until a reset.
+// The status of a run, the buttons that run, cancel and reset scenarios, and the one-line progress bar.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ScenarioRunRequest } from "../../api/endpoints";

@@ -1,6 +1,4 @@
-// A scenario is a scripted experiment in the lab, and a run is one execution of a scenario.
-// Shows the progress and the result of a run, which is one execution of a scenario. A run is "holding" when it has
-// finished and keeps the lab in its end state until a reset.
+// Lists the scenarios, with the progress and the result of the current run.
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { escapeInvisible } from "../../format/names";

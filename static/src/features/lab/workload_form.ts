@@ -1,7 +1,5 @@
-// The form that controls the lab's workload.
-//
-// The workload is a stream of tasks that the elected leader assigns to the other nodes (the lab's client processes).
-// The workload's state is "creating" while tasks are added, "finishing" while the remaining ones run, and then "done".
+// The form that controls the workload. Its state is "creating" while tasks are added, "finishing" while the remaining
+// ones run, and then "done".
 
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";

@@ -1,5 +1,4 @@
-// Shows the progress of a workload in the demo lab: a number of tasks that are assigned to workers through znodes. A
-// consistency check reports each task that was lost or duplicated as a "violation".
+// Shows the progress of the workload. A consistency check reports each lost or duplicated task as a "violation".
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";

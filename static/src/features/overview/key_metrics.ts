@@ -1,10 +1,8 @@
-// Computes the trend of a metric over the last hour, and draws it as a sparkline.
-// Builds the tiles of the key metrics on the production overview. `dashboard/api/overview.py` computes the same
-// metrics for the REST API.
-// The key metrics at the top of the production overview.
+// The tiles at the top of the overview, with each metric's trend over the last hour. `dashboard/api/overview.py`
+// computes the same metrics for the REST API.
 //
-// The values come from topics, which the server keeps up to date and records. During time travel (`view.playback`),
-// the tiles show the metrics of the displayed time (`view.now`) instead of the present (`view.serverNow`).
+// During time travel, the tiles show the metrics of the displayed time (`view.now`) instead of the present
+// (`view.serverNow`).
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";

@@ -1,6 +1,4 @@
-// Renders the cells of the sessions table that are too long to be written inline in `columns.ts`.
-//
-// A group is an election, a lock or a registry, and a role is a session's part in a group. `ended` is null while a
+// The columns of the sessions table, and their cells. A role is a session's part in a group. `ended` is null while a
 // session is alive.
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";

@@ -224,7 +224,7 @@ export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>,
 /** The highest level of the meter that shows how disruptive an action is. */
 const MAX_SEVERITY = 3;
 
-/** Renders the "Expire session" action in the panel with the details of a node, which is a client process. */
+/** Renders the "Expire session" action in the panel with the details of a node. */
 export function renderExpireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
   const { session } = node;
   if (!view.permissions.has("session.expire") || !session) return nothing;

@@ -1,4 +1,4 @@
-// Small pieces of markup that the tabs of the sessions page share.
+// Text and small pieces of markup that the tabs of the Sessions page share.
 import { html, nothing, type TemplateResult } from "lit";
 import type { SessionActivity } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";

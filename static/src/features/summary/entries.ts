@@ -1,10 +1,5 @@
-// Selects the entry of the summary that the overview shows. Each entry is a sentence about one chain of events.
-// The summary lists recent events above the diagram. The diagram displays one group, such as an election: a znode whose
-// children represent an application's processes, which are called nodes.
-// Adds a caption to the replay of a highlight, which is the key moment of a scripted experiment (a scenario).
-//
-// Captions come from the summary, a list of entries that describe events. Playback shows the summary as it was
-// recorded, but the entry about a highlight was published only after the highlight, too late for its replay.
+// Selects the summary entries to show: the one that the user chose, those of the displayed group, and during playback
+// the one about a scenario's highlight.
 import { hasApplicationList, overviewHooks } from "../../live/overview";
 import type { Diagram, ScenarioRun, Summary, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";

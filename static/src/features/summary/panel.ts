@@ -1,5 +1,4 @@
-// The summary is a list of entries. Each entry is one sentence about a chain of related events, such as a failover.
-// This panel shows one entry at a time. A `SummaryPosition` is that entry and its place in the list.
+// Shows one entry of the summary at a time, with buttons to step through the others.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
@@ -130,7 +129,7 @@ function fitHeadline(headline: HTMLElement): void {
   }
 }
 
-/** Renders the button that starts another node (a client process). It exists only in the demo lab. */
+/** Renders the button that starts another node. It exists only in the demo lab. */
 function renderAddNodeButton(view: ViewState): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
   if (!view.permissions.has(method) || !view.status?.lab || overviewHooks.hidesAddButton(view)) return nothing;

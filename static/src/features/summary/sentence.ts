@@ -1,9 +1,5 @@
-// Decides where the lines of a summary sentence may break.
-//
-// A sentence is a list of parts: plain text, step numbers, and the names of things such as servers and znodes.
-// Renders the sentence of a summary entry, which describes a chain of related events, such as a failover.
-//
-// A sentence is a list of parts: plain text, step numbers, and the names of things such as servers and znodes.
+// Renders the sentence of a summary entry, and decides where its lines may break. A sentence is a list of parts: plain
+// text, step numbers, and the names of things such as servers and znodes.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";

@@ -1,5 +1,5 @@
-// A summary sentence describes a chain of events, such as a failover, in numbered steps. This module decides which part
-// of the diagram shows each number. That part is the step's anchor.
+// Decides which part of the diagram shows the number of each step, and draws the marker. That part is the step's
+// anchor.
 import { svg, type SVGTemplateResult } from "lit";
 import { parentOf } from "../../format/paths";
 import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/protocol";

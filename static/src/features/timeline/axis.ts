@@ -1,7 +1,4 @@
-// Draws the timeline's time axis. Lengths are in pixels.
-//
-// A burst is a series of events so close together that the timeline magnifies their interval. A burst's caption shows
-// its duration. `start` and `end` are times, and `left` and `right` are the corresponding x coordinates.
+// Draws the time axis, and a caption with the duration of each magnified burst.
 
 import { svg, type SVGTemplateResult } from "lit";
 import { formatDuration, formatTimeOfDay } from "../../format/times";

@@ -1,11 +1,7 @@
-// Places the labels in the timeline. A lane is one row of the timeline, such as the events of one client.
-// Ranks the events in the timeline. When labels compete for space, the one with the higher priority is placed first.
-// Formats the label of an event in the timeline. In a burst (a group of nearly simultaneous events), a label also
-// shows the event's offset from the start of the burst, as in "expired +12 ms".
-// Describes the label that each event in the timeline needs: its possible texts, its style and its priority. A later
-// step places the labels. A burst is a group of nearly simultaneous events, which the timeline magnifies. A numbered
-// step is an event to which the summary above the diagram refers by a number.
-// Chooses the label of a span: a period in the timeline during which a client or server was in one state.
+// Chooses and places the labels of events, spans and gaps. Each event or span requests a label with alternative texts
+// and a priority. When labels compete for space, the one with the higher priority is placed first.
+//
+// In a burst, a label also shows the event's offset from the start of the burst, as in "expired +12 ms".
 import { escapeInvisible } from "../../format/names";
 import { formatDecimal } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
@@ -363,7 +359,7 @@ interface Bounds {
   y: number;
 }
 
-/** Explains a gap in the timeline, which is a period without data. */
+/** Explains a gap in the timeline. */
 export interface GapLabel extends Bounds {
   text: string;
 }
@@ -373,7 +369,7 @@ interface VisibleArea {
   left: number;
   right: number;
   height: number;
-  /** The vertical center of each lane (row), including those below the visible area. */
+  /** The vertical center of each lane, including those below the visible area. */
   laneYs: readonly number[];
 }
 

@@ -1,9 +1,5 @@
-// Finds out what happened in the lanes (rows) of the timeline during a time range.
-//
-// A span is a period during which a lane was in one state, such as leading or paused.
-// Chooses and orders the lanes (rows) of the timeline.
-//
-// Each node (a client process) has a lane. There is also one lane for the ensemble and one for all znodes.
+// Chooses and orders the lanes by what happened in them during a time range. Each node has a lane, as do the ensemble
+// and the znodes. Lanes with nothing to show share one collapsed row.
 import { escapeInvisible } from "../../format/names";
 import { formatList } from "../../format/text";
 import type { Lane, Mark, SummaryEntry, Timeline } from "../../live/protocol";
@@ -20,7 +16,7 @@ interface LaneActivity {
   leaderId: string | null;
 }
 
-/** Whether the lane belongs to a node, which is a client process. */
+/** Whether the lane belongs to a node. */
 export function isNodeLane(laneId: string): boolean {
   return laneId !== "ensemble" && laneId !== "znodes";
 }

@@ -1,9 +1,4 @@
-// Draws the body of the timeline. It has one lane (row) for each client process, one for the ensemble and one for the
-// znodes. Lengths are in pixels, and `y` is the vertical center of a lane.
-// Draws the name and the horizontal line of a timeline lane. There is one lane for each client process, one for the
-// ensemble and one for the znodes. `y` is a lane's vertical center, and the time axis spans `scale.left` to
-// `scale.right`.
-// Draws a span, which is a period during which a lane (a row of the timeline) was in one state.
+// Draws the lanes with their spans, events and causal links. `y` is the vertical center of a lane, in pixels.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";

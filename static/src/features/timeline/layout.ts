@@ -1,8 +1,4 @@
-// Calculates the dimensions of the timeline's visible area, and how many lanes (rows) fit into it.
-// Fits the timeline into its panel.
-//
-// Each client process has a lane (a row), as do the ensemble and the znodes. Lanes with nothing to show share one
-// collapsed row.
+// Fits the timeline into its panel: the size of the visible area, the time range, and the lanes that fit.
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";

@@ -32,8 +32,8 @@ const TALL_LOG_THRESHOLD_PX = 200;
 const SCROLL_END_TOLERANCE_PX = 2;
 
 /**
- * The timeline of events. It has a horizontal lane for each node (a client process), one for the ensemble and one for
- * the znodes. The user can switch it to a log of znode changes.
+ * The timeline of events. It has a horizontal lane for each node, one for the ensemble and one for the znodes. The user
+ * can switch it to a log of znode changes.
  */
 @customElement("zs-timeline")
 export class TimelinePanel extends AppComponent {
@@ -268,7 +268,7 @@ function renderEventDetails(placed: PlacedEvent, timeline: Timeline, timelineWid
 function describeEvent(event: TimelineEvent, timeline: Timeline): string {
   const cause = timeline.events[event.cause ?? ""];
   // `event.delta` is the time since the event's cause. If there is no cause, it is the time since the start of the
-  // event's burst, which is a series of nearly simultaneous events.
+  // event's burst.
   const reference = cause ? `“${escapeInvisible(cause.label)}”` : "the burst began";
   const parts = [
     formatTimeOfDay(event.at, 3),

@@ -1,8 +1,4 @@
-// Positions the timeline's events and spans.
-//
-// A lane is one row of the timeline, and a span is a period within a lane. A burst is a run of nearly simultaneous
-// events, which the scale can magnify. `entry` is the summary entry, a sentence above the diagram that describes a
-// chain of events as numbered steps (`entry.marks`). The timeline repeats those numbers on the corresponding events.
+// Positions the events and spans. The step numbers of the summary `entry` are repeated on the corresponding events.
 
 import type { Span, SummaryEntry, Timeline, TimelineEvent } from "../../live/protocol";
 import type { Point } from "../../ui/geometry";

@@ -1,9 +1,8 @@
-// Chooses the time range that the timeline displays.
+// Chooses the displayed time range, and maps times to x coordinates. `start` and `end` are always times in
+// milliseconds, and `left` and `right` are pixels.
 //
-// The range depends on the summary entry, which is the sentence about a chain of events at the top of the overview. An
-// entry covers the events from `at` to `end`, and is `open` while more events are expected.
-// Decides which bursts (events in quick succession) the timeline magnifies, and how many pixels each one gets.
-// Maps times to x coordinates. `start` and `end` are always times in milliseconds, and `left` and `right` are pixels.
+// The range depends on the summary entry, which covers the events from `at` to `end`, and is `open` while more are
+// expected. Within the range, the scale magnifies bursts: events so close together that they would overlap.
 import type { SummaryEntry } from "../../live/protocol";
 
 export interface TimelineRange {

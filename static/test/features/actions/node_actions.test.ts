@@ -1,6 +1,6 @@
-// Tests the sentences that predict the effect of an action on a node, which is a ZooKeeper client process.
+// Tests the sentences that predict the effect of an action on a node.
 // A node's `actions` are those that are currently available.
-// Dismissing a node (a client process) removes it from the diagram.
+// Dismissing a node removes it from the diagram.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";

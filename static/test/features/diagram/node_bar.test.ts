@@ -1,4 +1,4 @@
-// In presentation mode, the node bar holds the buttons for the selected node (a client process).
+// In presentation mode, the node bar holds the buttons for the selected node.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";

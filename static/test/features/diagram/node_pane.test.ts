@@ -1,4 +1,4 @@
-// Tests the sentences that describe the state of a node, which is a ZooKeeper client process.
+// Tests the sentences that describe the state of a node.
 import { html, render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";

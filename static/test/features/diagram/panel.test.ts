@@ -1,4 +1,4 @@
-// Tests the overview's diagram of nodes (client processes) and servers.
+// Tests the overview's diagram of nodes and servers.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/builders/clock";
 import { rankCandidates } from "../../../gallery/builders/rank_candidates";

@@ -1,4 +1,4 @@
-// A watch arc is an arrow from a node (a ZooKeeper client) to the node that it watches. Its ID is "WATCHER WATCHED".
+// A watch arc is an arrow from a node to the node that it watches. Its ID is "WATCHER WATCHED".
 import { expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW } from "../../../gallery/samples";
 import { layoutSlots } from "../../../src/features/diagram/slot_grid";

@@ -1,5 +1,5 @@
 // Tests the lab's panel for injecting faults into simulated network links. A link's ID is "FROM>TO". Each end is a
-// server, a node (a client process) or "ensemble", which stands for all servers.
+// server, a node or "ensemble", which stands for all servers.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { describeAction } from "../../../src/app/action_runner";

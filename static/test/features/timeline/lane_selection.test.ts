@@ -1,4 +1,4 @@
-// Tests the order of the timeline's lanes (rows). There is one for each node (client process), one for the ensemble and
+// Tests the order of the timeline's lanes. There is one for each node, one for the ensemble and
 // one for all znodes.
 import { describe, expect, it } from "vitest";
 import { describeCollapsedLanes } from "../../../src/features/timeline/lane_selection";

@@ -3,7 +3,7 @@
 // magnified.
 // Checks the timeline's layout for every sample state of the gallery. An event is a point in time, a span is a bar that
 // shows a client's state, and a link connects a cause to its effect.
-// Tests the label of the timeline's scroll button, which names the lanes (rows) that are scrolled out of view.
+// Tests the label of the timeline's scroll button, which names the lanes that are scrolled out of view.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/builders/clock";
 import { node } from "../../../gallery/builders/node";
