@@ -57,3 +57,11 @@ export function formatZxid(zxid: string): string {
 export function formatTaskRate(tasksPerSecond: number): string {
   return `${formatDecimal(tasksPerSecond)}/s`;
 }
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+export function clamp(value: number, min: number, max: number): number {
+  return Math.min(max, Math.max(min, value));
+}

@@ -5,7 +5,7 @@
 //
 // `node.lab` is true if the lab has started the process. `node.actions` then lists what the lab can do to the process
 // now. For example, "resume" implies that it is paused.
-import { clamp } from "../ui/geometry";
+import { clamp } from "../format/numbers";
 import type { Diagram, Node } from "./protocol";
 import type { ViewState } from "./view";
 

@@ -1,3 +1,4 @@
+import { clamp } from "../format/numbers";
 import type { ErrorInfo } from "../live/protocol";
 import type { TopicStore } from "../live/store";
 import {
@@ -209,7 +210,7 @@ export class Player {
   /** Pins the segment's values at a time. `isJump` is true for a seek, and false for a step of playback. */
   private show(segment: Segment, at: number, { isJump }: { isJump: boolean }): void {
     const { begin, end } = segment.data;
-    const displayedAt = Math.min(Math.max(at, begin), end);
+    const displayedAt = clamp(at, begin, end);
     this.at = displayedAt;
     this.eventAt = null;
     this.currentSegment = segment;

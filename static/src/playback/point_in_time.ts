@@ -4,9 +4,8 @@ import { fromWallClock, toWallClock } from "../format/time_zone";
 import { formatPointInTime, formatTimeOfDay, isSameDay, MONTHS } from "../format/times";
 import type { ViewState } from "../live/view";
 import type { PastChange } from "./recording";
+import { DAY_MS } from "./time_scale";
 import "./point_in_time.css";
-
-const DAY_MS = 86_400_000;
 
 /**
  * Formats a time to the second, as "03:12:09", "yesterday 03:12:09" or "3 Mar 03:12:09". The result is valid input for

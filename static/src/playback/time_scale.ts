@@ -1,5 +1,6 @@
 // Clamping, zooming and axis ticks for the time bar, with which users browse the recorded history. A window is the
 // time range that the bar shows. All times are in ms.
+import { clamp } from "../format/numbers";
 import { toWallClock, utcOffsetMs } from "../format/time_zone";
 import { formatTimeOfDay } from "../format/times";
 
@@ -54,7 +55,7 @@ export function getTicks(window: TimeWindow, maxCount: number): { at: number; la
 }
 
 function clampDuration(durationMs: number, bounds: TimeWindow): number {
-  return Math.min(Math.max(durationMs, MIN_DURATION_MS), bounds.to - bounds.from);
+  return clamp(durationMs, MIN_DURATION_MS, bounds.to - bounds.from);
 }
 
 function formatTick(at: number, stepMs: number): string {

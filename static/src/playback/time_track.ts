@@ -3,6 +3,7 @@ import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from 
 import { customElement, property, state } from "lit/decorators.js";
 import type { Overview, RecordedMarker } from "../api/endpoints";
 import { escapeInvisible } from "../format/names";
+import { clamp } from "../format/numbers";
 import { formatTimeOfDay } from "../format/times";
 import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
@@ -137,7 +138,7 @@ export class TimeTrack extends AppComponent {
   ): PointerTarget {
     const { from, to } = range;
     const { left } = (currentTarget as Element).getBoundingClientRect();
-    const fractionOfWidth = Math.min(1, Math.max(0, (clientX - left) / width));
+    const fractionOfWidth = clamp((clientX - left) / width, 0, 1);
     const at = from + fractionOfWidth * (to - from);
     const distancePx = (marker: RecordedMarker): number => (Math.abs(marker.at - at) / (to - from)) * width;
     const [marker = null] = (this.model.overview?.marks ?? [])

@@ -38,10 +38,6 @@ export function roundPx(value: number): number {
   return Math.round(value * 10) / 10;
 }
 
-export function clamp(value: number, min: number, max: number): number {
-  return Math.min(max, Math.max(min, value));
-}
-
 /** The origin is the middle of the crown's base. */
 export const CROWN_PATH = "M-15 0L-18 -15L-8 -8.7L0 -21L8 -8.7L18 -15L15 0Z";
 /** The origin is the foot of the pole. */

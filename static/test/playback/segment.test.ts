@@ -1,5 +1,4 @@
-// A segment is a part of the recording that is used for time travel. It consists of frames. Each frame has either the
-// full value (`data`) of a topic, such as "diagram", or a JSON merge patch for that value.
+// Each frame has either the full value (`data`) of a topic, or a JSON merge patch for that value.
 import { expect, it } from "vitest";
 import type { Frame } from "../../src/api/endpoints";
 import { Segment } from "../../src/playback/segment";

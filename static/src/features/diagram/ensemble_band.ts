@@ -12,6 +12,7 @@ import { firstFit } from "../../ui/text_width";
 import { type AnchoredStep, renderStepMarker } from "../summary";
 import { activateOnKey } from "./keyboard";
 import {
+  BADGE_INSET,
   type DiagramLayout,
   ENSEMBLE_TITLE_WIDTH,
   getTextInset,
@@ -185,7 +186,6 @@ const LINE_BASELINES = [42, 60];
 
 /** Centers the id vertically in a box without other text. */
 const ID_BASELINE_OFFSET = 7;
-const BADGE_INSET = 10;
 // The baseline offset and the font size of the id in the badge, as fractions of the badge's size.
 const BADGE_BASELINE_RATIO = 0.2;
 const BADGE_FONT_RATIO = 0.58;

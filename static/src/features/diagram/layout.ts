@@ -3,9 +3,9 @@
 // the gap and the space for the arcs above each row can stretch or shrink.
 //
 // The container's size is in CSS pixels, while an arrangement is in SVG units. `scale` is the pixels per unit.
+import { clamp } from "../../format/numbers";
 import { sortServers } from "../../format/servers";
 import type { Diagram, Ensemble, Server } from "../../live/protocol";
-import { clamp } from "../../ui/geometry";
 import type { Size } from "../../ui/sized";
 import { measureQuorumMeter } from "./quorum_meter";
 import {
@@ -53,7 +53,9 @@ const MIN_WIDTH_FOR_WIDE_BADGE_MARGINS = 140;
 /** The space on both sides of the badge together. */
 const NARROW_BADGE_MARGINS = 16;
 const WIDE_BADGE_MARGINS = 20;
-const TEXT_INSET_WITHOUT_BADGE = 8;
+/** From the left edge of a box to its badge. */
+export const BADGE_INSET = 10;
+export const TEXT_INSET_WITHOUT_BADGE = 8;
 
 /** Lays out the servers in a centered row, which wraps if they do not fit. */
 export function layoutServerBoxes(ensemble: Ensemble, diagramWidth: number, top: number): ServerBox[] {

@@ -5,6 +5,7 @@
 // eye.
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
+import { clamp } from "../../format/numbers";
 import {
   getPartition,
   getSessionFraction,
@@ -15,7 +16,6 @@ import {
 } from "../../live/nodes";
 import type { Diagram, Node } from "../../live/protocol";
 import {
-  clamp,
   CROSS_PATH,
   CROWN_PATH,
   getPartialRingDashes,
@@ -125,8 +125,8 @@ function renderSelection(text: NodeText, slots: SlotGrid, bottom: number): SVGTe
 }
 
 // Offsets from the center, as fractions of the symbol's radius.
-const CORNER_OFFSET_RATIO = 0.78;
-const CHIP_OFFSET_Y_RATIO = 0.72;
+export const CORNER_OFFSET_RATIO = 0.78;
+export const CHIP_OFFSET_Y_RATIO = 0.72;
 
 const CHIP_TEXT_WIDTH = 18;
 const CHIP_FONT_SIZE = 12.5;

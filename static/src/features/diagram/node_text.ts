@@ -11,7 +11,7 @@ import { type BoundingBox, PAUSE_PATH, type Point } from "../../ui/geometry";
 import { firstFit, textWidth, truncateNameToWidth, truncateToWidth } from "../../ui/text_width";
 import type { AnchoredStep } from "../summary";
 import { getNodeStatusLines, selectSingleStatusLine, type StatusLine } from "./node_status";
-import { getBaseline, type SlotGrid } from "./slot_grid";
+import { getBaseline, MIN_LINES_FOR_ZNODE, type SlotGrid } from "./slot_grid";
 
 export interface NodeText {
   /** The node's name, truncated to fit. It is "" in the narrowest slots, which show no name. */
@@ -33,8 +33,6 @@ const STEP_MARKER_WIDTH = 32;
 
 const WIDE_SLOT_PADDING = 8;
 const NARROW_SLOT_PADDING = 3;
-/** The znode gets its own line only in a slot with this many lines, because the name and a status line come first. */
-const MIN_LINES_FOR_ZNODE = 3;
 
 /**
  * Chooses the longest form of each line that fits. `markers` are the numbered steps that link the diagram to the

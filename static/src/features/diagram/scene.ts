@@ -30,7 +30,7 @@ export interface DiagramScene {
 }
 
 /**
- * Returns the nodes in the order of their grid cells (`slot`). Each has a `numeral`, which is the short label inside
+ * Returns the nodes in the order of their slots. Each has a `numeral`, which is the short label inside
  * its circle. If the backend supplies none, it is derived from the node's name.
  */
 export function getLabeledNodes(diagram: Diagram | null): Node[] {
@@ -86,7 +86,7 @@ export function renderNodes(
   );
 }
 
-/** How far step markers (numbered badges) may extend into the page's margin at the sides and the top. */
+/** How far step markers may extend into the page's margin at the sides and the top. */
 const MARKER_OVERHANG_X = 10;
 const MARKER_OVERHANG_Y = 8;
 /** From the last baseline of a node's text to the start of its session line. */

@@ -2,7 +2,8 @@
 // space for watch arcs, the node's ring, and its lines of text.
 //
 // The grid depends only on the width and the number of slots in use, so nodes rarely move when others join or leave.
-import { clamp, type Point } from "../../ui/geometry";
+import { clamp } from "../../format/numbers";
+import type { Point } from "../../ui/geometry";
 
 /**
  * How much text fits under a node, which depends on the width of its slot.
@@ -125,7 +126,7 @@ const BOTTOM_PADDING: Record<RowDensity, number> = { relaxed: 8, compact: 6, den
 
 const MIN_RING_RADIUS = 12;
 /** With fewer lines of text, the znode has no line of its own. */
-const MIN_LINES_FOR_ZNODE = 3;
+export const MIN_LINES_FOR_ZNODE = 3;
 
 // The space for arcs. It is relative to the slot width in a single row, and to the ring's radius between rows.
 const SINGLE_ROW_ARC_RATIO = 0.76;

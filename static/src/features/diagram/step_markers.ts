@@ -4,8 +4,9 @@ import type { Node } from "../../live/protocol";
 import { type BoundingBox, boxAround, type Point } from "../../ui/geometry";
 import { textWidth } from "../../ui/text_width";
 import type { AnchoredStep } from "../summary";
-import type { ServerBox } from "./layout";
+import { BADGE_INSET, type ServerBox, TEXT_INSET_WITHOUT_BADGE } from "./layout";
 import { type MarkerRequest, type Obstacles, type PlacedMarker, placeMarkers } from "./marker_placement";
+import { CHIP_OFFSET_Y_RATIO, CORNER_OFFSET_RATIO } from "./node";
 import { countHeaderLines, getTextBoxes } from "./node_text";
 import type { DiagramScene } from "./scene";
 import { layoutServerText } from "./server_text";
@@ -18,10 +19,7 @@ export const STEP_MARKER_RADIUS = 11;
 const SMALL_MARKER_RADIUS = 8.5;
 /** Nodes with a smaller ring get small markers. */
 const MIN_RING_RADIUS_FOR_LARGE_MARKER = 34;
-/**
- * A step's anchor is the element that its marker belongs to. These anchors are a node's disc and its lines of text, so
- * their markers should stay in the node's slot.
- */
+/** These anchors are a node's disc and its lines of text, so their markers should stay in the node's slot. */
 const IN_SLOT_ANCHORS = new Set<AnchoredStep["anchor"]>(["disc", "status", "detail", "znode"]);
 
 /**
@@ -178,7 +176,6 @@ function getPointsNextToBox(box: BoundingBox | undefined, markerRadius: number):
   ];
 }
 
-// A watch is drawn as an arc between two nodes.
 const ARROWHEAD_RADIUS = 7;
 /** From the baseline of an arc's label to the label's center. */
 const ARC_LABEL_CENTER_OFFSET_Y = -5;
@@ -222,8 +219,6 @@ function getSessionLineId(nodeId: string): string {
 
 // These ratios are fractions of the ring's radius. Offsets are measured from the node's center.
 const DISC_RADIUS_RATIO = 0.78;
-const CORNER_OFFSET_RATIO = 0.78;
-const CHIP_OFFSET_Y_RATIO = 0.72;
 
 const RING_CLEARANCE = 2;
 const DISMISS_BUTTON_RADIUS = 10;
@@ -240,7 +235,6 @@ const WORKLOAD_BAR_TOP_CLEARANCE = 4;
 function addNodeObstacles({ boxes, circles, rings }: Required<Obstacles>, node: Node, scene: DiagramScene): void {
   const text = scene.texts.get(node.id);
   if (!text) return;
-  // The nodes are laid out in a grid of equally sized slots.
   const { slots } = scene;
   const { ringRadius, workloadHeight } = slots;
   const center = getSlotCenter(slots, node.slot);
@@ -271,12 +265,9 @@ function addNodeObstacles({ boxes, circles, rings }: Required<Obstacles>, node: 
   if (node.leads) boxes.push(boxAround(offset(0, -ringRadius - CROWN_DISTANCE), CROWN_HALF_WIDTH, CROWN_HALF_HEIGHT));
 }
 
-// The badge is the square with the server's ID, at the left end of the box.
-const BADGE_INSET = 10;
 /** The sum of the badge's left and right margins. */
 const BADGE_MARGINS = 20;
 
-const TEXT_INSET_WITHOUT_BADGE = 8;
 const SERVER_HEADING_TOP = 11;
 
 // The leader has a flag above its box.

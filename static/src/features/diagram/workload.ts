@@ -1,10 +1,9 @@
 // Shows the lab's workload: a caption, and a bar of queued tasks under each node's text. Coordinates are relative to
 // the center of the node's ring.
 import { nothing, svg, type SVGTemplateResult } from "lit";
-import { formatCount, formatTaskRate } from "../../format/numbers";
+import { clamp, formatCount, formatTaskRate, sum } from "../../format/numbers";
 import type { Diagram, Workload } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { clamp } from "../../ui/geometry";
 import { firstFit, textWidth } from "../../ui/text_width";
 import { getBaseline, type SlotGrid } from "./slot_grid";
 import "./workload.css";
@@ -64,10 +63,6 @@ function getWorkerBar(workload: Workload, nodeId: string): WorkloadBar | null {
   const rate = formatTaskRate(sum(workers.map((worker) => worker.rate ?? 0)));
   const variants = [`${queued} queued · ${rate}`, `${queued} · ${rate}`, `${queued}`];
   return { fraction: queued / MAX_WORKER_QUEUE, tone: "worker", variants };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 const BAR_HEIGHT = 6;

@@ -4,6 +4,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { repeat } from "lit/directives/repeat.js";
+import { clamp } from "../../format/numbers";
 import { formatTimeOfDay } from "../../format/times";
 import type { Charts, Servers } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
@@ -203,7 +204,7 @@ export class MetricCharts extends AppComponent {
     const bucketCount = this.parsed.data.times.length;
     // A hidden cursor starts at the right edge.
     const targetIndex = (this.cursorIndex ?? bucketCount) + step;
-    this.moveKeyboardCursor(Math.min(bucketCount - 1, Math.max(0, targetIndex)));
+    this.moveKeyboardCursor(clamp(targetIndex, 0, bucketCount - 1));
   };
 
   private moveKeyboardCursor(bucketIndex: number | null): void {

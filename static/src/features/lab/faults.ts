@@ -9,7 +9,7 @@ import { repeat } from "lit/directives/repeat.js";
 import type { ActionMethod } from "../../api/client";
 import type { ActionResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
+import { clamp, pluralize } from "../../format/numbers";
 import { formatAge, formatTimeAgo } from "../../format/times";
 import type { Fault, Lab } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -226,7 +226,7 @@ function renderFault(view: ViewState, fault: Fault): TemplateResult {
 /** Renders a bar that shrinks until the fault heals at the time `until`. A fault without a time limit has no bar. */
 function renderCountdownBar({ since, until }: Fault, now: number): TemplateResult | typeof nothing {
   if (until === undefined) return nothing;
-  const fraction = Math.min(1, Math.max(0, (until - now) / Math.max(1, until - since)));
+  const fraction = clamp((until - now) / Math.max(1, until - since), 0, 1);
   return html`<s aria-hidden="true" style=${styles({ "--remaining": `${(fraction * 100).toFixed(1)}%` })}></s>`;
 }
 

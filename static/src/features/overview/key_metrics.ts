@@ -6,7 +6,7 @@
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
-import { formatBytes, formatCount, formatDecimal, pluralize } from "../../format/numbers";
+import { formatBytes, formatCount, formatDecimal, pluralize, sum } from "../../format/numbers";
 import { isQuorumLost } from "../../format/quorum";
 import { formatRole, getServerState, isServing, ROLE_LABELS, sortServers } from "../../format/servers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
@@ -217,10 +217,6 @@ function explainMissingDataSize(details: ServerDetail[]): string {
 function getSparkline(charts: ChartData | null, kind: MetricKind, now: number): Pick<Tile, "chart" | "chartDuration"> {
   const trend = getTrend(charts, kind, now);
   return { chart: renderSparkline(trend), chartDuration: trend ? formatDuration(trend.durationMs) : "" };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 const MAX_SERVER_ICONS = 9;

@@ -4,20 +4,13 @@ import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, formatDecimal } from "../../format/numbers";
 import { parseSequentialName } from "../../format/sequential_names";
-import { formatCountdown, formatDuration } from "../../format/times";
+import { formatCountdown, formatDuration, formatTimeAgo } from "../../format/times";
 import type { EndedSession, GroupRole, Session, Sessions, Status } from "../../live/protocol";
 import type { SessionOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { glyph, icon } from "../../ui/icons";
 import { renderProblemMarker } from "../health";
-import {
-  formatAge,
-  formatEndCause,
-  formatServer,
-  renderInspectLink,
-  renderOmittedCount,
-  renderRowToggle,
-} from "./labels";
+import { formatEndCause, formatServer, renderInspectLink, renderOmittedCount, renderRowToggle } from "./labels";
 import "./columns.css";
 
 export interface SessionRow {
@@ -101,7 +94,7 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
     label: "Last seen",
     needsServers: true,
     render: ({ session, view }) =>
-      session.last_seen_at === undefined ? NO_VALUE : formatAge(session.last_seen_at, view.now),
+      session.last_seen_at === undefined ? NO_VALUE : formatTimeAgo(view.now - session.last_seen_at),
     isSecondary: true,
   },
   {

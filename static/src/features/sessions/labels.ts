@@ -3,7 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import type { SessionActivity } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
-import { formatPointInTime, formatTimeAgo } from "../../format/times";
+import { formatPointInTime } from "../../format/times";
 import type { EndedSession, SessionChurn, Sessions } from "../../live/protocol";
 import type { Selection, ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
@@ -13,11 +13,6 @@ const END_CAUSE_LABELS: Record<string, string> = {
   expired: "expired",
   disconnected: "disconnected",
 };
-
-/** Formats the time since `at`. Clock skew can put `at` slightly in the future. */
-export function formatAge(at: number, now: number): string {
-  return formatTimeAgo(Math.max(0, now - at));
-}
 
 /** Formats a client's address. Zooscope polls the servers for addresses, so it can miss that of a short session. */
 export function formatClientAddress(address?: string): string {

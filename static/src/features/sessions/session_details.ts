@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";
+import { formatTimeAgo } from "../../format/times";
 import type { ExpiryPreview, Session } from "../../live/protocol";
 import { sessionTopic } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
@@ -12,7 +13,7 @@ import { TopicController } from "../../ui/topic_controller";
 import "../health";
 import { renderSessionWatches, WatchQuery } from "../znodes";
 import { ExpireDialog, renderImpactList } from "./expire_dialog";
-import { formatAge, formatClientAddress, renderInspectLink, renderMutedNote, renderOmittedCount } from "./labels";
+import { formatClientAddress, renderInspectLink, renderMutedNote, renderOmittedCount } from "./labels";
 import "./session_details.css";
 
 const MAX_LISTED_EPHEMERALS = 24;
@@ -60,7 +61,7 @@ export class SessionDetails extends AppComponent {
 
   private renderIdentity(): TemplateResult {
     const { id, client, node, last_seen_at: lastSeenAt } = this.session;
-    const lastSeen = lastSeenAt === undefined ? nothing : `Last seen ${formatAge(lastSeenAt, this.view.now)}.`;
+    const lastSeen = lastSeenAt === undefined ? nothing : `Last seen ${formatTimeAgo(this.view.now - lastSeenAt)}.`;
     // In the demo lab, `node` names the client process that owns the session.
     const nodeLink = node && renderInspectLink(this.view, { kind: "node", id: node }, `Show ${escapeInvisible(node)}`);
     return html`<p class="mono">${escapeInvisible(id)}</p>

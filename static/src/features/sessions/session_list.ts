@@ -3,6 +3,7 @@ import { classMap } from "lit/directives/class-map.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { formatCount } from "../../format/numbers";
+import { formatTimeAgo } from "../../format/times";
 import type { ErrorInfo, Sessions } from "../../live/protocol";
 import {
   SESSION_ORDERS,
@@ -21,7 +22,7 @@ import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
 import type { WatchQuery } from "../znodes";
 import { buildSessionRows, type CellContext, getSessionColumns, type SessionColumn, type SessionRow } from "./columns";
-import { formatAge, renderMissingDataNotice } from "./labels";
+import { renderMissingDataNotice } from "./labels";
 import "./session_list.css";
 
 /** The state of the session list, which is stored in the URL. */
@@ -357,7 +358,7 @@ export class SessionListToolbar {
   private renderCountWatchesButton(sessions: Sessions | undefined): TemplateResult {
     const { isLoading } = this.watchQuery;
     const countedAt = sessions?.watches_counted_at;
-    const age = countedAt === undefined ? "" : formatAge(countedAt, this.host.view.now);
+    const age = countedAt === undefined ? "" : formatTimeAgo(this.host.view.now - countedAt);
     return html`<button
         type="button"
         class="btn-quiet"

@@ -7,7 +7,7 @@ import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount, formatRate, pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
 import { capitalize } from "../../format/text";
-import { formatDuration, formatPointInTime } from "../../format/times";
+import { formatDuration, formatPointInTime, formatTimeAgo } from "../../format/times";
 import type { ErrorInfo } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
@@ -20,7 +20,6 @@ import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { NO_VALUE } from "./columns";
 import {
   formatActivityState,
-  formatAge,
   formatClientAddress,
   renderInspectLink,
   renderMissingDataNotice,
@@ -146,7 +145,7 @@ export class TopWriters extends AppComponent {
         <td data-name="Writes">${formatCount(writes)}${rate}</td>
         <td data-name="Created">${formatCount(created)}</td>
         <td data-name="Deleted">${formatCount(deleted)}</td>
-        <td data-name="Last write">${lastWriteAt ? formatAge(lastWriteAt, now) : NO_VALUE}</td>
+        <td data-name="Last write">${lastWriteAt ? formatTimeAgo(now - lastWriteAt) : NO_VALUE}</td>
         <td data-name="State">${formatActivityState(session, now)}</td>
       </tr>
       ${isExpanded ? details : nothing}`;

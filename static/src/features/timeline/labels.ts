@@ -3,10 +3,10 @@
 //
 // In a burst, a label also shows the event's offset from the start of the burst, as in "expired +12 ms".
 import { escapeInvisible } from "../../format/names";
-import { formatDecimal } from "../../format/numbers";
+import { clamp, formatDecimal } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { TimelineEvent } from "../../live/protocol";
-import { clamp, type Point } from "../../ui/geometry";
+import type { Point } from "../../ui/geometry";
 import { textWidth, truncateToWidth } from "../../ui/text_width";
 import type { CausalLink, PlacedEvent, PlacedSpan, TimelinePlacement } from "./placement";
 import { type Burst, findBurstAt } from "./scale";

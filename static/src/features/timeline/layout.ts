@@ -1,9 +1,8 @@
 // Fits the timeline into its panel: the size of the visible area, the time range, and the lanes that fit.
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
+import { clamp, pluralize } from "../../format/numbers";
 import type { Lane, SummaryEntry, Timeline } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { clamp } from "../../ui/geometry";
 import { getSelectedEntry } from "../summary";
 import { NARROW_TIMELINE_WIDTH_PX } from "./axis";
 import { type GapLabel, layoutTimelineLabels, placeGapLabels, type TimelineLabel } from "./labels";
@@ -22,7 +21,6 @@ interface TimelineViewport {
   visibleLaneCount: number;
 }
 
-/** A row of the timeline. Each client process has a lane, as do the ensemble and the znodes. */
 export interface LaneRow {
   lane: Lane;
   /** The vertical center. */

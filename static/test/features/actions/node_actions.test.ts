@@ -1,6 +1,4 @@
-// Tests the sentences that predict the effect of an action on a node.
 // A node's `actions` are those that are currently available.
-// Dismissing a node removes it from the diagram.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";

@@ -1,7 +1,4 @@
-// Tests the predictions that a user sees before killing a server. `forecastQuorum` predicts the effect on the quorum.
-// `server(1)` is a running follower with the ID 1.
-// Tests the descriptions of adding, removing and wiping servers. `server(n)` builds a running follower with the ID n.
-// Tests how the overview describes a ZooKeeper server, and the effect of killing it, during a failure.
+// `server(n)` builds a running follower with the ID n.
 import { describe, expect, it } from "vitest";
 import { ensemble, NOW, server } from "../../../gallery/samples";
 import { type Action, findAction } from "../../../src/features/actions/actions";

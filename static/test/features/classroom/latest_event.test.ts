@@ -1,4 +1,3 @@
-// In the classroom, each student's phone has a ZooKeeper session and takes part in a leader election.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { describeLatestEvent } from "../../../src/features/classroom/latest_event";

@@ -1,4 +1,3 @@
-// Tests the page on a student's phone. Each phone has a ZooKeeper session and takes part in a leader election.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { type PhoneView, renderPhonePage } from "../../../src/features/classroom/phone_page";

@@ -1,5 +1,4 @@
-// The classroom page, which the lecturer projects. Each student's phone has a ZooKeeper session and takes part in a
-// leader election. A phone's `number` is the sequence number of its znode.
+// A phone's `number` is the sequence number of its znode.
 import { render } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, view as sampleView } from "../../../gallery/samples";

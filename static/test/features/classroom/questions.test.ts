@@ -1,5 +1,3 @@
-// While students vote on a question about what the cluster will do, the dashboard must not give away the answer.
-// The panel in which students vote on a question. A question is `open` during the vote.
 import { render } from "lit";
 import { describe, expect, it } from "vitest";
 import { classroom as buildClassroom } from "../../../gallery/classroom";

@@ -1,6 +1,4 @@
-// The queue shows the students' phones in the order of their znodes in a leader election. The phones at the front are
-// "featured", which means drawn in detail. The others are dots in a grid.
-// The diagram of the students' phones, which are candidates in a leader election.
+// The phones at the front of the queue are "featured", which means drawn in detail. The others are dots in a grid.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { fitDotGrid, renderQueueDiagram, splitQueue } from "../../../src/features/classroom/queue_diagram";

@@ -1,9 +1,4 @@
-// Tests the text above the diagram of a group, such as an election, whose members are nodes.
-// Tests the menu that chooses which group of znodes, such as an election, the diagram shows.
-// Tests the caption that explains a group, such as an election or a service registry, and the watches between its nodes
-//.
-// A group is a set of znodes that an application uses together, such as an election. Its `layout` is the name of the
-// application that Zooscope has recognized, or "".
+// A group's `layout` is the name of the application that Zooscope has recognized, or "".
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { rankCandidates } from "../../../gallery/builders/rank_candidates";

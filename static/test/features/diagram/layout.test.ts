@@ -1,6 +1,3 @@
-// Tests how the overview's diagram adapts to the size of its container.
-// Tests the diagram in presentation mode, which enlarges it for a projector.
-// The diagram draws each node in a slot of a grid, with a label below it.
 import { describe, expect, it } from "vitest";
 import { buildDiagram, node, sample } from "../../../gallery/samples";
 import { findNeighbor } from "../../../src/features/diagram/keyboard";

@@ -1,5 +1,4 @@
-// A marker is a numbered circle in the diagram. `placeMarkers` picks its center from a list of candidates, best first.
-// Tests which of its possible positions a step marker gets. A step marker is a numbered circle in the diagram.
+// `placeMarkers` picks each marker's center from a list of candidates, best first.
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { type Obstacles, placeMarkers } from "../../../src/features/diagram/marker_placement";

@@ -1,5 +1,4 @@
-// A node is a ZooKeeper client that is a candidate in a leader election.
-// Tests how the overview describes a node, which is a ZooKeeper client, during a failure. `node(0)` is named "node-1".
+// `node(0)` is named "node-1".
 import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW, sample } from "../../../gallery/samples";

@@ -1,7 +1,5 @@
-// A step marker is a numbered circle in the diagram that corresponds to a step in the summary sentence. This test adds
-// many markers to every sample diagram of the gallery, and checks that the layout keeps them readable.
-// Tests where step markers, which are numbered circles, end up in a complete diagram. The diagram draws each node (a
-// ZooKeeper client) as a disc inside a ring, with status lines below. `node(0)` is named "node-1".
+// Checks where the step markers end up in complete diagrams, including every sample of the gallery. `node(0)` is named
+// "node-1".
 import { describe, expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW, sample, SAMPLES } from "../../../gallery/samples";
 import { layoutDiagram } from "../../../src/features/diagram/layout";

@@ -1,8 +1,3 @@
-// Tests the status of the lab's workload, which is a stream of tasks that client processes run.
-// While the lab's workload runs, each node has a bar for its queued tasks. The leader assigns the
-// tasks, and the other nodes run them as workers.
-// Tests the size and position of the bar under each node, which shows its queued tasks while the
-// lab's workload runs.
 import { render, svg } from "lit";
 import { describe, expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";

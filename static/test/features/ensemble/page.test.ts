@@ -1,5 +1,3 @@
-// Tests the Servers page. A topic is a live value from the backend, to which the page subscribes.
-// Tests how the Servers page lists the servers: as compact cards above the charts, and in a table below them.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";
 import { ensembleSample } from "../../../gallery/builders/ensemble_sample";

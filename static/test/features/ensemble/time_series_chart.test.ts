@@ -1,4 +1,3 @@
-// Tests the labels at the ends of a chart's lines. Each line belongs to one server.
 import { expect, it } from "vitest";
 import { formatLineLabel, groupLineEnds, spreadLabels } from "../../../src/features/ensemble/chart_annotations";
 import { getLineStyles, HUE_COUNT } from "../../../src/features/ensemble/chart_colors";

@@ -1,7 +1,3 @@
-// Tests the one-line bar that shows the progress of a run, which is one execution of a scenario in the demo lab.
-// A run is "holding" if it has finished but has not reset the lab yet.
-// A scenario is a scripted experiment in the demo lab. When it ends, it normally resets the lab. With "Keep the end
-// state", it is "holding" instead, until the user resets the lab or a countdown expires.
 import { nothing } from "lit";
 import { expect, it } from "vitest";
 import { sampleRecording } from "../../../gallery/recording";

@@ -1,4 +1,4 @@
-// Tests what a running scenario (a scripted experiment in the demo lab) shows in the diagram, or in place of it.
+// Tests what a running scenario shows in the diagram, or in place of it.
 import { expect, it } from "vitest";
 import { loadLab } from "../../../src/app/lab_loader";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";

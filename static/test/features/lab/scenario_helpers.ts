@@ -1,6 +1,4 @@
-// Builds test data about scenarios, which are scripted experiments in the demo lab. A run is one execution of one.
-// Reads the rendered panels of the demo lab's scenarios.
-// Renders the panels of scenarios, which are scripted experiments in the demo lab.
+// Builds test data about scenarios, renders their panels and reads them.
 import { render } from "lit";
 import { NOW, sample } from "../../../gallery/samples";
 import { renderScenarioList } from "../../../src/features/lab/scenario_list";

@@ -1,5 +1,3 @@
-// Tests the list of scenarios, which are scripted experiments in the demo lab.
-// Tests the details of a run, which is one execution of a scenario (a scripted experiment in the demo lab).
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { loadLab } from "../../../src/app/lab_loader";

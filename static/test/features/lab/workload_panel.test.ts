@@ -1,5 +1,4 @@
-// A workload is a series of demo tasks that the lab's leader assigns to its workers. The sample "five" has a leader and
-// four workers.
+// The sample "five" has a leader and four workers.
 import { html } from "lit";
 import { expect, it } from "vitest";
 import { sample, workload } from "../../../gallery/samples";

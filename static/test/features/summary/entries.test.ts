@@ -1,8 +1,4 @@
-// The summary is a list of entries, oldest first, of which one is shown. `eventChainId` is the selected entry.
-// A group is a znode whose children represent nodes (clients), such as an election. The summary of events describes the
-// main group. `withGroupSummary` adapts it when the diagram displays another group.
-// The summary entry about a scenario's key moment (its highlight) is published only after that moment. So that a replay
-// of the highlight has a caption, `getSummaryAt` copies the entry from the present summary into the recorded one.
+// The summary's entries are ordered oldest first. `eventChainId` is the selected entry.
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";

@@ -1,9 +1,3 @@
-// Tests where the diagram places the number of a step from the summary of recent events.
-// The overview summarizes events in numbered steps. A step's anchor is the part of the diagram that shows its number,
-// such as the "disc" that represents a node.
-// A step of the summary sentence has a numbered marker in the diagram. Its anchor is the element that the marker is
-// attached to. These tests cover a step about the session of a node.
-// The summary describes a failover in numbered steps. A step's anchor is the part of the diagram that shows its number.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/builders/clock";
 import { buildDiagram } from "../../../gallery/builders/diagram";

@@ -1,5 +1,3 @@
-// A burst is a series of events so close together that the timeline magnifies it. The axis shows its duration as a
-// caption.
 import { render, svg } from "lit";
 import { describe, expect, it } from "vitest";
 import { getAxisTicks, renderTimelineAxis } from "../../../src/features/timeline/axis";

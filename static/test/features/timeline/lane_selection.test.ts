@@ -1,5 +1,3 @@
-// Tests the order of the timeline's lanes. There is one for each node, one for the ensemble and
-// one for all znodes.
 import { describe, expect, it } from "vitest";
 import { describeCollapsedLanes } from "../../../src/features/timeline/lane_selection";
 import { orderLanes, limitLanes } from "../../../src/features/timeline/lane_selection";

@@ -1,9 +1,4 @@
-// The timeline has one row (lane) for each client. An event is a point in a lane, a span is a bar that shows a state,
-// and a link connects a cause to its effect. Events that follow each other within 50 ms form a burst, which is drawn
-// magnified.
-// Checks the timeline's layout for every sample state of the gallery. An event is a point in time, a span is a bar that
-// shows a client's state, and a link connects a cause to its effect.
-// Tests the label of the timeline's scroll button, which names the lanes that are scrolled out of view.
+// Events that follow each other within 50 ms form a burst, which is drawn magnified.
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/builders/clock";
 import { node } from "../../../gallery/builders/node";

@@ -1,5 +1,3 @@
-// Tests the overview's timeline, which has a lane of events for each client process, the ensemble and the znodes.
-//
 // Unless a test passes another view, it gets the "failover" sample, in which an election has a new leader.
 import { html } from "lit";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,3 @@
-// The timeline's range follows an entry of the overview's summary: a chain of events that lasts from `at` to `end`.
-// A burst is a series of events so close together that the timeline magnifies it.
 // `createTimelineScale(start, end, left, right, bursts)` maps a time range in ms onto a range of pixels.
 import { describe, expect, it } from "vitest";
 import { createTimelineScale, findBursts, getTimelineRange } from "../../../src/features/timeline/scale";
