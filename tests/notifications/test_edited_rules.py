@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.support.stored_state import read_files
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.notifications.edited_rules import EditedRules, read_rules, write_rules
+from zkbridge.notifications.feature import EditedRules, read_rules, write_rules
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database

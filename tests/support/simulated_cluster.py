@@ -13,7 +13,7 @@ from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.lab.records import ProcessRecord
-from zkbridge.lab.scenarios.results import compile_result
+from zkbridge.lab.scenarios.script import compile_result
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex

@@ -12,8 +12,7 @@ from tests.zookeeper.fakes import fake_server, never_respond, respond_with, stre
 from zkbridge.model.observations import Member
 from zkbridge.zookeeper import client_lists
 from zkbridge.zookeeper.admin_server import AdminServerClient
-from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_cons, parse_wchp
-from zkbridge.zookeeper.cons import ConsCache
+from zkbridge.zookeeper.client_lists import ConsCache, ListingError, fetch_listing, parse_cons, parse_wchp
 from zkbridge.zookeeper.watches import WatchReader
 
 # Recorded from ZooKeeper 3.8.0.

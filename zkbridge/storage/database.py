@@ -42,7 +42,7 @@ PRAGMA secure_delete = ON;
 """
 
 _SCHEMA = """
--- Single values: the fingerprint, and edited rules (zkbridge.notifications.edited_rules).
+-- Single values: the fingerprint, and edited rules (zkbridge.notifications.feature).
 CREATE TABLE IF NOT EXISTS state (name TEXT PRIMARY KEY, value BLOB);
 
 -- Chart rows, events and leader terms (zkbridge.storage.records).

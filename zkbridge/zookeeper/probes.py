@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.model.observations import ClientConnection, Member, Probe, ProbeFailure
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
-from zkbridge.zookeeper.cons import ConsCache
+from zkbridge.zookeeper.client_lists import ConsCache
 from zkbridge.zookeeper.four_letter_words import (
     ForeignServiceError,
     FourLetterWordError,

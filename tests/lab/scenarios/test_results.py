@@ -11,7 +11,7 @@ import pytest
 from zkbridge.lab import scenarios
 from zkbridge.lab.narrative.types import EVENT_TAGS
 from zkbridge.lab.scenarios.driver import ScenarioError
-from zkbridge.lab.scenarios.results import compile_result
+from zkbridge.lab.scenarios.script import compile_result
 
 
 def test_unknown_event_tag_is_rejected() -> None:

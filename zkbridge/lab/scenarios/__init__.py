@@ -2,7 +2,7 @@
 
 - `engine` runs a scenario, and `restore` resets the lab afterward.
 - `audience` asks the students a scenario's questions.
-- `script`, `driver` and `results` provide the API for writing scenarios.
+- `script` and `driver` provide the API for writing scenarios.
 - `elections` and `watcher` contain shared helpers.
 
 Each of the other modules defines one scenario.

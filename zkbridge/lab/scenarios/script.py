@@ -8,20 +8,71 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from typing import Literal
 
 import msgspec
 
-from zkbridge.lab.scenarios.driver import LabDriver
-from zkbridge.lab.scenarios.results import StepResult, compile_result
+from zkbridge.lab.narrative.types import EVENT_TAGS
+from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.text import format_count
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
 
+# Matches ' [event subject]' or '<reference>'. `StepResult` describes the markup.
+_MARKUP = re.compile(
+    r" \[(?P<event>\w+) (?P<subject>[^]]+)\]"
+    r"|<(?P<text>(?P<node>node-\d+)|[Ss]erver (?P<server>\d+)|(?P<znode>/[^<>]*)|(?P<other>[^<>]+))>"
+)
+
+
 # The pause between steps in slow mode, which gives the audience time to follow.
 STEP_PAUSE_SECONDS = 2.0
+
+
+class StepResult:
+    """The outcome of a scenario step. The scenario describes the outcome by setting ``text``.
+
+    Students see the text as a headline until the next result replaces it, so the text must make sense on its own.
+    Write the last result of a scenario in the past tense, because it stays on screen after the lab is reset.
+
+    The text can contain markup:
+
+    - '<node-3>', '<server 2>' and '</election>' link to a lab node, a server and a znode.
+    - '[process_killed node-3]' is shown as a numbered marker that links to an event. The brackets contain the event's
+      tag, followed by a process or a path. '[watch_fired /election/c_1]' matches all watches on that znode, and
+      '[client_suspended *]' matches all clients.
+    """
+
+    def __init__(self, at: Ms) -> None:
+        self.at = at
+        self.text = ""
+
+
+def compile_result(markup: str) -> tuple[str, list[ResultSpan]]:
+    """Compile the markup of a `StepResult` to plain text and structured spans.
+
+    Raises:
+        ScenarioError: The markup has an unknown event tag, which could never match an event.
+    """
+    spans = []
+    position = 0
+    for match in _MARKUP.finditer(markup):
+        spans.append(ResultSpan(markup[position : match.start()]))
+        position = match.end()
+        if match["event"]:
+            if match["event"] not in EVENT_TAGS:
+                raise ScenarioError(f"A step's result has the unknown event tag {match['event']!r}.")
+            spans.append(ResultSpan(kind="event", ref=match["subject"], event=match["event"]))
+        elif match["other"]:  # Other names, such as that of a leader that is not a lab node, get no link.
+            spans.append(ResultSpan(match["other"]))
+        for kind in ("node", "server", "znode"):
+            if match[kind]:
+                spans.append(ResultSpan(match["text"], kind, match[kind]))
+    spans.append(ResultSpan(markup[position:]))
+    return "".join(span.text for span in spans), [span for span in spans if span.text or span.event]
 
 
 class Question(msgspec.Struct, frozen=True):
