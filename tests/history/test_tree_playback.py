@@ -9,13 +9,13 @@ from __future__ import annotations
 import gzip
 import random
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import msgspec
 import pytest
 
 from tests.history.past_topics import PastTopics, row
+from tests.support.fake_session import FakeSession
 from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.messages import GAP_NUMBER, ReadTreeAndChanges, Reconcile, Row, SnapshotChunk, TreeAndChanges
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
@@ -65,7 +65,7 @@ class Exporter(PastTopics):
                 return False
 
         class FakeClient:
-            session = SimpleNamespace(hosts=SimpleNamespace(to_absolute=lambda path: path))
+            session = FakeSession()
 
             async def read(_, *requests: Any) -> list[Reply | ZooKeeperError]:  # noqa: N805
                 return [

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from tests.mirror.fake_session import FakeSession, wait_for_requests, wait_until
+from tests.support.fake_session import FakeSession, wait_for_requests, wait_until
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree

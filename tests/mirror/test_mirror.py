@@ -10,7 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.mirror.fake_session import FakeSession, wait_for_requests, wait_until
+from tests.support.fake_session import FakeSession, wait_for_requests, wait_until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
 from zkbridge.mirror.reader import (

@@ -11,6 +11,7 @@ import msgspec
 import pytest
 
 from tests.support.dispatching import make_dispatcher
+from tests.support.fake_session import FakeSession
 from zkbridge.history.point_in_time import build_partial_tree
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
@@ -47,16 +48,11 @@ B = 0x200000000000002
 OWN = 0x300000000000003
 
 
-class FakeSession:
-    def __init__(self, hosts: str = "a:1,b:2,c:3") -> None:
-        self.hosts = parse_connect_string(hosts)
-        self.server = "b:2"
-        self.id = OWN
-
-
 class FakeClient:
     def __init__(self, hosts: str = "a:1,b:2,c:3") -> None:
         self.session = FakeSession(hosts)
+        self.session.server = "b:2"
+        self.session.id = OWN
         self.now = 1_000_000.0
         self.live = True
 

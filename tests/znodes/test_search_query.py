@@ -5,10 +5,9 @@ The mirror keeps only a preview of each znode: the first bytes of its data.
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
 
+from tests.support.fake_session import FakeSession
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import PackedZnode, Znode, pack
 from zkbridge.protocol.base import CommandError
@@ -34,7 +33,7 @@ class FakeClient:
     """A client that serves `DATA` but denies access to /secret, as if that znode's ACL had just changed."""
 
     def __init__(self) -> None:
-        self.session = SimpleNamespace(hosts=SimpleNamespace(to_absolute=str))
+        self.session = FakeSession()
         self.read_paths: list[str] = []
 
     async def read(self, request: MultiRead) -> list[Reply]:

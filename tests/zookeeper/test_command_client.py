@@ -4,20 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from zkbridge.model.connect_string import parse_connect_string
+from tests.support.fake_session import FakeSession
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import MirrorStatus, Status
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.session import Session
-
-
-class ConnectedSession(Session):
-    connected = True  # type: ignore[assignment]
 
 
 def get_connection_error(state: MirrorStatus, *, reading: bool) -> str:
     """Return the error that ``require_connection`` raises in ``state`` as 'code: message', or '' if it succeeds."""
-    session = ConnectedSession(parse_connect_string("host"), lambda: 1_000.0)
+    session = FakeSession(is_connected=True)
     client = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
         client.require_connection(reading=reading)

@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.fake_session import FakeSession
 from tests.support.mirror_harness import clock
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import SRVR, Handler, fake_server, never_respond, respond_with, stream_forever
@@ -94,17 +95,6 @@ async def test_server_that_rejects_srvr_is_reported_as_up() -> None:
         assert result.mode == "mute" and "4lw.commands.whitelist" in result.reason
 
 
-class FakeSession:
-    """A fake of the bridge's session that claims to be connected to whichever server is probed."""
-
-    epoch = 1
-    zxid = 0x100000009
-    is_responsive = True
-
-    async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
-        return self.is_responsive
-
-
 async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_responds() -> None:
     responses = [SRVR % (b"3.8.0", b"leader")]
 
@@ -113,7 +103,9 @@ async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_respon
         writer.write(responses[0])
         await writer.drain()
 
-    session = FakeSession()
+    session = FakeSession(is_connected=True)
+    session.epoch = 1
+    session.reply_zxid = 0x100000009
     async with fake_server(respond) as port:
         server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock, session=session)
         await server_probes.probe_all()
@@ -121,7 +113,7 @@ async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_respon
         (at_limit,) = await server_probes.probe_all()
         session.epoch = 2
         (reconnected,) = await server_probes.probe_all()
-        session.is_responsive = False
+        session.is_connected = False
         (closing,) = await server_probes.probe_all()
         await server_probes.close()
     assert (at_limit.mode, at_limit.version, at_limit.zxid) == ("leader", "3.8.0", session.zxid)

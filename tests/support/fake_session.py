@@ -1,4 +1,4 @@
-"""A fake session for testing the mirror. The test controls when each request is answered."""
+"""A fake ZooKeeper session. The test controls when each request is answered."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from zkbridge.zookeeper.session import Session
 class FakeSession(Session):
     """A session backed by an in-memory tree. Requests stay in ``sent`` until the test calls `reply`."""
 
-    def __init__(self) -> None:
-        super().__init__(parse_connect_string("host"), lambda: 1_000.0)
+    def __init__(self, hosts: str = "host", *, is_connected: bool = False) -> None:
+        super().__init__(parse_connect_string(hosts), lambda: 1_000.0)
         self.states: dict[str, Znode] = {"/": Znode()}
         self.unreadable: set[str] = set()
         self.sent: list[tuple[ZooKeeperRequest, ReplyCallback]] = []
-        self.is_connected = False
+        self.is_connected = is_connected
         self.server_zxid = 1
         self.reply_zxid = 1
 
@@ -36,6 +36,9 @@ class FakeSession(Session):
     @property
     def zxid(self) -> int:
         return self.reply_zxid
+
+    async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
+        return self.is_connected
 
     def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
         self.sent.append((request, callback))
