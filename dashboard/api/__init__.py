@@ -3,11 +3,15 @@
 The OpenAPI document is served at /api/openapi.json and rendered at /api/docs.
 """
 
+import functools
+import json
 from typing import Any
 
+import msgspec
+from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
-from ninja.errors import HttpError, ValidationError
+from ninja import NinjaAPI
 
 from dashboard.api import (
     alerts,
@@ -23,15 +27,12 @@ from dashboard.api import (
     identity,
     incidents,
     jobs,
-    links,
+    lab,
     me,
-    nodes,
     overview,
     point_in_time,
     recording,
-    scenarios,
     search,
-    servers,
     sessions,
     subtrees,
     tokens,
@@ -39,14 +40,46 @@ from dashboard.api import (
     usage,
     users,
     watches,
-    workload,
     znodes,
 )
 from dashboard.api.auth import authenticate
-from dashboard.api.parameters import reject_unknown_parameters
-from dashboard.api.schemas import BoundedParser, ZooscopeApi
+from dashboard.api.routing import REF_TEMPLATE
+from dashboard.api.schemas import ErrorResponse
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+
+ROUTERS = [
+    module.router
+    for module in (
+        me,
+        lab,
+        sessions,
+        applications,
+        events,
+        history,
+        recording,
+        point_in_time,
+        usage,
+        search,
+        watches,
+        identity,
+        tracing,
+        ensemble,
+        classroom,
+        health,
+        incidents,
+        alerts,
+        tokens,
+        users,
+        jobs,
+        overview,
+        znodes,
+        subtrees,
+        downloads,
+        decoders,
+        audit,
+    )
+]
 
 TAG_DESCRIPTIONS = {
     "overview": "The status of the cluster, and of all clusters.",
@@ -64,10 +97,52 @@ TAG_DESCRIPTIONS = {
     "alerts": "Alerts and their rules.",
     "users": "The current user, and user management.",
     "tokens": "Your API tokens.",
-    "audit": "The audit log, and the outcome of earlier actions.",
+    "audit": "The audit log.",
     "lab": "Nodes, servers, network faults, scenarios and the workload of the demo.",
     "classroom": "Participants and questions in the demo's classroom.",
 }
+
+# A 500 is a bug, so no endpoint documents it.
+_ERROR_STATUSES = sorted({str(status) for status in errors.HTTP_STATUS.values() if status != 500})
+
+_ERROR_RESPONSE = {
+    "description": "The request failed and nothing was changed, unless the error code is 'unknown'.",
+    "content": {"application/json": {"schema": {"$ref": REF_TEMPLATE.format(name=ErrorResponse.__name__)}}},
+}
+
+
+class ZooscopeApi(NinjaAPI):
+    """A Ninja API whose OpenAPI document describes the types of the views, the authentication and the errors."""
+
+    @property
+    def urls(self) -> tuple[list[Any], str, str]:
+        """The URL patterns without Ninja's synchronous root view, which only returns 404."""
+        patterns, application, namespace = super().urls
+        return [pattern for pattern in patterns if getattr(pattern, "name", None) != "api-root"], application, namespace
+
+    @functools.cache  # noqa: B019 - the API is a singleton
+    def get_openapi_json(self, root: str) -> str:
+        """Return the OpenAPI document for the cluster served under ``root``."""
+        return json.dumps(self.get_openapi_schema(path_prefix=f"{root}/api/"))
+
+    def get_openapi_schema(self, **options: Any) -> Any:
+        schema = super().get_openapi_schema(**options)
+        endpoints = {endpoint.operation_id: endpoint for router in ROUTERS for endpoint in router.endpoints}
+        _, definitions = msgspec.json.schema_components([ErrorResponse], ref_template=REF_TEMPLATE)
+        for operations in schema["paths"].values():
+            for operation in operations.values():
+                operation |= endpoints[operation["operationId"]].describe(definitions)
+                operation["responses"] |= dict.fromkeys(_ERROR_STATUSES, _ERROR_RESPONSE)
+                operation["security"] = [{"token": []}, {"session": []}]
+        schema["components"] = {
+            "schemas": definitions,
+            "securitySchemes": {
+                "token": {"type": "http", "scheme": "bearer", "description": "An API token, created at /tokens."},
+                "session": {"type": "apiKey", "in": "cookie", "name": settings.SESSION_COOKIE_NAME},
+            },
+        }
+        return schema
+
 
 api = ZooscopeApi(
     title="Zooscope REST API",
@@ -79,46 +154,10 @@ api = ZooscopeApi(
     openapi_extra={"tags": [{"name": name, "description": text} for name, text in TAG_DESCRIPTIONS.items()]},
     docs_url=None,
     openapi_url=None,
-    parser=BoundedParser(),
     auth=authenticate,
 )
-api.add_decorator(reject_unknown_parameters)
-api.add_router("/me", me.router)
-api.add_router("/nodes", nodes.router)
-api.add_router("/servers", servers.router)
-api.add_router("/sessions", sessions.router)
-api.add_router("/applications", applications.router)
-api.add_router("/events", events.router)
-api.add_router("/history", history.router)
-api.add_router("/recording", recording.router)
-api.add_router("/recording/topic", point_in_time.router)
-api.add_router("/usage", usage.router)
-api.add_router("/search", search.router)
-api.add_router("/watches", watches.router)
-api.add_router("/identity", identity.router)
-api.add_router("/tracing", tracing.router)
-api.add_router("/ensemble", ensemble.router)
-api.add_router("/links", links.router)
-api.add_router("/lab", links.lab_router)
-api.add_router("/scenarios", scenarios.router)
-api.add_router("/workload", workload.router)
-api.add_router("/phones", classroom.router)
-api.add_router("/classroom", classroom.lecturer_router)
-api.add_router("/health", health.router)
-api.add_router("/incidents", incidents.router)
-api.add_router("/alerts", alerts.router)
-api.add_router("/tokens", tokens.router)
-api.add_router("/users", users.router)
-api.add_router("/jobs", jobs.router)
-for module in (overview, znodes, subtrees, downloads, decoders, audit):  # These serve several top-level URLs.
-    api.add_router("", module.router)
-
-# Maps a pydantic error type to a description of the limit that was exceeded.
-_BOUND_TEMPLATES = {
-    "greater_than_equal": "at least {ge}",
-    "less_than_equal": "at most {le}",
-    "string_too_long": "at most {max_length} characters long",
-}
+for router in ROUTERS:
+    api.add_router(router.prefix, router.ninja)
 
 
 @require_safe
@@ -132,47 +171,9 @@ async def openapi_view(request: HttpRequest) -> HttpResponse:
 
 @api.exception_handler(RequestError)
 def handle_request_error(request: HttpRequest, error: RequestError) -> HttpResponse:
-    response = errors.json_response(error.problem)
+    response = errors.json_response(error.problem, **error.details)
     if error.problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
     if error.retry_after_seconds:
         response["Retry-After"] = str(error.retry_after_seconds)
     return response
-
-
-@api.exception_handler(ValidationError)
-def handle_validation_error(request: HttpRequest, error: ValidationError) -> HttpResponse:
-    """Report which parameters are missing or invalid, without echoing their values."""
-    details = error.errors[:20]
-    missing = ", ".join(_format_location(detail) for detail in details if detail["type"] == "missing")
-    invalid = ", ".join(_format_location(detail) for detail in details if detail["type"] != "missing")
-    sentences = []
-    if missing:
-        sentences.append(f"Missing: {missing[:200]}.")
-    if invalid:
-        sentences.append(f"Unknown or invalid: {invalid[:200]}.")
-    bounds = [
-        f"{_format_location(detail)} must be {template.format_map(detail['ctx'])}."
-        for detail in details
-        if (template := _BOUND_TEMPLATES.get(detail["type"]))
-    ]
-    hint = " ".join([*bounds, "See /api/docs for the parameters."])
-    return errors.json_response(errors.make_problem("bad-request", " ".join(sentences), hint))
-
-
-def _format_location(detail: dict[str, Any]) -> str:
-    """Format an error location such as "limit" or "data.value", dropping the name of the view's argument."""
-    source, *segments = detail["loc"]
-    if source == "body" or len(segments) > 1:
-        segments = segments[1:]
-    return ".".join(map(str, segments)) or "the body"
-
-
-@api.exception_handler(HttpError)
-def handle_http_error(request: HttpRequest, error: HttpError) -> HttpResponse:
-    """Handle an error from parsing the request body. Ninja wraps all such errors in `HttpError`."""
-    if isinstance(error.__cause__, RequestError):
-        return handle_request_error(request, error.__cause__)
-    return errors.json_response(
-        errors.make_problem("bad-request", "The body is not JSON.", "Send a JSON object, or no body.")
-    )

@@ -5,26 +5,27 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Annotated, Any
 
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
-from ninja import Field, Query, Router, Schema
+from msgspec import Meta, Struct
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.permissions import SignedInUser
-from dashboard.api.schemas import file_response
+from dashboard.api.routing import File, Router
 from dashboard.audit import export, models, search
 from dashboard.audit.search import Filters, InvalidFilterError, Visibility
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from zkbridge.protocol.base import Request
 
-router = Router(tags=["audit"])
+router = Router("audit")
 
-Text = Annotated[str, Field(max_length=4_096)]
+Text = Annotated[str, Meta(max_length=4_096)]
 EXPORT_BATCH_SIZE = 1_000
 
 ExportFormatter = Callable[[AsyncIterator[models.AuditEntry]], AsyncIterator[str]]
 
 
-class AuditQuery(Schema):
+class AuditQuery(Request, frozen=True):
     user: Text = ""
     action: Text = ""
     # Matches entries whose target is at or under this path. For a copy or a move, the destination can also match.
@@ -36,16 +37,16 @@ class AuditQuery(Schema):
     until: Text = ""
 
     def filters(self) -> Filters:
-        return Filters(**self.model_dump(include=set(Filters.__dataclass_fields__)))
+        return Filters(**{name: getattr(self, name) for name in AuditQuery.__struct_fields__})
 
 
-class AuditPageQuery(AuditQuery):
+class AuditPageQuery(AuditQuery, frozen=True):
     # The `next` value of the previous page.
-    before: Annotated[int, Field(ge=1, lt=1 << 63)] | None = None
-    limit: Annotated[int, Field(ge=1, le=500)] = 100
+    before: Annotated[int, Meta(ge=1, le=(1 << 63) - 1)] | None = None
+    limit: Annotated[int, Meta(ge=1, le=500)] = 100
 
 
-class AuditEntry(Schema):
+class AuditEntry(Struct):
     """An audit log entry. Times are in ISO 8601 format. For znode data, only the length and digest are recorded."""
 
     id: int
@@ -63,31 +64,31 @@ class AuditEntry(Schema):
     response: Any
 
 
-class AuditPage(Schema):
+class AuditPage(Struct):
     entries: list[AuditEntry]
     # Pass this value as `before` to get older entries. It is null on the last page.
     next: int | None
 
 
 @router.get("/audit", response=AuditPage, summary="List audit log entries, newest first")
-async def list_entries(request: ApiRequest, query: Query[AuditPageQuery]) -> HttpResponse:
+async def list_entries(request: ApiRequest, query: AuditPageQuery) -> HttpResponse:
     visibility = await _require_audit_access(request)
     with _reject_invalid_filters():
         entries, next_cursor = await search.get_page(query.filters(), visibility, query.before, query.limit)
     return JsonResponse({"entries": [export.serialize_entry(entry) for entry in entries], "next": next_cursor})
 
 
-@router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_response("text/csv"))
-async def export_csv(request: ApiRequest, query: Query[AuditQuery]) -> Any:
+@router.get("/audit.csv", summary="Export the audit log as CSV", response=File("text/csv"))
+async def export_csv(request: ApiRequest, query: AuditQuery) -> StreamingHttpResponse:
     return await _stream_file(request, query, export.stream_csv, "csv", "text/csv; charset=utf-8")
 
 
 @router.get(
     "/audit.json",
     summary="Export the audit log as JSON",
-    openapi_extra=file_response("application/json", {"type": "array"}),
+    response=File("application/json", {"type": "array"}),
 )
-async def export_json(request: ApiRequest, query: Query[AuditQuery]) -> Any:
+async def export_json(request: ApiRequest, query: AuditQuery) -> StreamingHttpResponse:
     return await _stream_file(request, query, export.stream_json, "json", "application/json")
 
 

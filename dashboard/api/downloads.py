@@ -6,12 +6,12 @@ from datetime import UTC, datetime
 
 from django.http import StreamingHttpResponse
 from django.utils.http import content_disposition_header
-from ninja import Router
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
-from dashboard.api.schemas import ZIP, AllowStale, ZnodePath, build_staleness_headers, file_response
+from dashboard.api.routing import File, Router
+from dashboard.api.schemas import ZIP, build_staleness_headers
 from dashboard.api.subtrees import SubtreeDownload, build_filename, open_download
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
@@ -19,11 +19,12 @@ from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs.context import format_utc, format_znodes
 from dashboard.jobs.zip_format import MAX_ZNODES, ZipWriter
+from zkbridge.protocol.base import AllowStale, ZnodePath
 
-router = Router(tags=["subtrees"])
+router = Router("subtrees")
 
 
-@router.get("/download", summary="Download a subtree as a zip of files", openapi_extra=file_response(ZIP))
+@router.get("/download", summary="Download a subtree as a zip of files", response=File(ZIP))
 async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = True) -> StreamingHttpResponse:
     """Writes each znode to a file or a directory, like `solr zk downconfig`.
 

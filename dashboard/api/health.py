@@ -1,51 +1,35 @@
 """/api/health: the status, problems and advice, silences, and the scans that run on request."""
 
-from typing import Annotated, Any
+from typing import TypeVar
 
 import msgspec
-from django.http import HttpResponse, JsonResponse
-from ninja import Router, Schema
-from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.actions import Command, execute_command, read_topic, run_action
-from dashboard.api.schemas import protocol_response
+from dashboard.api.actions import execute_action, read_topic, run_action
+from dashboard.api.routing import Done, Router
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Message
+from zkbridge.protocol.calls import Command, ResultT
 from zkbridge.protocol.problems import (
     BRIDGE_NOT_RESPONDING,
-    MAX_SILENCE_REASON_LENGTH,
-    MAX_SILENCE_SECONDS,
     Health,
     Scan,
-    ScanName,
+    ScanRequest,
     Silence,
+    SilenceProblem,
+    UnsilenceProblem,
 )
 
-router = Router(tags=["health"])
+router = Router("health", "/health")
 
 
-class ProblemRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
-    problem: Annotated[str, Field(min_length=1, description="the problem's ID")]
+SilenceT = TypeVar("SilenceT", bound=SilenceProblem | UnsilenceProblem)
 
 
-class SilenceRequest(ProblemRequest):
-    reason: Annotated[str, Field(max_length=MAX_SILENCE_REASON_LENGTH, pattern=r"\S")]
-    duration_seconds: Annotated[int, Field(ge=1, le=MAX_SILENCE_SECONDS)]
-
-
-class HealthScanRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
-    scan: ScanName
-
-
-@router.get("", summary="Get the status, problems and advice", openapi_extra=protocol_response(Health))
-async def get_health(request: ApiRequest) -> HttpResponse:
+@router.get("", summary="Get the status, problems and advice")
+async def get_health(request: ApiRequest) -> Health:
     """Only users with the `health.security` permission see the security checks.
 
     If the bridge does not respond, the status is `unknown`.
@@ -55,48 +39,41 @@ async def get_health(request: ApiRequest) -> HttpResponse:
     except RequestError as error:
         if error.problem.code != "bridge-unavailable":
             raise
-        return JsonResponse(msgspec.to_builtins(BRIDGE_NOT_RESPONDING))
-    return JsonResponse(msgspec.to_builtins(health.with_security(security)))
+        return BRIDGE_NOT_RESPONDING
+    return health.with_security(security)
 
 
-@router.post("/silence", summary="Silence a problem", openapi_extra=protocol_response(Silence, is_action=True))
-async def silence_problem(request: ApiRequest, body: SilenceRequest) -> HttpResponse:
+@router.post("/silence", summary="Silence a problem")
+async def silence_problem(request: ApiRequest, body: SilenceProblem) -> Done[Silence]:
     """A silenced problem affects neither the status nor notifications. Any existing silence is replaced."""
-    return await _change_silence(request, calls.HEALTH_SILENCE.name, body)
+    return await _change_silence(request, calls.HEALTH_SILENCE, body)
 
 
-@router.post("/unsilence", summary="Remove a silence", openapi_extra=protocol_response(Message, is_action=True))
-async def unsilence_problem(request: ApiRequest, body: ProblemRequest) -> HttpResponse:
-    return await _change_silence(request, calls.HEALTH_UNSILENCE.name, body)
+@router.post("/unsilence", summary="Remove a silence")
+async def unsilence_problem(request: ApiRequest, body: UnsilenceProblem) -> Done[Message]:
+    return await _change_silence(request, calls.HEALTH_UNSILENCE, body)
 
 
-@router.post("/scan", summary="Start a scan", openapi_extra=protocol_response(Scan, is_action=True))
-async def start_scan(request: ApiRequest, body: HealthScanRequest) -> HttpResponse:
+@router.post("/scan", summary="Start a scan")
+async def start_scan(request: ApiRequest, body: ScanRequest) -> Done[Scan]:
     """Start a scan that reads all ACLs or compares the servers' trees. `GET /api/health` reports its progress."""
-    return await run_action(request, calls.HEALTH_SCAN.name, audit_target=body.scan, scan=body.scan)
+    return await run_action(request, calls.HEALTH_SCAN, body, body.scan)
 
 
-@router.post("/scan/cancel", summary="Cancel a scan", openapi_extra=protocol_response(Scan, is_action=True))
-async def cancel_scan(request: ApiRequest, body: HealthScanRequest) -> HttpResponse:
-    return await run_action(request, calls.HEALTH_SCAN_CANCEL.name, audit_target=body.scan, scan=body.scan)
+@router.post("/scan/cancel", summary="Cancel a scan")
+async def cancel_scan(request: ApiRequest, body: ScanRequest) -> Done[Scan]:
+    return await run_action(request, calls.HEALTH_SCAN_CANCEL, body, body.scan)
 
 
-class SecuritySilenceCommand(Command):
-    """Silence or unsilence a security problem. Only users with ``health.security`` can read the audit log entry."""
-
-    @property
-    def audit_parameters(self) -> dict[str, Any]:
-        return {**self.parameters, "requires": calls.HEALTH_SECURITY}
-
-
-async def _change_silence(request: ApiRequest, method: str, body: ProblemRequest) -> HttpResponse:
-    await permissions.require(request.auth, calls.COMMANDS[method].permission)
+async def _change_silence(request: ApiRequest, command: Command[SilenceT, ResultT], body: SilenceT) -> Done[ResultT]:
+    await permissions.require(request.auth, command.permission)
     health, security = await _read_topics(request)
     if all(problem.id != body.problem for problem in (*health.problems, *health.advice, *security.advice)):
         raise RequestError(make_problem("no-such-problem", "The problem does not exist.", "It may have been resolved."))
-    is_security = any(problem.id == body.problem for problem in security.advice)
-    command_type = SecuritySilenceCommand if is_security else Command
-    return await execute_command(request, command_type(method, body.problem, body.model_dump()))
+    audit_parameters = msgspec.to_builtins(body)
+    if any(problem.id == body.problem for problem in security.advice):
+        audit_parameters["requires"] = calls.HEALTH_SECURITY  # Only users with this permission can read the entry.
+    return await execute_action(request, command, body, body.problem, audit_parameters)
 
 
 async def _read_topics(request: ApiRequest) -> tuple[Health, Health]:

@@ -1,22 +1,22 @@
 """/api/history: query recorded changes, and stream new ones."""
 
 import asyncio
-import base64
 import time
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
 import msgspec
-from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
-from ninja import Field, Query, Router, Schema
+from django.http import StreamingHttpResponse
+from msgspec import Struct
+from msgspec.structs import replace
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import query_bridge
-from dashboard.api.schemas import NDJSON, ChangeId, UnixMs, ZnodePath, file_response, protocol_response
-from dashboard.api.sessions import validate_session_id
+from dashboard.api.routing import File, Router
+from dashboard.api.schemas import NDJSON
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
@@ -25,50 +25,24 @@ from dashboard.core.limits import Slots
 from dashboard.jobs.compare import classify_change, serialize_side
 from dashboard.jobs.context import BridgeClient, format_znodes
 from dashboard.jobs.subtree import ZnodeItem
-from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE, DiffPage, History, PastChange
-from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import Request, ZnodePath
+from zkbridge.protocol.history import ChangeId, DiffPage, PastChange, ReadDiff, ReadHistory
+from zkbridge.protocol.usage import ListSessionActivity, ReadSessionActivity, SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import MissingDataReason
 
-router = Router(tags=["history"])
+router = Router("history", "/history")
 
 STREAM_POLL_INTERVAL_SECONDS = 1.0
+STREAM_PAGE_CHANGES = 100
 
 # After this many polls without a change, send a keepalive comment so that proxies do not close the stream.
 KEEPALIVE_IDLE_POLLS = 15
 
 open_streams = Slots(max_total=60, max_per_user=6)
 
-SessionId = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
 
-
-class HistoryQuery(Schema):
-    path: ZnodePath
-    # Include the changes of all descendants.
-    recursive: bool = False
-    # Only changes of this kind.
-    kind: Literal["", "created", "data", "deleted", "acl"] = ""
-    # Only znodes whose path contains this text, ignoring case.
-    text: Annotated[str, Field(alias="q", max_length=200)] = ""
-    # The time range, as Unix time in ms.
-    since: Annotated[UnixMs, Field(alias="from")] = 0
-    until: Annotated[UnixMs, Field(alias="to")] = 1e15
-    # `after` and `before` take the `id` or `zxid` of a change. To paginate, send the last `id` as `after` until the
-    # response is empty.
-    after: ChangeId = ""
-    before: ChangeId = ""
-    limit: Annotated[int, Field(ge=1, le=MAX_CHANGES_PER_PAGE)] = MAX_CHANGES_PER_PAGE
-    # If more than `limit` changes match, return the newest instead of the oldest.
-    latest: bool = False
-    # Include the periods in which changes may have been missed, as entries of the kind 'gap'.
-    gaps: bool = False
-    # Only changes made by this session. To list all of them, also set `path` to '/' and `recursive` to true.
-    session: SessionId = ""
-    # Set to false to omit the data, which is faster.
-    data: bool = True
-
-
-class RecordedChange(Schema):
+class RecordedChange(Struct):
     """A recorded change.
 
     An entry whose ``kind`` is 'gap' has no path. It means that changes between ``from`` and ``at`` may be missing.
@@ -93,79 +67,51 @@ class RecordedChange(Schema):
     certain: bool
     # The data, encoded in Base64. Null if the znode's data was null, or if the data is unavailable. In the latter case,
     # `missing_reason` says why.
-    data: str | None
+    data: bytes | None
     missing_reason: MissingDataReason
     # The new ACL, if it is known.
     acl: list[schemas.Entry] | None
     # For a gap, this is when the gap started, or 0 if nothing was recorded before it. The field is also set for a
     # change that was detected only after a gap. Such a change happened between `from` and `at`.
-    since: Annotated[float | None, Field(alias="from")]
+    since: float | None = msgspec.field(name="from")
 
 
-@router.get("", response=list[RecordedChange], by_alias=True, summary="List recorded changes, oldest first")
-async def list_changes(request: ApiRequest, query: Query[HistoryQuery]) -> HttpResponse:
+@router.get("", summary="List recorded changes, oldest first")
+async def list_changes(request: ApiRequest, query: ReadHistory) -> list[RecordedChange]:
     """Requires read access to the cluster. Data is omitted if the znode's current ACL denies Zooscope access."""
     validate_path(query.path)
-    changes = await _read_changes(request, query.model_dump())
-    return JsonResponse([serialize_change(change) for change in changes], safe=False)
+    return [serialize_change(change) for change in await _read_changes(request, query)]
 
 
-class SessionActivityQuery(Schema):
-    # The time range, as Unix time in ms.
-    since: Annotated[UnixMs, Field(alias="from")] = 0
-    until: Annotated[UnixMs, Field(alias="to")] = 1e15
-    # Only sessions that wrote at or under this path.
-    path: ZnodePath = "/"
-    # Only sessions whose ID equals this text, or whose name or address contains it, ignoring case.
-    text: Annotated[str, Field(alias="q", max_length=200)] = ""
-    limit: Annotated[int, Field(ge=1, le=MAX_CHANGES_PER_PAGE)] = 100
-
-
-@router.get(
-    "/sessions", summary="List sessions by number of writes", openapi_extra=protocol_response(SessionActivityList)
-)
-async def list_session_activity(request: ApiRequest, query: Query[SessionActivityQuery]) -> HttpResponse:
+@router.get("/sessions", summary="List sessions by number of writes")
+async def list_session_activity(request: ApiRequest, query: ListSessionActivity) -> SessionActivityList:
     """The list includes closed sessions.
 
     Without the transaction stream (``--learner``), only writes to ephemeral znodes can be attributed to a session.
     ``unknown`` counts the other writes.
     """
     validate_path(query.path)
-    return JsonResponse(await query_bridge(request, "session.activity.list", query.model_dump()))
+    return await query_bridge(request, calls.SESSION_ACTIVITY_LIST, query)
 
 
-@router.get(
-    "/sessions/{id}",
-    summary="Get a session's recorded activity",
-    openapi_extra=protocol_response(SessionActivityDetail),
-)
-async def get_session_activity(request: ApiRequest, id: str) -> HttpResponse:
-    return JsonResponse(await query_bridge(request, "session.activity.read", {"id": validate_session_id(id)}))
-
-
-class HistoryDiffQuery(Schema):
-    path: ZnodePath
-    # The time range, as Unix time in ms.
-    since: Annotated[UnixMs, Field(alias="from")]
-    until: Annotated[UnixMs, Field(alias="to")]
+@router.get("/sessions/{id}", summary="Get a session's recorded activity")
+async def get_session_activity(request: ApiRequest, query: ReadSessionActivity) -> SessionActivityDetail:
+    return await query_bridge(request, calls.SESSION_ACTIVITY_READ, query)
 
 
 @router.get(
     "/diff",
     summary="Download a diff of a subtree between two points in time",
-    openapi_extra=file_response(NDJSON),
+    response=File(NDJSON),
 )
-async def download_diff(request: ApiRequest, query: Query[HistoryDiffQuery]) -> StreamingHttpResponse:
+async def download_diff(request: ApiRequest, query: ReadDiff) -> StreamingHttpResponse:
     """Returns NDJSON: a header, one line per znode, and a trailer. Requires the subtree.export permission."""
     path = validate_path(query.path)
     since = query.since
     until = min(query.until, time.time() * 1000)
     await permissions.check(request.auth, "subtree.export", path)
-    pages = BridgeClient(actions.get_hub(request), request.auth.get_username()).iterate_diff_pages(path, since, until)
-    try:
-        first_page = await anext(pages)
-    except CallError as error:
-        raise RequestError(error.problem) from None
+    pages = BridgeClient(actions.get_hub(request)).iterate_diff_pages(path, since, until)
+    first_page = await anext(pages)
     entry = await actions.open_audit_entry(request, "subtree.export", path, {"path": path, "from": since, "to": until})
     cluster = clusters.get_cluster(request)
     _, first_page_info = first_page
@@ -227,7 +173,7 @@ def _format_timestamp(timestamp_ms: float) -> str:
     return datetime.fromtimestamp(timestamp_ms / 1000, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-class StreamQuery(Schema):
+class StreamQuery(Request, frozen=True):
     path: ZnodePath
     # Include the changes of all descendants.
     recursive: bool = False
@@ -239,20 +185,20 @@ class StreamQuery(Schema):
 @router.get(
     "/stream",
     summary="Stream changes as server-sent events",
-    openapi_extra=file_response("text/event-stream", {"type": "string"}),
+    response=File("text/event-stream", {"type": "string"}),
 )
-async def stream_changes(request: ApiRequest, query: Query[StreamQuery]) -> Any:
+async def stream_changes(request: ApiRequest, query: StreamQuery) -> StreamingHttpResponse:
     """Each event's ``id`` is the ID of a change, and its ``data`` is that change in the JSON format of /api/history.
 
     If the stream closes, reconnect with the last ID to resume without losing changes.
     """
     validate_path(query.path)
-    parameters = {"path": query.path, "recursive": query.recursive, "gaps": True}
+    parameters = ReadHistory(query.path, query.recursive, limit=STREAM_PAGE_CHANGES, gaps=True)
     after = request.headers.get("Last-Event-ID") or query.after
     if not after:
-        latest_changes = await _read_changes(request, {**parameters, "latest": True, "limit": 1})
+        latest_changes = await _read_changes(request, replace(parameters, latest=True, limit=1))
         after = latest_changes[0].id if latest_changes else "0-0"
-    initial_changes = await _read_changes(request, {**parameters, "after": after})
+    initial_changes = await _read_changes(request, replace(parameters, after=after))
     username = request.auth.get_username()
     if not open_streams.has_capacity(username):
         message = "Too many change streams are open."
@@ -265,7 +211,7 @@ async def stream_changes(request: ApiRequest, query: Query[StreamQuery]) -> Any:
 
 
 async def _stream_events(
-    request: ApiRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], username: str
+    request: ApiRequest, parameters: ReadHistory, after: str, changes: list[PastChange], username: str
 ) -> AsyncIterator[bytes]:
     """Yield server-sent events until the client disconnects or a bridge call fails."""
     if not open_streams.has_capacity(username):
@@ -283,21 +229,19 @@ async def _stream_events(
                 yield b": keepalive\n\n"
             if not changes:
                 await asyncio.sleep(STREAM_POLL_INTERVAL_SECONDS)
-            changes = await _read_changes(request, {**parameters, "after": after})
+            changes = await _read_changes(request, replace(parameters, after=after))
     except RequestError:
         return
     finally:
         open_streams.release(username)
 
 
-async def _read_changes(request: ApiRequest, parameters: dict[str, Any]) -> list[PastChange]:
-    return msgspec.convert(await query_bridge(request, "history.read", parameters), History).changes
+async def _read_changes(request: ApiRequest, parameters: ReadHistory) -> list[PastChange]:
+    return (await query_bridge(request, calls.HISTORY_READ, parameters)).changes
 
 
-def serialize_change(change: PastChange) -> dict[str, Any]:
-    """Serialize a change as a `RecordedChange`."""
-    value: dict[str, Any] = msgspec.structs.asdict(change)
-    value["from"] = value.pop("since")
-    value["data"] = None if change.data is None else base64.b64encode(change.data).decode()
-    value["acl"] = None if change.acl is None else schemas.serialize_acl(change.acl)
-    return value
+def serialize_change(change: PastChange) -> RecordedChange:
+    """Mask the password digests of a change. Unlike a protocol message, the result keeps its default values."""
+    fields = msgspec.structs.asdict(change)
+    fields["acl"] = None if change.acl is None else schemas.serialize_acl(change.acl)
+    return RecordedChange(**fields)

@@ -6,21 +6,19 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, cast
 from uuid import UUID
 
 import msgspec
-from django.http import HttpResponse, JsonResponse
 from django.utils import timezone
-from ninja import Query, Router, Schema
-from pydantic import ConfigDict, Field
+from msgspec import Meta, Struct
 
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api import actions, schemas
-from dashboard.api.schemas import NDJSON, ZIP, ChangeId, ZnodePath, file_request
+from dashboard.api import actions
+from dashboard.api.routing import Router
 from dashboard.api.uploads import UploadSpace
-from dashboard.api.znodes import AclEntryRequest, find_topmost_creatable, parse_acl, read_existing_znode, validate_path
+from dashboard.api.znodes import AclEntries, find_topmost_creatable, parse_acl, read_existing_znode, validate_path
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, clusters, errors
@@ -38,14 +36,16 @@ from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
-from dashboard.live.bridge_connection import CallError
+from dashboard.live.access import AuthorizedHub, get_other_hubs
+from dashboard.live.hub import Hub
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.editing import AclEntry, ReadZnode
+from zkbridge.protocol.history import ChangeId
 from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
 
-router = Router(tags=["jobs"])
+router = Router("jobs", "/jobs")
 
 MAX_LISTED_JOBS = 100
 
@@ -57,12 +57,13 @@ DRY_RUN_EXPIRY_MINUTES = 60
 import_uploads = UploadSpace()
 diff_uploads = UploadSpace()
 
+JobState = Literal["running", "done", "failed", "canceled", "unknown"]
 ExistingPolicy = Literal["fail", "skip", "overwrite"]
 EphemeralPolicy = Literal["skip", "persistent"]
-Count = Annotated[int, Field(ge=1, lt=1 << 31)]
+Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
 
 
-class Difference(Schema):
+class Difference(Message, frozen=True):
     """One znode in a job's report.
 
     ``path`` is relative to the root of the subtree. ``differs`` lists the differences or, for a skipped znode, the
@@ -74,7 +75,7 @@ class Difference(Schema):
     differs: list[str] = []
 
 
-class CounterReset(Schema):
+class CounterReset(Struct):
     """A parent znode whose sequence counter is not preserved.
 
     The next sequential child of ``path`` will get the number ``next``, although numbers up to ``highest`` have already
@@ -88,7 +89,7 @@ class CounterReset(Schema):
     breaks_order: bool
 
 
-class Restorable(Schema):
+class Restorable(Struct):
     """How many of the znodes selected for deletion could later be restored from the history.
 
     ``data`` counts the znodes whose current data is recorded, and ``acls`` counts those whose full ACL is recorded.
@@ -98,7 +99,7 @@ class Restorable(Schema):
     acls: int
 
 
-class Report(Schema):
+class Report(Message, frozen=True):
     """The differences that a job found. ``truncated`` is true if only some of them are listed.
 
     ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
@@ -118,7 +119,7 @@ class Report(Schema):
     restorable: Restorable | None = None
 
 
-class Job(Schema):
+class Job(Message, frozen=True, kw_only=True):
     """A background job. Times are in ms since the Unix epoch."""
 
     id: UUID
@@ -126,38 +127,34 @@ class Job(Schema):
     user: str
     path: str
     parameters: dict[str, Any]
-    state: Literal["running", "done", "failed", "canceled", "unknown"]
+    state: JobState
     done: int
     total: int | None = None
     message: str
-    problem: schemas.ErrorInfo | None = None
+    problem: ErrorInfo | None = None
     report: Report | None = None
     canceling: bool
     started_at: float
     ended_at: float | None = None
 
 
-class JobResponse(Schema):
+class JobResponse(Struct):
     job: Job
 
 
-class Jobs(Schema):
+class Jobs(Struct):
     jobs: list[Job]
 
 
 # Not validated as a UUID, so that a malformed ID gets the same response as an unknown one.
-JobId = Annotated[str, Field(json_schema_extra={"format": "uuid"})]
-
-ACCEPTED_RESPONSE = {202: JobResponse}
+JobId = Annotated[str, Meta(extra_json_schema={"format": "uuid"})]
 
 
-class JobRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
+class JobRequest(Request, frozen=True):
     path: ZnodePath
 
 
-class DeleteRequest(JobRequest):
+class DeleteRequest(JobRequest, frozen=True):
     # Must equal `path`, to confirm the deletion.
     confirm: ZnodePath
     # The size of the subtree, in znodes, that the user saw when confirming the deletion.
@@ -166,16 +163,16 @@ class DeleteRequest(JobRequest):
     max_znodes: Count | None = None
 
 
-class FilteredDeleteRequest(JobRequest):
+class FilteredDeleteRequest(JobRequest, frozen=True):
     # Selects znodes by name. The pattern must match the whole name.
-    pattern: Annotated[str, Field(max_length=1_000)] = ""
+    pattern: Annotated[str, Meta(max_length=1_000)] = ""
     syntax: Literal["glob", "regex"] = "glob"
     # The minimum time since the last write to the znode or any of its descendants.
     older_than_seconds: Count | None = None
     # Under each parent, keep this many of the most recently created znodes that match the pattern.
     keep_newest: Count | None = None
     # The filter applies to znodes this many levels below `path`. 1 selects the children of `path`.
-    depth: Annotated[int, Field(ge=1, le=MAX_PATH_DEPTH)] = 1
+    depth: Annotated[int, Meta(ge=1, le=MAX_PATH_DEPTH)] = 1
     # Delete matching znodes together with their descendants. By default, a znode that has children is skipped.
     recursive: bool = False
     include_ephemerals: bool = False
@@ -187,7 +184,7 @@ class FilteredDeleteRequest(JobRequest):
     confirm: str = ""
 
 
-class TransferRequest(JobRequest):
+class TransferRequest(JobRequest, frozen=True):
     # Skip ephemeral znodes, or create them as persistent ones.
     ephemerals: EphemeralPolicy = "skip"
     # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
@@ -200,55 +197,51 @@ class TransferRequest(JobRequest):
         return TransferRules(self.existing, self.ephemerals, self.acl)
 
 
-class DestinationRequest(TransferRequest):
+class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
     # The destination path.
     to: ZnodePath
     # Also create any missing ancestors of `to`. They have no data, and get the ACL of the nearest existing ancestor.
     parents: bool = False
 
 
-class CopyRequest(DestinationRequest):
+class CopyRequest(DestinationRequest, frozen=True, kw_only=True):
     # The destination cluster. Defaults to the current one.
     cluster: str = ""
     # Only report what would change.
     dry_run: bool = False
 
 
-class MoveRequest(DestinationRequest):
+class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
     # Must equal `path`, to confirm the move.
     confirm: ZnodePath
     # Only report what would be created at the new path.
     dry_run: bool = False
 
 
-class RecursiveAclRequest(JobRequest):
+class RecursiveAclRequest(JobRequest, frozen=True):
     confirm: ZnodePath
-    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MAX_ENTRIES)]
+    acl: AclEntries
     # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
     mode: Literal["replace", "add", "remove"]
     # Allow removing the last ADMIN permission, after which nobody can change the ACL.
     force: bool = False
 
 
-class RestoreRequest(TransferRequest):
+class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
     # The subtree is restored to its state just before this change.
-    before: Annotated[ChangeId, Field(min_length=1)]
+    before: Annotated[ChangeId, Meta(min_length=1)]
     # Only report what would change.
     dry_run: bool = False
 
 
-class HistoryDiffRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
+class HistoryDiffRequest(Request, frozen=True):
     path: ZnodePath
     # The time range, as Unix time in ms.
-    since: Annotated[float, Field(alias="from", ge=0, le=1e15)]
-    until: Annotated[float, Field(alias="to", ge=0, le=1e15)]
+    since: UnixMs = msgspec.field(name="from")
+    until: UnixMs = msgspec.field(name="to")
 
 
-class DiffRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
+class DiffRequest(Request, frozen=True):
     left: ZnodePath
     right: ZnodePath
 
@@ -256,8 +249,8 @@ class DiffRequest(Schema):
 # Endpoints that start a job. Register them before "/{id}", because that route also matches their URLs.
 
 
-@router.post("/delete", response=ACCEPTED_RESPONSE, summary="Delete a subtree recursively")
-async def delete(request: ApiRequest, body: DeleteRequest) -> HttpResponse:
+@router.post("/delete", status=202, summary="Delete a subtree recursively")
+async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
     _check_confirmation(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
     max_znodes = body.max_znodes or body.znodes
@@ -267,8 +260,8 @@ async def delete(request: ApiRequest, body: DeleteRequest) -> HttpResponse:
     )
 
 
-@router.post("/delete-filtered", response=ACCEPTED_RESPONSE, summary="Delete znodes by name, age or count")
-async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> HttpResponse:
+@router.post("/delete-filtered", status=202, summary="Delete znodes by name, age or count")
+async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> JobResponse:
     """Start with a dry run. Then repeat the request with `confirm` set and the dry run's job ID in `dry_run_id`."""
     await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
@@ -281,7 +274,8 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> H
     delete_filter = DeleteFilter(
         pattern, body.older_than_seconds, body.keep_newest or 0, body.depth, body.recursive, body.include_ephemerals
     )
-    parameters = body.dict(exclude={"dry_run_id", "confirm"})
+    parameters = msgspec.structs.asdict(body)
+    del parameters["dry_run_id"], parameters["confirm"]
     approved = None
     if not body.dry_run:
         approved = await _get_dry_run(request, body.dry_run_id, parameters)
@@ -315,8 +309,8 @@ async def _get_dry_run(request: ApiRequest, id: str, parameters: dict[str, Any])
     return DryRun(int(job.report["zxid"], 16), job.report.get("as_of", 0), job.report["counts"].get("delete", 0))
 
 
-@router.post("/copy", response=ACCEPTED_RESPONSE, summary="Copy a subtree")
-async def copy(request: ApiRequest, body: CopyRequest) -> HttpResponse:
+@router.post("/copy", status=202, summary="Copy a subtree")
+async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     destination = None
     if body.cluster in ("", clusters.get_cluster(request).name):
         _check_disjoint(body.path, body.to)
@@ -336,7 +330,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> HttpResponse:
             cluster_label = ""
         else:
             # The job's own client is connected to the destination cluster.
-            source_client = BridgeClient(actions.get_hub(request), request.auth.get_username())
+            source_client = BridgeClient(actions.get_hub(request))
             cluster_label = _format_cluster(destination.cluster)
         source = LiveSource(source_client, body.path, acl=body.acl)
         return Transfer(
@@ -353,8 +347,8 @@ async def copy(request: ApiRequest, body: CopyRequest) -> HttpResponse:
     return await start_job(request, "subtree.copy", body.path, parameters, create_work, destination=destination)
 
 
-@router.post("/move", response=ACCEPTED_RESPONSE, summary="Move or rename a subtree")
-async def move(request: ApiRequest, body: MoveRequest) -> HttpResponse:
+@router.post("/move", status=202, summary="Move or rename a subtree")
+async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
     _check_confirmation(body.path, body.confirm)
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
@@ -373,8 +367,8 @@ async def move(request: ApiRequest, body: MoveRequest) -> HttpResponse:
     return await start_job(request, "subtree.move", body.path, parameters, create_work)
 
 
-@router.post("/acl", response=ACCEPTED_RESPONSE, summary="Set ACLs recursively")
-async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> HttpResponse:
+@router.post("/acl", status=202, summary="Set ACLs recursively")
+async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> JobResponse:
     _check_confirmation(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", validate_path(body.path), recursive=True)
     entries = parse_acl(body.acl)
@@ -394,21 +388,16 @@ async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> HttpRespons
     return await start_job(request, "subtree.acl", body.path, parameters, create_work)
 
 
-@router.post(
-    "/import",
-    response=ACCEPTED_RESPONSE,
-    summary="Import an export file",
-    openapi_extra=file_request(NDJSON),
-)
+@router.post("/import", status=202, summary="Import an export file")
 async def import_(
     request: ApiRequest,
     path: ZnodePath | None = None,
-    existing: Annotated[ExistingPolicy, Query()] = "fail",
-    ephemerals: Annotated[EphemeralPolicy, Query()] = "skip",
+    existing: ExistingPolicy = "fail",
+    ephemerals: EphemeralPolicy = "skip",
     acl: bool = True,
     parents: bool = False,
     dry_run: bool = False,
-) -> HttpResponse:
+) -> JobResponse:
     """If ``path`` is omitted, znodes are imported at their original paths. See docs/reference/export-format.md."""
     if path is None:
         await permissions.require_anywhere(request.auth, "subtree.import")
@@ -446,16 +435,16 @@ async def _get_original_path(source: FileSource) -> str:
     return original_path
 
 
-@router.post("/upload", response=ACCEPTED_RESPONSE, summary="Upload a zip of files", openapi_extra=file_request(ZIP))
+@router.post("/upload", status=202, summary="Upload a zip of files")
 async def upload_zip(
     request: ApiRequest,
     path: ZnodePath,
-    directory: Annotated[str, Query(max_length=1_000)] = "",
+    directory: Annotated[str, Meta(max_length=1_000)] = "",
     acl: bool = True,
     delete_extra: bool = False,
     dry_run: bool = False,
     dry_run_id: str = "",
-) -> HttpResponse:
+) -> JobResponse:
     """Writes each file to a znode under `path`, like `solr zk upconfig`.
 
     Set `directory` to upload only one directory of the zip file. If `acl` is true, new znodes inherit the ACL of their
@@ -496,8 +485,8 @@ async def upload_zip(
     return await start_job(request, "subtree.import", path, parameters, create_work)
 
 
-@router.post("/restore", response=ACCEPTED_RESPONSE, summary="Restore a subtree from the history")
-async def restore(request: ApiRequest, body: RestoreRequest) -> HttpResponse:
+@router.post("/restore", status=202, summary="Restore a subtree from the history")
+async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     """Equivalent to importing the result of `GET /api/export?before=`."""
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     await permissions.check(request.auth, "subtree.import", body.path, recursive=True)
@@ -506,11 +495,13 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> HttpResponse:
         source = HistorySource(context.client, body.path, body.before, acl=body.acl)
         return Transfer(context, source, body.path, body.rules, "Restored", dry_run=body.dry_run)
 
-    return await start_job(request, "subtree.import", body.path, body.dict(), create_work, audited=not body.dry_run)
+    return await start_job(
+        request, "subtree.import", body.path, msgspec.structs.asdict(body), create_work, audited=not body.dry_run
+    )
 
 
-@router.post("/diff", response=ACCEPTED_RESPONSE, summary="Diff two subtrees")
-async def diff(request: ApiRequest, body: DiffRequest) -> HttpResponse:
+@router.post("/diff", status=202, summary="Diff two subtrees")
+async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     for path in (body.left, body.right):
         _validate_diff_path(path)
 
@@ -524,13 +515,8 @@ async def diff(request: ApiRequest, body: DiffRequest) -> HttpResponse:
     return await start_job(request, "subtree.diff", body.left, parameters, create_work, audited=False)
 
 
-@router.post(
-    "/diff-file",
-    response=ACCEPTED_RESPONSE,
-    summary="Diff a subtree (left) against an export file (right)",
-    openapi_extra=file_request(NDJSON),
-)
-async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
+@router.post("/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)")
+async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
     _validate_diff_path(path)
     upload = await diff_uploads.receive(request)
 
@@ -544,8 +530,8 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False)
 
 
-@router.post("/diff-history", response=ACCEPTED_RESPONSE, summary="Diff a subtree between two points in time")
-async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> HttpResponse:
+@router.post("/diff-history", status=202, summary="Diff a subtree between two points in time")
+async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> JobResponse:
     """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
     _validate_diff_path(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
@@ -568,7 +554,7 @@ async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry
             "digests to the descendants."
         )
         raise RequestError(errors.make_problem("not-permitted", message, "Provide the password instead."))
-    znode = await read_existing_znode(request, path)
+    znode = await read_existing_znode(request, ReadZnode(path))
     try:
         return acl.restore_digests(entries, znode.acl or [])
     except acl.InvalidAclError as error:
@@ -592,12 +578,12 @@ class RemoteDestination:
     path: str
     # A copy of the requesting user whose permissions are checked against the destination cluster.
     user: permissions.AnyUser
-    hub: Any
+    hub: Hub
 
 
 async def _get_remote_destination(request: ApiRequest, name: str, path: str) -> RemoteDestination:
     """Look up another cluster. An unknown cluster and an inaccessible one raise the same `RequestError`."""
-    for cluster, hub in clusters.get_other_hubs(request):
+    for cluster, hub in get_other_hubs(request):
         if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
             return RemoteDestination(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
     message = "The destination cluster does not exist, or you do not have access to it."
@@ -656,24 +642,24 @@ def _check_disjoint(path: str, to: str) -> None:
 # Endpoints that inspect and cancel jobs.
 
 
-@router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
-async def list_jobs(request: ApiRequest) -> HttpResponse:
+@router.get("", summary="List your recent jobs (all users' jobs with audit.read)")
+async def list_jobs(request: ApiRequest) -> Jobs:
     """Reports are omitted. To get a job's report, use `GET /api/jobs/{id}`."""
     await store.close_abandoned()
     username = None if await _can_view_all_jobs(request) else request.auth.get_username()
     cluster = clusters.get_cluster(request)
     jobs = await store.list_recent(cluster.name, username, MAX_LISTED_JOBS)
-    return JsonResponse({"jobs": [serialize_job(job) for job in jobs if not store.is_withheld(job, cluster)]})
+    return Jobs([serialize_job(job) for job in jobs if not store.is_withheld(job, cluster)])
 
 
-@router.get("/{id}", response=JobResponse, summary="Get a job's progress or result")
-async def get(request: ApiRequest, id: JobId) -> HttpResponse:
+@router.get("/{id}", summary="Get a job's progress or result")
+async def get(request: ApiRequest, id: JobId) -> JobResponse:
     await store.close_abandoned()
-    return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
+    return JobResponse(serialize_job(await _get_visible_job(request, id)))
 
 
-@router.post("/{id}/cancel", response=JobResponse, summary="Cancel a job after its current step")
-async def cancel(request: ApiRequest, id: JobId) -> HttpResponse:
+@router.post("/{id}/cancel", summary="Cancel a job after its current step")
+async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
     job = await _get_visible_job(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
         raise RequestError(
@@ -684,7 +670,7 @@ async def cancel(request: ApiRequest, id: JobId) -> HttpResponse:
             )
         )
     await store.request_cancel(job.pk)
-    return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
+    return JobResponse(serialize_job(await _get_visible_job(request, id)))
 
 
 async def _get_visible_job(request: ApiRequest, id: str) -> models.Job:
@@ -727,7 +713,7 @@ async def start_job(
     *,
     audited: bool = True,
     destination: RemoteDestination | None = None,
-) -> HttpResponse:
+) -> JobResponse:
     """Start a job, or return the job that an earlier request with the same request ID started.
 
     The caller must already have checked that the user is allowed to run the job.
@@ -752,7 +738,7 @@ async def _start_job(
     create_work: WorkFactory,
     audited: bool,
     destination: RemoteDestination | None,
-) -> HttpResponse:
+) -> JobResponse:
     job = models.Job(
         kind=kind,
         user=request.auth.get_username(),
@@ -773,49 +759,37 @@ async def _start_job(
     else:
         await store.create(job)
     try:
-        if destination is None:
-            hub = actions.get_hub(request)
-        else:
-            hub = actions.AuthorizedHub(destination.hub, destination.user)
+        hub = actions.get_hub(request) if destination is None else AuthorizedHub(destination.hub, destination.user)
         slot = runner.job_slots.enqueue(request.auth.get_username())
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None
-    except (CallError, RequestError) as error:
+    except RequestError as error:
         raise await _abort_job(job, error.problem) from None
-    runner.start(job, BridgeClient(hub, job.user), create_work, slot)
-    return _accepted_response(job)
+    runner.start(job, BridgeClient(hub), create_work, slot)
+    return JobResponse(serialize_job(job))
 
 
-def _accepted_response(job: models.Job) -> HttpResponse:
-    return JsonResponse({"job": serialize_job(job)}, status=202)
+def serialize_job(job: models.Job) -> Job:
+    has_report = "report" not in job.get_deferred_fields() and job.report
+    return Job(
+        id=job.pk,
+        kind=job.kind,
+        user=job.user,
+        path=job.path,
+        parameters=job.parameters,
+        state=cast(JobState, job.state),
+        done=job.done,
+        total=job.total,
+        message=job.message,
+        problem=ErrorInfo(**job.problem) if job.problem else None,
+        report=msgspec.convert(job.report, Report) if has_report else None,
+        canceling=job.canceling,
+        started_at=job.started_at.timestamp() * 1000,
+        ended_at=job.ended_at.timestamp() * 1000 if job.ended_at else None,
+    )
 
 
-def serialize_job(job: models.Job) -> dict[str, Any]:
-    """Convert a job model to a dictionary that matches the `Job` schema. Optional fields are omitted if unset."""
-    fields: dict[str, Any] = {
-        "id": str(job.pk),
-        "kind": job.kind,
-        "user": job.user,
-        "path": job.path,
-        "parameters": job.parameters,
-        "state": job.state,
-        "done": job.done,
-        "message": job.message,
-        "canceling": job.canceling,
-        "started_at": job.started_at.timestamp() * 1000,
-    }
-    if job.total is not None:
-        fields["total"] = job.total
-    if job.problem:
-        fields["problem"] = {"hint": "", **job.problem}
-    if "report" not in job.get_deferred_fields() and job.report:
-        fields["report"] = job.report
-    if job.ended_at is not None:
-        fields["ended_at"] = job.ended_at.timestamp() * 1000
-    return fields
-
-
-async def _respond_to_duplicate_request(entry: AuditEntry) -> HttpResponse:
+async def _respond_to_duplicate_request(entry: AuditEntry) -> JobResponse:
     job = await store.get_by_audit_entry(entry)
     if job is None:
         raise RequestError(
@@ -825,14 +799,12 @@ async def _respond_to_duplicate_request(entry: AuditEntry) -> HttpResponse:
                 "Check /api/jobs, then send another request.",
             )
         )
-    return _accepted_response(job)
+    return JobResponse(serialize_job(job))
 
 
 async def _abort_job(job: models.Job, problem: ErrorInfo) -> RequestError:
     """Delete a job that could not start, record the reason in its audit log entries, and return the error to raise."""
     for entry in job.audit_entries:
-        await audit_log.close_entry(
-            entry, audit_log.Result.FAILED, {"problem": actions.serialize_problem(problem)}, problem.code
-        )
+        await actions.record_failure(entry, problem)
     await job.adelete()
     return RequestError(problem)

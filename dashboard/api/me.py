@@ -2,22 +2,24 @@
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from ninja import Router, Schema
+from msgspec import Struct
 
 from dashboard.accounts import access_links, permissions
 from dashboard.accounts.api_request import ApiRequest
+from dashboard.api.routing import Router
 from dashboard.core import clusters
+from dashboard.live.access import get_other_hubs
 
-router = Router(tags=["users"])
+router = Router("users", "/me")
 
 
-class Granted(Schema):
+class Granted(Struct):
     permission: str
     # The permission applies at and under this path.
     prefix: str
 
 
-class Me(Schema):
+class Me(Struct):
     user: str
     # 'viewer', 'operator' or 'admin'
     role: str
@@ -36,7 +38,7 @@ class Me(Schema):
     invite_url: str = ""
 
 
-@router.get("", response=Me, summary="Get the current user and their permissions")
+@router.get("", summary="Get the current user and their permissions")
 async def get_current_user(request: ApiRequest) -> Me:
     cluster = clusters.get_cluster(request)
     cluster_permissions = await permissions.get_permissions(request.auth)
@@ -61,7 +63,7 @@ async def get_current_user(request: ApiRequest) -> Me:
 async def _list_copy_targets(request: ApiRequest) -> list[str]:
     """Return the names of the other clusters on which the user has the ``subtree.copy`` permission."""
     names = []
-    for cluster, _ in clusters.get_other_hubs(request):
+    for cluster, _ in get_other_hubs(request):
         cluster_permissions = await permissions.get_permissions(permissions.copy_for_cluster(request.auth, cluster))
         if "subtree.copy" in cluster_permissions.names:
             names.append(cluster.name)

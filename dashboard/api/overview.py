@@ -6,14 +6,13 @@ from statistics import fmean
 
 import msgspec
 from django.conf import settings
-from django.http import HttpResponse, JsonResponse
-from ninja import Router
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import SNAPSHOT_TIMEOUT_SECONDS
-from dashboard.api.schemas import protocol_response
+from dashboard.api.routing import Router
 from dashboard.core import clusters
+from dashboard.live.access import find_hub
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, Servers
 from zkbridge.protocol.events import Events
@@ -23,7 +22,7 @@ from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE, Sessions
 from zkbridge.protocol.status import SERVED_STATES, Status
 
-router = Router(tags=["overview"])
+router = Router("overview")
 
 WRITE_RATE_SECONDS = 10
 
@@ -42,27 +41,26 @@ class Topics(msgspec.Struct, frozen=True, rename={"sessions": SESSIONS_FIRST_PAG
     events: Events = Events([])
 
 
-@router.get("/overview", summary="Get the status of the cluster", openapi_extra=protocol_response(ClusterOverview))
-async def get_overview(request: ApiRequest) -> HttpResponse:
+@router.get("/overview", summary="Get the status of the cluster")
+async def get_overview(request: ApiRequest) -> ClusterOverview:
     """Also works during an outage. Stale metrics are then omitted."""
     cluster = clusters.get_cluster(request)
     topics = await _read_topics(request, cluster, (*STATUS_TOPICS, "events"))
     servers = list(topics.ensemble.servers.values()) if topics.ensemble else []
-    overview = ClusterOverview(_build_status(cluster, topics), servers, topics.events.events)
-    return JsonResponse(msgspec.to_builtins(overview))
+    return ClusterOverview(_build_status(cluster, topics), servers, topics.events.events)
 
 
-@router.get("/clusters", summary="Get the status of all clusters", openapi_extra=protocol_response(ClusterList))
-async def list_clusters(request: ApiRequest) -> HttpResponse:
+@router.get("/clusters", summary="Get the status of all clusters")
+async def list_clusters(request: ApiRequest) -> ClusterList:
     """Lists the clusters that the user is allowed to view, in the order of the configuration."""
     names = await permissions.get_visible_clusters(request.auth, settings.CLUSTERS)
     visible = [cluster for cluster in settings.CLUSTERS if cluster.name in names]
     topics = await asyncio.gather(*(_read_topics(request, cluster, STATUS_TOPICS) for cluster in visible))
-    return JsonResponse(msgspec.to_builtins(ClusterList(list(map(_build_status, visible, topics)))))
+    return ClusterList(list(map(_build_status, visible, topics)))
 
 
 async def _read_topics(request: ApiRequest, cluster: Cluster, keys: Sequence[str]) -> Topics:
-    hub = clusters.find_hub(request, cluster)
+    hub = find_hub(request, cluster)
     snapshots = await hub.fetch_topics(keys, SNAPSHOT_TIMEOUT_SECONDS) if hub is not None else {}
     return msgspec.convert(snapshots, Topics)
 

@@ -1,20 +1,20 @@
 """/api/recording/topic: reconstruct the value that a znode topic had at a point in the past."""
 
 import asyncio
-import json
 import time
 from collections import OrderedDict
-from typing import Annotated
 
+import msgspec
 from django.http import HttpResponse
-from ninja import Field, Query, Router, Schema
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
+from dashboard.api.routing import Router
 from dashboard.core import clusters
-from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
+from zkbridge.protocol import calls
+from zkbridge.protocol.history import PastTopic, ReadTopic
 
-router = Router(tags=["recording"])
+router = Router("recording", "/recording/topic")
 
 # The bridge rechecks read access at the same interval, so the cache does not serve an unreadable znode for long.
 CACHE_TTL_SECONDS = 3.0
@@ -25,19 +25,8 @@ MAX_CACHE_ENTRIES = 100
 _cache: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] = OrderedDict()
 
 
-class RecordedTopicQuery(Schema):
-    # The topic name (`children`, `znode` or `changes`) and its parameters. See docs/reference/protocol.md.
-    topic: Annotated[str, Field(max_length=MAX_TOPIC_KEY_LENGTH)]
-    # Unix time in ms.
-    at: Annotated[float, Field(ge=0, le=1e15)]
-
-
-class RecordedTopic(Schema):
-    value: dict[str, object]
-
-
-@router.get("", response=RecordedTopic, summary="Get a znode topic at a point in time")
-async def get_topic(request: ApiRequest, query: Query[RecordedTopicQuery]) -> HttpResponse:
+@router.get("", response=PastTopic, summary="Get a znode topic at a point in time")
+async def get_topic(request: ApiRequest, query: ReadTopic) -> HttpResponse:
     """The value is reconstructed from the history. Requires read access to the cluster."""
     key = clusters.get_cluster(request).name, query.topic, int(query.at)
     requested_at, task = _cache.get(key, (0.0, None))
@@ -51,7 +40,5 @@ async def get_topic(request: ApiRequest, query: Query[RecordedTopicQuery]) -> Ht
     return HttpResponse(await asyncio.shield(task), content_type="application/json")
 
 
-async def _read_topic(request: ApiRequest, query: RecordedTopicQuery) -> bytes:
-    return json.dumps(
-        await query_bridge(request, "history.topic", {"topic": query.topic, "at": int(query.at)})
-    ).encode()
+async def _read_topic(request: ApiRequest, query: ReadTopic) -> bytes:
+    return msgspec.json.encode(await query_bridge(request, calls.HISTORY_TOPIC, query))

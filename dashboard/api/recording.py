@@ -8,14 +8,14 @@ import time
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import UTC, datetime
-from typing import Annotated, Any, TypeVar
+from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 import msgspec
 from django.conf import settings
 from django.http import HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
-from ninja import Field, Query, Router, Schema
+from msgspec import Struct
 
 from dashboard import recording_file
 from dashboard.accounts import permissions
@@ -23,15 +23,19 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.history import serialize_change
-from dashboard.api.schemas import UnixMs, file_response, protocol_response
+from dashboard.api.routing import File, Router
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuiltError
 from dashboard.core.errors import RequestError
-from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview
-from zkbridge.protocol.tree_playback import RecordedTree
+from dashboard.live.access import find_hub
+from dashboard.live.hub import Hub
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import Request, UnixMs
+from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, ReadSegment
+from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
 
-router = Router(tags=["recording"])
+router = Router("recording", "/recording")
 
 # The maximum compressed size of the cached segments of one cluster.
 MAX_SEGMENT_CACHE_BYTES = 32_000_000
@@ -56,14 +60,14 @@ class RecordingCache:
         self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
         self._cleared_at = time.monotonic()
         # The most recent overview, as (expiry time, query, overview).
-        self._overview: tuple[float, dict[str, Any], Overview] | None = None
+        self._overview: tuple[float, ReadOverview, Overview] | None = None
         self._in_flight: dict[str, asyncio.Event] = {}
 
     async def get_segment(self, request: ApiRequest, at: float) -> EncodedSegment:
         """Return the segment at the time ``at``, or raise `RequestError`."""
 
         async def read() -> EncodedSegment:
-            segment = msgspec.convert(await query_bridge(request, "recording.read", {"at": at}), EncodedSegment)
+            segment = await query_bridge(request, calls.RECORDING_READ, ReadSegment(at))
             self._segments[segment.begin] = segment
             while sum(len(segment.body) for segment in self._segments.values()) > MAX_SEGMENT_CACHE_BYTES:
                 self._segments.popitem(last=False)
@@ -81,7 +85,7 @@ class RecordingCache:
                 return segment
         return None
 
-    async def get_overview(self, request: ApiRequest, query: dict[str, Any]) -> Overview:
+    async def get_overview(self, request: ApiRequest, query: ReadOverview) -> Overview:
         """Return the overview for ``query``, or raise `RequestError`."""
 
         def find() -> Overview | None:
@@ -91,7 +95,7 @@ class RecordingCache:
             return overview if cached_query == query and time.monotonic() < expires_at else None
 
         async def read() -> Overview:
-            overview = msgspec.convert(await query_bridge(request, "recording.overview", query), Overview)
+            overview = await query_bridge(request, calls.RECORDING_OVERVIEW, query)
             self._overview = time.monotonic() + OVERVIEW_CACHE_SECONDS, query, overview
             return overview
 
@@ -113,12 +117,12 @@ class RecordingCache:
 
 
 # One cache per cluster. The key is the cluster's hub, the object that holds this process's connection to the bridge.
-_caches: WeakKeyDictionary[Any, RecordingCache] = WeakKeyDictionary()
+_caches: WeakKeyDictionary[Hub, RecordingCache] = WeakKeyDictionary()
 
 
 def get_cache(request: ApiRequest) -> RecordingCache:
     """Return the cache of the request's cluster."""
-    hub = getattr(request, "scope", {}).get("hub")
+    hub = find_hub(request)
     if hub is None:
         return RecordingCache("")
     if hub not in _caches or _caches[hub].bridge_run_id != hub.run_id:
@@ -126,7 +130,7 @@ def get_cache(request: ApiRequest) -> RecordingCache:
     return _caches[hub]
 
 
-class Frame(Schema):
+class Frame(Struct):
     """A topic update: either the complete value (`data`) or a JSON merge patch to the previous value (`patch`)."""
 
     at: float
@@ -135,7 +139,7 @@ class Frame(Schema):
     patch: dict[str, Any] | None = None
 
 
-class RecordingSegment(Schema):
+class RecordingSegment(Struct):
     """The frames from `begin` (inclusive) to `end` (exclusive).
 
     A `complete` segment no longer changes. `gap` is true if nothing was recorded immediately before the segment.
@@ -144,8 +148,8 @@ class RecordingSegment(Schema):
     begin: float
     end: float
     complete: bool
-    gap: bool = False
     frames: list[Frame]
+    gap: bool = False
 
 
 @router.get("", response=RecordingSegment, summary="Get a segment of the recording")
@@ -164,19 +168,10 @@ async def get_segment(request: ApiRequest, at: UnixMs) -> HttpResponse:
     return response
 
 
-class OverviewQuery(Schema):
-    # Unix time in ms. Defaults to the start of the recording.
-    since: Annotated[UnixMs | None, Field(alias="from")] = None
-    # Defaults to now.
-    until: Annotated[UnixMs | None, Field(alias="to")] = None
-    parts: Annotated[int, Field(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
-
-
-@router.get("/overview", summary="Get activity and events in a time range", openapi_extra=protocol_response(Overview))
-async def get_overview(request: ApiRequest, query: Query[OverviewQuery]) -> HttpResponse:
+@router.get("/overview", summary="Get activity and events in a time range")
+async def get_overview(request: ApiRequest, query: ReadOverview) -> Overview:
     """Returns a histogram of znode changes, the gaps in the recording, and notable events."""
-    overview = await get_cache(request).get_overview(request, query.model_dump())
-    return HttpResponse(msgspec.json.encode(overview), content_type="application/json")
+    return await get_cache(request).get_overview(request, query)
 
 
 # The approximate maximum size of a recording file, chosen so that a phone can still open the file.
@@ -188,23 +183,22 @@ BASE64_EXPANSION = 4 / 3
 STARTUP_MS = 1_000
 
 
-class RecordingFileQuery(Schema):
-    # The time range, as Unix time in ms.
-    since: Annotated[UnixMs, Field(alias="from")]
-    until: Annotated[UnixMs, Field(alias="to")]
+class RecordingFileQuery(Request, frozen=True):
+    since: UnixMs = msgspec.field(name="from")
+    until: UnixMs = msgspec.field(name="to")
     # The point in time at which playback starts. Defaults to the first event.
     at: UnixMs | None = None
 
 
-@router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_response("text/html"))
-async def export_file(request: ApiRequest, query: Query[RecordingFileQuery]) -> StreamingHttpResponse:
+@router.get("/file", summary="Export a time range as a standalone HTML file", response=File("text/html"))
+async def export_file(request: ApiRequest, query: RecordingFileQuery) -> StreamingHttpResponse:
     """Requires `subtree.export` on the whole tree.
 
     The file contains only znodes that have been world-readable since the start of the range. The Zooscope-Omitted-Count
     header gives the number of excluded subtrees.
     """
     await permissions.check(request.auth, "subtree.export", "/")
-    overview_query = {"since": query.since, "until": max(query.until, query.since + 1), "parts": 1}
+    overview_query = ReadOverview(query.since, max(query.until, query.since + 1), parts=1)
     overview = await get_cache(request).get_overview(request, overview_query)
     since = max(query.since, overview.first + STARTUP_MS)
     until = min(query.until, overview.last)
@@ -226,9 +220,7 @@ async def export_file(request: ApiRequest, query: Query[RecordingFileQuery]) -> 
         html_start, html_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
     except NotBuiltError as error:
         raise RequestError(errors.make_problem("failed", str(error))) from None
-    tree = msgspec.convert(
-        await query_bridge(request, "recording.tree", {"since": since, "until": until}), RecordedTree
-    )
+    tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until))
     audit_parameters = {"from": int(since), "to": int(until)}
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
@@ -240,7 +232,7 @@ async def export_file(request: ApiRequest, query: Query[RecordingFileQuery]) -> 
         until,
         query.at if query.at is not None and since <= query.at <= until else None,
         recording_file.export_overview(overview, tree.scope),
-        [serialize_change(change) for change in tree.log],
+        msgspec.to_builtins([serialize_change(change) for change in tree.log]),
     )
 
     async def generate_chunks() -> AsyncIterator[str]:
@@ -250,7 +242,7 @@ async def export_file(request: ApiRequest, query: Query[RecordingFileQuery]) -> 
         has_more = True
         while has_more:
             # Bypass the cache, because the last segment may have grown since it was cached.
-            segment = msgspec.convert(await query_bridge(request, "recording.read", {"at": at}), EncodedSegment)
+            segment = await query_bridge(request, calls.RECORDING_READ, ReadSegment(at))
             yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until, tree.scope)
             at = segment.end
             has_more = segment.complete and segment.end < until

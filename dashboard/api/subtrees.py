@@ -8,24 +8,17 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 import msgspec
-from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
+from django.http import StreamingHttpResponse
 from django.utils.http import content_disposition_header
+from msgspec import Struct
 from msgspec.structs import replace
-from ninja import Router, Schema
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import query_bridge
-from dashboard.api.schemas import (
-    NDJSON,
-    AllowStale,
-    ChangeId,
-    ZnodePath,
-    build_staleness_headers,
-    file_response,
-    protocol_response,
-)
+from dashboard.api.routing import File, Router
+from dashboard.api.schemas import NDJSON, build_staleness_headers
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
@@ -35,25 +28,28 @@ from dashboard.jobs.context import BridgeClient, format_uncopyable_acls, format_
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, ReadSubtreePage, SubtreeCount, SubtreePage
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import AllowStale, ZnodePath
+from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, CountSubtree, ReadSubtreePage, SubtreeCount
+from zkbridge.protocol.history import ChangeId
 from zkbridge.protocol.status import Status
 
-router = Router(tags=["subtrees"])
+router = Router("subtrees")
 
 # An export falls back to the last known state of the tree only after an outage has lasted this long. During a shorter
 # outage, such as a leader election, the export waits for the ensemble.
 MIN_OUTAGE_SECONDS = 5.0
 
 
-@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=protocol_response(SubtreeCount))
-async def count(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = True) -> HttpResponse:
-    validate_path(path)
-    value = await query_bridge(request, "subtree.count", {"path": path, "allow_stale": allow_stale})
-    fields = msgspec.structs.asdict(msgspec.convert(value, SubtreeCount))
-    return JsonResponse({name: value for name, value in fields.items() if value is not None})
+@router.get("/subtree", summary="Count the znodes in a subtree", response=SubtreeCount)
+async def count(request: ApiRequest, query: CountSubtree) -> dict[str, Any]:
+    validate_path(query.path)
+    # Unlike a protocol message, the response includes the counts that are zero.
+    fields = msgspec.structs.asdict(await query_bridge(request, calls.SUBTREE_COUNT, query))
+    return {name: value for name, value in fields.items() if value is not None}
 
 
-class HiddenAcls(Schema):
+class HiddenAcls(Struct):
     """The number of hidden ACLs among the first 2,000 znodes. ``truncated`` is true if the subtree has more znodes."""
 
     # The number of ACLs that Zooscope could not restore, because the server hides their password digests.
@@ -61,15 +57,15 @@ class HiddenAcls(Schema):
     truncated: bool
 
 
-@router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
-async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HttpResponse:
+@router.get("/subtree/acls", summary="Count ACLs with hidden password digests")
+async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HiddenAcls:
     page_request = ReadSubtreePage(validate_path(path), data=False, bytes=1_000_000)
-    page = msgspec.convert(await query_bridge(request, "subtree.page", msgspec.to_builtins(page_request)), SubtreePage)
+    page = await query_bridge(request, calls.SUBTREE_PAGE, page_request)
     hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
-    return JsonResponse({"hidden": hidden, "truncated": page.next != ""})
+    return HiddenAcls(hidden, truncated=page.next != "")
 
 
-@router.get("/export", summary="Export a subtree", openapi_extra=file_response(NDJSON))
+@router.get("/export", summary="Export a subtree", response=File(NDJSON))
 async def export(
     request: ApiRequest, path: ZnodePath, acl: bool = True, before: ChangeId = "", allow_stale: AllowStale = True
 ) -> StreamingHttpResponse:
@@ -105,18 +101,15 @@ async def open_download(
 
     The caller must have checked the user's permission.
     """
+    client = BridgeClient(actions.get_hub(request))
+    if before:
+        return await _open_history(client, path, before)
     try:
-        client = BridgeClient(actions.get_hub(request), request.auth.get_username())
-        if before:
-            return await _open_history(client, path, before)
-        try:
-            subtree_count = await _count_for_download(client, path, allow_stale=allow_stale)
-        except CallError as error:
-            if error.problem.code != "no-tree":
-                raise
-            return await _open_end_of_history(request, client, path, error)
+        subtree_count = await _count_for_download(client, path, allow_stale=allow_stale)
     except CallError as error:
-        raise RequestError(error.problem) from None
+        if error.problem.code != "no-tree":
+            raise
+        return await _open_end_of_history(request, client, path, error)
     if not subtree_count.exists:
         raise RequestError(
             errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")

@@ -1,24 +1,26 @@
 """/api/tokens: manage the current user's API tokens."""
 
-from datetime import datetime
-from typing import Annotated, Any
+from typing import Annotated
 
+import msgspec
 from asgiref.sync import sync_to_async
-from ninja import Field, Router, Schema, Status
-from pydantic import ConfigDict
+from msgspec import Meta, Struct
 
 from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.models import ApiToken
+from dashboard.api.routing import Done, Router
+from dashboard.api.schemas import Timestamp
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from zkbridge.protocol.base import Message, Request
 from zkbridge.protocol.calls import PERMISSIONS
 
-router = Router(tags=["tokens"])
+router = Router("tokens", "/tokens")
 
 
-class Token(Schema):
+class Token(Struct):
     id: int
     name: str
     # The first characters of the token.
@@ -26,10 +28,10 @@ class Token(Schema):
     scopes: list[str]
     # 'active', 'revoked' or 'expired'
     state: str
-    created_at: datetime
-    expires_at: datetime
+    created_at: Timestamp
+    expires_at: Timestamp
     # Updated at most once a minute.
-    last_used_at: datetime | None
+    last_used_at: Timestamp | None
 
 
 class CreatedToken(Token):
@@ -38,32 +40,26 @@ class CreatedToken(Token):
 
 
 # This lists the valid scopes in the OpenAPI document, but does not enforce them. `dashboard.accounts.api_tokens`
-# validates the scopes instead, because its error message is clearer than pydantic's.
-_SCOPES_SCHEMA: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)}}
+# validates the scopes instead, because its error message is clearer than msgspec's.
+Scope = Annotated[str, Meta(extra_json_schema={"enum": list(PERMISSIONS)})]
 
 
-class TokenRequest(Schema):
-    model_config = ConfigDict(extra="forbid", strict=True)
-
-    name: Annotated[str, Field(max_length=api_tokens.MAX_NAME_LENGTH, json_schema_extra={"minLength": 1})]
+class TokenRequest(Request, frozen=True):
+    name: Annotated[str, Meta(max_length=api_tokens.MAX_NAME_LENGTH, extra_json_schema={"minLength": 1})]
     # A token never has more permissions than its user. Without scopes, it has only read access.
-    scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES_SCHEMA)] = []
+    scopes: Annotated[list[Scope], Meta(max_length=100)] = []
     # The token's lifetime. The default is 30 days. If the user signed in with a link, the lifetime is one day.
-    days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
+    days: Annotated[int | None, Meta(extra_json_schema={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
 
 
-class TokenRevoked(Schema):
-    result: str = "ok"
-
-
-@router.get("", response=list[Token], summary="List your API tokens")
+@router.get("", summary="List your API tokens")
 async def list_tokens(request: ApiRequest) -> list[Token]:
     tokens = await sync_to_async(api_tokens.list_tokens)(_require_session_user(request))
     return [_serialize_token(token) for token in tokens]
 
 
-@router.post("", response={201: CreatedToken}, summary="Create an API token")
-async def create(request: ApiRequest, body: TokenRequest) -> Status[CreatedToken]:
+@router.post("", status=201, summary="Create an API token")
+async def create(request: ApiRequest, body: TokenRequest) -> CreatedToken:
     user = _require_session_user(request)
     link_id = await request.session.aget(LINK_SESSION_KEY)
     try:
@@ -72,17 +68,17 @@ async def create(request: ApiRequest, body: TokenRequest) -> Status[CreatedToken
         )
     except api_tokens.TokenCreationError as error:
         raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None
-    return Status(201, CreatedToken(**_serialize_token(token).model_dump(), token=secret))
+    return CreatedToken(**msgspec.structs.asdict(_serialize_token(token)), token=secret)
 
 
-@router.delete("/{int:id}", response=TokenRevoked, summary="Revoke an API token")
-async def revoke(request: ApiRequest, id: int) -> TokenRevoked:
+@router.delete("/{int:id}", summary="Revoke an API token")
+async def revoke(request: ApiRequest, id: int) -> Done[Message]:
     user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
         raise RequestError(
             errors.make_problem("no-such-token", "You have no active API token with this ID.", "See /tokens.")
         )
-    return TokenRevoked()
+    return Done(Message())
 
 
 def _require_session_user(request: ApiRequest) -> permissions.SignedInUser:

@@ -3,26 +3,29 @@
 Every endpoint requires the ``users.manage`` permission.
 """
 
-from datetime import datetime
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any
 
+import msgspec
 from asgiref.sync import sync_to_async
-from ninja import Field, Router, Schema
-from pydantic import ConfigDict
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from dashboard.accounts import administration
 from dashboard.accounts.administration import LastAdministratorError, UserAdministration
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.users import UserChangeError
+from dashboard.api.routing import Done, Router
+from dashboard.api.schemas import Timestamp
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from zkbridge.protocol.base import Message, Request
 
-router = Router(tags=["users"])
+router = Router("users", "/users")
 
-Text = Annotated[str, Field(max_length=4_096)]
+Text = Annotated[str, Meta(max_length=4_096)] | UnsetType
+Id = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)] | UnsetType
 
 
-class PermissionGrant(Schema):
+class PermissionGrant(Struct):
     permission: str
     # The permission applies at and under this path.
     prefix: str
@@ -30,7 +33,7 @@ class PermissionGrant(Schema):
     cluster: str
 
 
-class User(Schema):
+class User(Struct):
     name: str
     # 'viewer', 'operator', 'admin' or ''
     role: str
@@ -39,66 +42,60 @@ class User(Schema):
     active: bool
     # 'password', 'sso' or ''
     auth_method: str
-    created_at: datetime
+    created_at: Timestamp
     # When the user last had a page open, to the minute.
-    last_seen_at: datetime | None
+    last_seen_at: Timestamp | None
     grants: list[PermissionGrant]
 
 
-class Group(Schema):
+class Group(Struct):
     name: str
     grants: list[PermissionGrant]
 
 
-class AccessLink(Schema):
+class AccessLink(Struct):
     id: int
     role: str
-    created_at: datetime
-    last_used_at: datetime | None
-    expires_at: datetime
+    created_at: Timestamp
+    last_used_at: Timestamp | None
+    expires_at: Timestamp
     # Whether the operator who used this link is still signed in.
     signed_in: bool
 
 
-class ActiveToken(Schema):
+class ActiveToken(Struct):
     id: int
     name: str
     user: str
     prefix: str
     scopes: list[str]
-    created_at: datetime
-    last_used_at: datetime | None
-    expires_at: datetime
+    created_at: Timestamp
+    last_used_at: Timestamp | None
+    expires_at: Timestamp
 
 
-class UserDirectory(Schema):
+class UserDirectory(Struct):
     users: list[User]
     groups: list[Group]
     links: list[AccessLink]
     tokens: list[ActiveToken]
 
 
-class UserActionRequest(Schema):
+class UserActionRequest(Request, frozen=True):
     """Each action accepts a subset of these fields. For example, ``add`` takes name, password and role."""
 
-    model_config = ConfigDict(extra="forbid", strict=True)
-
-    name: Text = ""
-    role: Text = ""
-    password: Text = ""
-    permission: Text = ""
-    prefix: Text = "/"
-    cluster: Text = ""
+    name: Text = UNSET
+    role: Text = UNSET
+    password: Text = UNSET
+    permission: Text = UNSET
+    prefix: Text = UNSET
+    cluster: Text = UNSET
     # Whether `name` is a group.
-    group: bool = False
-    link: Annotated[int, Field(ge=0, lt=1 << 63)] = 0
-    token: Annotated[int, Field(ge=0, lt=1 << 63)] = 0
+    group: bool | UnsetType = UNSET
+    link: Id = UNSET
+    token: Id = UNSET
     # Proceed even if the change removes the last administrator.
     force: bool = False
-
-
-class UserActionResult(Schema):
-    result: Literal["ok"] = "ok"
 
 
 @router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
@@ -106,12 +103,13 @@ async def list_users(request: ApiRequest) -> dict[str, Any]:
     return await sync_to_async(lambda: _get_administration(request).get_directory())()
 
 
-@router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
-async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> UserActionResult:
+@router.post("/{action}", summary="Create a user, or change or revoke access")
+async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> Done[Message]:
     if action not in administration.ACTIONS:
         hint = f"Available actions: {', '.join(administration.ACTIONS)}."
         raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", hint))
-    parameters = body.model_dump(exclude_unset=True, exclude={"force"})
+    parameters = msgspec.to_builtins(body)
+    parameters.pop("force", None)
     try:
         await sync_to_async(lambda: _get_administration(request).perform(action, parameters, body.force))()
     except LastAdministratorError as error:
@@ -120,7 +118,7 @@ async def run_user_action(request: ApiRequest, action: str, body: UserActionRequ
         ) from None
     except UserChangeError as error:
         raise RequestError(errors.make_problem("bad-request", str(error), "Nothing was changed.")) from None
-    return UserActionResult()
+    return Done(Message())
 
 
 def _get_administration(request: ApiRequest) -> UserAdministration:

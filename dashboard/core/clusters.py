@@ -4,7 +4,7 @@ import importlib.util
 import json
 import os
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -33,30 +33,6 @@ def get_cluster(request: HttpRequest) -> Cluster:
 def get_scope_cluster(scope: Mapping[str, Any]) -> Cluster:
     cluster: Cluster | None = scope.get("cluster")
     return cluster or settings.CLUSTERS[0]
-
-
-def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """Return every cluster with its hub. For a request under ``/c/NAME``, return only the cluster NAME."""
-    scope = getattr(request, "scope", {})
-    own_hub = [(get_cluster(request), scope.get("hub"))]
-    is_cluster_url = request.META.get("SCRIPT_NAME", "") != settings.PREFIX
-    if is_cluster_url:
-        return own_hub
-    return scope.get("hubs") or own_hub
-
-
-def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """Return each cluster with its hub, omitting the cluster that the request is for."""
-    own_name = get_cluster(request).name
-    hubs = getattr(request, "scope", {}).get("hubs", ())
-    return [(cluster, hub) for cluster, hub in hubs if cluster.name != own_name]
-
-
-def find_hub(request: HttpRequest, cluster: Cluster) -> Any:
-    """Return the hub of ``cluster``, or None if it has no hub. ``cluster`` need not be the request's cluster."""
-    if cluster.name == get_cluster(request).name:
-        return getattr(request, "scope", {}).get("hub")
-    return next((hub for other, hub in get_other_hubs(request) if other.name == cluster.name), None)
 
 
 def get_url_prefix(name: str) -> str:

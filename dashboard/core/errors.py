@@ -73,12 +73,16 @@ logger = logging.getLogger(__name__)
 
 
 class RequestError(Exception):
-    """Abort the request with ``problem``. The request had no effect, unless the problem's code is "unknown"."""
+    """Abort the request with ``problem``. The request had no effect, unless the problem's code is "unknown".
+
+    ``details`` holds further top-level keys of the JSON response.
+    """
 
     def __init__(self, problem: ErrorInfo, retry_after_seconds: int = 0) -> None:
         super().__init__(problem.code)
         self.problem = problem
         self.retry_after_seconds = retry_after_seconds
+        self.details: dict[str, Any] = {}
 
 
 def make_problem(code: str, message: str = "", hint: str = "") -> ErrorInfo:

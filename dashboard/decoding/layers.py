@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from typing import Annotated
 
 import msgspec
 
@@ -42,7 +43,7 @@ class Decoded(msgspec.Struct, frozen=True):
     decoder: str
     # All decoders that were used, the outermost first.
     layers: list[Choice]
-    language: str
+    language: Annotated[str, msgspec.Meta(description="json, xml, yaml, properties or text; empty for `hex`")]
     text: str | None
     # The bytes that could not be decoded, in hexadecimal.
     hex: str | None
@@ -54,7 +55,7 @@ class Decoded(msgspec.Struct, frozen=True):
     # The decoders that might be able to decode the znode's original bytes, with the most likely one first.
     choices: list[Choice]
     # A guess at the text encoding, if the bytes could not be decoded. The guess is often wrong.
-    guess: Choice | None = None
+    guess: Choice | None
 
 
 class WorkerRequiredError(Exception):
@@ -234,6 +235,7 @@ class LayeredDecoder:
             truncated=self._truncated,
             warning=" ".join(dict.fromkeys(self._warnings)),
             choices=choices,
+            guess=None,
         )
 
 

@@ -7,14 +7,17 @@ import json
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import UTC, datetime
-from typing import Any, Literal, Protocol, TypeVar
+from typing import Any, Literal
 
 import msgspec
 
 from dashboard.jobs import subtree
 from dashboard.jobs.subtree import ZnodeItem, has_parent
+from dashboard.live.access import AuthorizedHub
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.base import ErrorInfo, Message, Request
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.calls import Command, ParamsT, ResultT
 from zkbridge.protocol.editing import (
     ApplyBatch,
     BatchResult,
@@ -33,17 +36,6 @@ READ_RETRY_DELAY_SECONDS = 0.5
 # Reads are retried after these errors. A lost response ("unknown") is harmless for a read.
 _TRANSIENT_CODES = frozenset({"not-live", "no-quorum", "bridge-unavailable", "unknown"})
 
-Value = TypeVar("Value", bound=Message)
-
-
-class Hub(Protocol):
-    """The part of `dashboard.api.actions.AuthorizedHub` that jobs use."""
-
-    async def call(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]: ...
-    async def can_export(self, path: str) -> bool: ...
-    @property
-    def unchecked(self) -> Hub: ...
-
 
 class BridgeClient:
     """Read and modify subtrees through the bridge on behalf of one user.
@@ -57,14 +49,13 @@ class BridgeClient:
             until a stale page has been read.
     """
 
-    def __init__(self, hub: Hub, username: str) -> None:
+    def __init__(self, hub: AuthorizedHub) -> None:
         self.allows_stale = False
         self.stale_since: float | None = None
         self._hub = hub
-        self._username = username
 
     async def count(self, path: str) -> SubtreeCount:
-        return await self._read("subtree.count", CountSubtree(path, self.allows_stale), SubtreeCount)
+        return await self._read(calls.SUBTREE_COUNT, CountSubtree(path, self.allows_stale))
 
     async def get_znode(self, path: str, *, acl: bool = False) -> ZnodeItem | None:
         """Return a znode without its data, or None if it does not exist.
@@ -72,7 +63,7 @@ class BridgeClient:
         Password digests in the ACL are not masked, because callers use the ACL only to create a sibling or a child.
         """
         request = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
-        entries = (await self._read("subtree.page", request, SubtreePage)).entries
+        entries = (await self._read(calls.SUBTREE_PAGE, request)).entries
         return subtree.from_entry(entries[0], path) if entries and entries[0].path == path else None
 
     async def can_export(self, path: str) -> bool:
@@ -117,7 +108,7 @@ class BridgeClient:
         last_path = None
         after = ""
         while True:
-            page = await self._read("history.subtree", ReadPastSubtree(path, before, after), PastSubtreePage)
+            page = await self._read(calls.HISTORY_SUBTREE, ReadPastSubtree(path, before, after))
             items = list[ZnodeItem]()
             entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
             for entry in entries:
@@ -140,7 +131,7 @@ class BridgeClient:
         after = ""
         while True:
             request = ReadDiff(path, since, until, after)
-            page = await self._read("history.diff", request, DiffPage)
+            page = await self._read(calls.HISTORY_DIFF, request)
             changes = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
             item_pairs = [
                 (
@@ -156,13 +147,13 @@ class BridgeClient:
 
     async def _read_page(self, request: ReadSubtreePage) -> SubtreePage:
         request = msgspec.structs.replace(request, allow_stale=self.allows_stale)
-        page = await self._read("subtree.page", request, SubtreePage)
+        page = await self._read(calls.SUBTREE_PAGE, request)
         self.stale_since = page.stale_since or self.stale_since
         return page
 
     async def check_size(self, op: Operation) -> None:
         """Raise `CallError` with the code "too-large" if a server would reject this operation. Nothing is changed."""
-        await self._read("subtree.check", ApplyBatch([op]), BatchResult)
+        await self._read(calls.SUBTREE_CHECK, ApplyBatch([op]))
 
     async def apply(self, ops: Sequence[Operation], *, atomic: bool, is_cleanup: bool = False) -> BatchResult:
         """Apply a batch once. If the response is lost, the result reports every operation as lost.
@@ -174,18 +165,17 @@ class BridgeClient:
         request = ApplyBatch(list(ops), atomic)
         hub = self._hub.unchecked if is_cleanup else self._hub
         try:
-            value = await hub.call("subtree.apply", _serialize(request), self._username)
+            return await hub.call(calls.SUBTREE_APPLY, request)
         except CallError as error:
             if error.problem.code != "unknown":
                 raise
             return BatchResult(0, lost=len(ops))
-        return msgspec.convert(value, BatchResult)
 
-    async def _read(self, method: str, request: Request, result_type: type[Value]) -> Value:
+    async def _read(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
         deadline = asyncio.get_running_loop().time() + READ_RETRY_TIMEOUT_SECONDS
         while True:
             try:
-                return msgspec.convert(await self._hub.call(method, _serialize(request), self._username), result_type)
+                return await self._hub.call(command, params)
             except CallError as error:
                 if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise
@@ -194,11 +184,6 @@ class BridgeClient:
 
 def is_system_path(path: str) -> bool:
     return path == "/zookeeper" or path.startswith("/zookeeper/")
-
-
-def _serialize(request: Request) -> dict[str, Any]:
-    params: dict[str, Any] = msgspec.to_builtins(request)
-    return params
 
 
 class Outcome(msgspec.Struct, frozen=True):

@@ -15,10 +15,11 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect, unix_connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
+from dashboard.core.errors import RequestError
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.backoff import Backoff, add_jitter
 from zkbridge.protocol.base import ErrorInfo, Ms, Request
-from zkbridge.protocol.calls import get_timeout_seconds
+from zkbridge.protocol.calls import Command, ParamsT, ResultT
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -77,12 +78,8 @@ class _Rank(NamedTuple):
 _UNRANKED = _Rank(is_on_probation=False, up_since_ms=0)
 
 
-class CallError(Exception):
+class CallError(RequestError):
     """A call to the bridge failed. If ``problem.code`` is "unknown", the call may still have taken effect."""
-
-    def __init__(self, problem: ErrorInfo) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
 
 
 class BridgeConnection:
@@ -163,7 +160,7 @@ class BridgeConnection:
             for link in self._links:  # Include the standby bridges, which need the number if they take over.
                 link.send(Presence(browser_count))
 
-    async def call(self, method: str, params: dict[str, Any], actor: str) -> dict[str, Any]:
+    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str) -> ResultT:
         """Send a call to the active bridge, without retrying.
 
         Raises:
@@ -177,7 +174,7 @@ class BridgeConnection:
                     "Try again shortly.",
                 )
             )
-        return await self._active_link.call(method, params, actor)
+        return await self._active_link.call(command, params, actor)
 
     def _on_link_frame(self, link: _BridgeLink, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Hello):
@@ -329,10 +326,10 @@ class _BridgeLink:
         if self._socket is not None:
             self._outgoing.put_nowait(_encoder.encode(frame))
 
-    async def call(self, method: str, params: dict[str, Any], actor: str) -> dict[str, Any]:
+    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str) -> ResultT:
         self._last_call_id += 1
         call_id = self._last_call_id
-        frame = _encoder.encode(Call(call_id, method, params, actor))
+        frame = _encoder.encode(Call(call_id, command.name, msgspec.to_builtins(params), actor))
         if len(frame) > MAX_HUB_FRAME_BYTES:  # An oversized frame would make the bridge close this shared connection.
             message = (
                 f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
@@ -340,7 +337,7 @@ class _BridgeLink:
             raise CallError(ErrorInfo("too-large", message, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         self._calls[call_id] = future
-        timeout_seconds = get_timeout_seconds(method)
+        timeout_seconds = command.timeout_seconds
         self._outgoing.put_nowait(frame)
         try:
             result = await asyncio.wait_for(future, timeout_seconds)
@@ -350,7 +347,7 @@ class _BridgeLink:
             self._calls.pop(call_id, None)
         if result.problem is not None:
             raise CallError(result.problem)
-        return result.value or {}
+        return msgspec.convert(result.value or {}, command.result)
 
     async def _connect_once(self) -> None:
         """Connect once, and return when the connection has ended."""

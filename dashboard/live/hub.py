@@ -11,7 +11,7 @@ import logging
 import math
 import time
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import Any, Protocol
+from typing import Protocol
 
 import msgspec
 
@@ -20,17 +20,10 @@ from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, Call
 from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
-from zkbridge.protocol.calls import TOPIC_PERMISSIONS
+from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command, ParamsT, ResultT
+from zkbridge.protocol.classroom import ParticipantHeartbeat
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.frames import (
-    ClusterCondition,
-    ClusterTitle,
-    Delta,
-    ErrorFrame,
-    Heartbeat,
-    Hello,
-    Snapshot,
-)
+from zkbridge.protocol.frames import ClusterCondition, ClusterTitle, Delta, ErrorFrame, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.patch import Json, apply_patch
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
@@ -162,23 +155,23 @@ class Hub:
 
     async def call(
         self,
-        method: str,
-        params: dict[str, Any],
+        command: Command[ParamsT, ResultT],
+        params: ParamsT,
         actor: str,
         before_send: Callable[[], Awaitable[None]] | None = None,
-    ) -> dict[str, Any]:
+    ) -> ResultT:
         """Send a call to the bridge, without retrying. Raise `CallError` if it fails.
 
         ``before_send`` is awaited when the call leaves the queue. If ``before_send`` raises, the call is not sent.
         """
         self.start()
         await self._bridge.wait_until_state_known()
-        with self.counters.count_call(method):
+        with self.counters.count_call(command.name):
             try:
                 async with self._call_queue.enqueue(actor):
                     if before_send is not None:
                         await before_send()
-                    return await self._bridge.call(method, params, actor)
+                    return await self._bridge.call(command, params, actor)
             except CapacityError:
                 raise CallError(_TOO_MANY_CALLS) from None
 
@@ -451,7 +444,7 @@ class Hub:
                     if browser.seconds_without_ack(now) < PHONE_ASLEEP_SECONDS
                 }
                 with contextlib.suppress(CallError):  # The next report follows in a second.
-                    await self._bridge.call("participant.heartbeat", {"logins": sorted(awake_users)}, "")
+                    await self._bridge.call(PARTICIPANT_HEARTBEAT, ParticipantHeartbeat(sorted(awake_users)), "")
 
     def tick(self, now: float) -> None:
         """Send heartbeats, expire unused topics, and disconnect browsers that have stopped acknowledging frames."""

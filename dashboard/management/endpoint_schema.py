@@ -29,11 +29,12 @@ def build_schema(openapi: Schema) -> Schema:
     root = _object({method: _object(paths) for method, paths in methods.items()})
     definitions = dict(sorted(openapi["components"]["schemas"].items()))
     for definition in definitions.values():
-        for field in definition.get("properties", {}).values():
-            # If a field defaults to null, msgspec omits the field rather than sending null, so remove null from its
-            # type. Nullable Pydantic fields are unaffected, because their schemas declare no null default.
-            if "default" in field:
-                drop_null(field)
+        # A response omits a field that is None by default, so remove null from its type. A request, which is
+        # recognizable because it forbids unknown fields, can contain null.
+        if "additionalProperties" not in definition:
+            for field in definition.get("properties", {}).values():
+                if "default" in field:
+                    drop_null(field)
     return {"title": "Endpoints", **_simplify({**root, "definitions": definitions})}
 
 

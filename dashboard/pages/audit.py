@@ -65,7 +65,7 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
 def _build_row(entry: AuditEntry) -> dict[str, Any]:
     response = entry.response or {}
     problem = response.get("problem") or {}
-    details = {key: value for key, value in response.items() if key not in ("problem", "status", "result")}
+    details = {key: value for key, value in response.items() if key not in ("problem", "result")}
     return {
         "entry": entry,
         "session_name": response.get("name", "") if entry.action.startswith("session.") else "",

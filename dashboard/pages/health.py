@@ -7,7 +7,8 @@ from django.db import connection
 from django.http import HttpRequest, JsonResponse
 from django.views.decorators.http import require_safe
 
-from dashboard.core import clusters, database
+from dashboard.core import database
+from dashboard.live.access import get_hubs
 
 # How long a health check waits for the first message from a bridge if the web process has only just started.
 BRIDGE_TIMEOUT_SECONDS = 2.0
@@ -27,7 +28,7 @@ async def readiness_view(request: HttpRequest) -> JsonResponse:
 
     The check passes even if a bridge is down, because the dashboard must stay reachable to tell users about the outage.
     """
-    public_hubs = [(cluster, hub) for cluster, hub in clusters.get_hubs(request) if not cluster.private]
+    public_hubs = [(cluster, hub) for cluster, hub in get_hubs(request) if not cluster.private]
     database_state, *states = await asyncio.gather(
         _database_check.get_state(), *(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in public_hubs)
     )
@@ -47,9 +48,7 @@ async def readiness_view(request: HttpRequest) -> JsonResponse:
 @require_safe
 async def bridge_health_view(request: HttpRequest) -> JsonResponse:
     """Return 200 if at least one cluster's bridge is up, and otherwise 503."""
-    states = await asyncio.gather(
-        *(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in clusters.get_hubs(request))
-    )
+    states = await asyncio.gather(*(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in get_hubs(request)))
     best = next(state for state in ("up", "unresponsive", "down") if state in states)
     return JsonResponse({"web": "up", "bridge": best}, status=200 if best == "up" else 503)
 

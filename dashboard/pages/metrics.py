@@ -21,6 +21,7 @@ from dashboard.accounts import permissions, token_auth
 from dashboard.audit import audit_log
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
+from dashboard.live.access import get_hubs
 from dashboard.live.browser_connection import HubCounters
 from dashboard.live.hub import Hub
 from dashboard.pages import cluster_metrics
@@ -87,7 +88,7 @@ def _count_calls(counters: HubCounters) -> dict[tuple[str, str], int]:
 async def metrics_view(request: HttpRequest) -> HttpResponse:
     """Serve the metrics of every cluster that the user can read. /c/NAME/metrics serves only the cluster NAME."""
     try:
-        hubs = await _filter_permitted(await _authenticate(request), clusters.get_hubs(request))
+        hubs = await _filter_permitted(await _authenticate(request), get_hubs(request))
     except RequestError as error:
         return _error_response(error)
     snapshots = await asyncio.gather(*(_get_snapshots(hub) for _, hub in hubs))
@@ -108,11 +109,10 @@ class _StaticCollector(Collector):
         return iter(self._families)
 
 
-async def _get_snapshots(hub: Any) -> dict[str, Any]:
+async def _get_snapshots(hub: Hub | None) -> dict[str, Any]:
     if hub is None:
         return {}
-    snapshots: dict[str, Any] = await hub.fetch_topics(cluster_metrics.TOPICS, SNAPSHOT_TIMEOUT_SECONDS)
-    return snapshots
+    return await hub.fetch_topics(cluster_metrics.TOPICS, SNAPSHOT_TIMEOUT_SECONDS)
 
 
 async def _authenticate(request: HttpRequest) -> User:

@@ -17,6 +17,7 @@ from dashboard.accounts.models import AccessLink
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
+from dashboard.live.access import find_hub, get_hubs
 
 # How long a page waits for the status topic, which says whether the cluster has a lab.
 STATUS_TIMEOUT_SECONDS = 0.5
@@ -26,7 +27,7 @@ STATUS_TIMEOUT_SECONDS = 0.5
 async def shell_view(request: HttpRequest) -> HttpResponse:
     """Serve the application shell, or the landing page if the user is not signed in."""
     cluster = clusters.get_cluster(request)
-    all_clusters = [candidate for candidate, _ in clusters.get_hubs(request)]
+    all_clusters = [candidate for candidate, _ in get_hubs(request)]
     user, cluster_permissions, visible = await permissions.load_session_access(request.session, cluster, all_clusters)
     if not user.is_authenticated:
         return errors.render_public_page(request, "invite.html", status=401)
@@ -132,7 +133,7 @@ async def get_page_context(
     except NotBuiltError:
         assets = Assets()
     cluster = clusters.get_cluster(request)
-    hub = getattr(request, "scope", {}).get("hub")
+    hub = find_hub(request)
     topic_values: dict[str, Any] = {}
     if hub is not None and cluster_permissions.can_view:
         topic_values = await hub.fetch_topics(("status",), STATUS_TIMEOUT_SECONDS)

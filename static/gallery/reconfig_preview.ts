@@ -1,5 +1,5 @@
 // A fake API endpoint that previews the effect of a reconfig on a three-server ensemble, in which server 2 leads.
-import type { ReconfigRequest, ServerSpec } from "../src/api/endpoints";
+import type { Reconfigure, ServerSpec } from "../src/api/endpoints";
 import type { MemberRole } from "../src/features/ensemble/reconfig_draft";
 import { describeVoterChange } from "../src/format/quorum";
 import type { RequestHandler } from "./fake_api";
@@ -63,7 +63,7 @@ function getMemberStatus(id: string, unreachableIds: string[]): object {
 }
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
-function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
+function buildPreview(request: Reconfigure, refusalCode = ""): object {
   const { add = [], remove = [], roles = {}, force = false } = request;
   const after = [
     ...MEMBERS.filter(({ id }) => !remove.includes(id)).map((spec): ServerSpec => ({
@@ -98,5 +98,5 @@ function buildPreview(request: ReconfigRequest, refusalCode = ""): object {
 /** Responds to `/api/ensemble/preview`. */
 export function reconfigPreviewHandler(refusalCode = ""): RequestHandler {
   return ({ pathname, body }) =>
-    pathname === "/api/ensemble/preview" ? buildPreview((body ?? {}) as ReconfigRequest, refusalCode) : undefined;
+    pathname === "/api/ensemble/preview" ? buildPreview((body ?? {}) as Reconfigure, refusalCode) : undefined;
 }

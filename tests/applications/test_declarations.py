@@ -21,17 +21,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from tests.applications.cases import (
-    CASES,
-    A,
-    B,
-    C,
-    Case,
-    Layout,
-    latch,
-    solr_state,
-    to_json,
-)
+from tests.applications.cases import CASES, A, B, C, Case, Layout, latch, solr_state, to_json
 from tests.applications.support import build_tree, create_znode, put_znode, run_detector
 from tests.support.results import numbers_in
 from zkbridge.applications import registry

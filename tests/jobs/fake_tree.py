@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import msgspec
 
 from dashboard.live.bridge_connection import CallError
+from tests.support.scripted_hub import ScriptedHub
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import (
     OPEN_ACL,
@@ -46,7 +47,7 @@ def _split_path(path: str) -> list[str]:
     return [segment for segment in path.split("/") if segment]
 
 
-class FakeTree:
+class FakeTree(ScriptedHub):
     """A fake hub that is backed by an in-memory tree. The real hub forwards calls from jobs to the bridge.
 
     Tests can set ``before_batch`` to simulate a concurrent client, ``loses_result`` to lose the reply to a batch of
@@ -109,15 +110,7 @@ class FakeTree:
     async def can_export(self, path: str) -> bool:
         return self.allows_export
 
-    async def call(
-        self,
-        method: str,
-        params: dict[str, Any],
-        username: str,
-        before_send: Callable[[], Awaitable[None]] | None = None,
-    ) -> dict[str, Any]:
-        if before_send is not None:
-            await before_send()
+    async def respond(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         self.calls.append((method, params, username))
         if method == "subtree.count":
             value: Any = self._count(msgspec.convert(params, CountSubtree).path)

@@ -22,7 +22,7 @@ READ_ONLY = [AclEntry("world", "anyone", "r")]
 
 
 def make_context(tree: FakeTree) -> JobContext:
-    return JobContext(BridgeClient(tree, "ann"))
+    return JobContext(BridgeClient(tree))
 
 
 def make_copy(
@@ -52,7 +52,7 @@ async def failure_code(job: Any) -> str:
 async def export_subtree(tree: FakeTree, root: str) -> bytes:
     writer = ExportWriter()
     content = writer.encode_header(Header("export", FORMAT_VERSION, root))
-    async for items, _ in BridgeClient(tree, "ann").iterate_pages(root):
+    async for items, _ in BridgeClient(tree).iterate_pages(root):
         content += writer.encode_znodes(items)
     return content + writer.encode_trailer()
 

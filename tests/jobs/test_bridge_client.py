@@ -18,7 +18,7 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
     monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_DELAY_SECONDS", 0.0)
     tree = FakeTree(*SMALL_TREE)
     error_codes = iter(["not-live", "unknown", "bridge-unavailable"])
-    call: Callable[..., Any] = tree.call
+    call: Callable[..., Any] = tree.respond
 
     async def flaky_call(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         code = next(error_codes, "") if method != "subtree.apply" else ""
@@ -27,5 +27,5 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
         result: dict[str, Any] = await call(method, params, username)
         return result
 
-    tree.call = flaky_call  # type: ignore[method-assign]
+    tree.respond = flaky_call  # type: ignore[method-assign]
     assert (await Deletion(make_context(tree), "/a", 8).run()).state == "done"

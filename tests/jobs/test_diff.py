@@ -99,9 +99,7 @@ async def test_history_diff_reads_all_pages_and_reports_gaps() -> None:
     }
 
     class Hub(FakeTree):
-        async def call(
-            self, method: str, params: dict[str, Any], username: str, before_send: Any = None
-        ) -> dict[str, Any]:
+        async def respond(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
             serialized: dict[str, Any] = msgspec.to_builtins(pages[params.get("after", "")])
             return serialized
 

@@ -43,7 +43,7 @@ rules = st.builds(
 
 
 def make_move(tree: FakeTree, **options: Any) -> Move:
-    return Move(JobContext(BridgeClient(tree, "ann")), "/from", "/to", TransferRules(**options))
+    return Move(JobContext(BridgeClient(tree)), "/from", "/to", TransferRules(**options))
 
 
 def build_tree(source: dict[str, dict[str, Any]], target: dict[str, dict[str, Any]]) -> FakeTree:
@@ -78,7 +78,7 @@ def test_move_never_loses_data(
         patch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", max_atomic_znodes)
         patch.setattr("dashboard.jobs.delete.BATCH_SIZE", 2)
         patch.setattr(context, "MAX_BATCH_OPERATIONS", 2)
-        job = Move(JobContext(BridgeClient(tree, "ann")), "/from", "/to", transfer_rules)
+        job = Move(JobContext(BridgeClient(tree)), "/from", "/to", transfer_rules)
         try:
             outcome = asyncio.run(job.run())
         except JobFailedError:

@@ -24,14 +24,14 @@ def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_sep
     poll.ask(AskQuestion("Who is the next leader?", ["The newest", "The next lowest number"]))
     question_id = get_question(poll).id
     for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("viewer who has not joined", "b")):
-        poll.answer(AnswerQuestion(login, question_id, option))
+        poll.answer(AnswerQuestion(question_id, option, login))
     question = get_question(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
     assert poll.get_answer("ann") == (question_id, "b") and poll.get_answer("cem") == ("", "")
 
     poll.close(CloseVoting())
     with pytest.raises(CommandError, match="closed"):
-        poll.answer(AnswerQuestion("ben", question_id, "b"))
+        poll.answer(AnswerQuestion(question_id, "b", "ben"))
     assert not get_question(poll).correct
     poll.close(CloseVoting("b", "Nobody votes."))
     assert (get_question(poll).correct, get_question(poll).explanation, get_question(poll).answers) == (
@@ -43,7 +43,7 @@ def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_sep
     poll.ask(AskQuestion("And now?", ["Yes", "No"]))
     assert not get_question(poll).answers and not get_question(poll).correct
     with pytest.raises(CommandError, match="closed"):
-        poll.answer(AnswerQuestion("ben", question_id, "a"))
+        poll.answer(AnswerQuestion(question_id, "a", "ben"))
     poll.skip()
     assert poll.value([]) is None
 
@@ -82,7 +82,7 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
 
     def can_vote(login: str) -> bool:
         try:
-            election.vote(AnswerQuestion(login, question_id, "a"))
+            election.vote(AnswerQuestion(question_id, "a", login))
         except CommandError:
             return False
         return True

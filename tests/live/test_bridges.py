@@ -25,6 +25,8 @@ from tests.live.support import TIMEOUT_SCALE, FakeBrowser, until
 from tests.runtime.support import FakeTopicSource
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports
+from zkbridge.protocol.calls import PARTICIPANT_READ
+from zkbridge.protocol.classroom import ParticipantRequest
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Result
 from zkbridge.runtime import server as server_module
@@ -62,7 +64,7 @@ async def start_bridge(
     source.put("status", port=port)
 
     async def handle_call(call: Call) -> Result:
-        return Result(call.id, {"actor": run})
+        return Result(call.id, {"name": run})
 
     def clock() -> float:
         return (time.time() - clock_lag_seconds) * 1000
@@ -105,11 +107,11 @@ async def test_failover_is_invisible_to_browsers(
     hub.subscribe(browser.connection, "status")
     await until("the first bridge sends a value", lambda: "status" in browser.values)
     first = browser.values["status"]
-    assert (await hub.call("node.add", {}, "ada"))["actor"] == hub.run_id
+    assert (await hub.call(PARTICIPANT_READ, ParticipantRequest(), "ada")).name == hub.run_id
     await asyncio.sleep(1.1)  # The hub reconnects immediately only if the lost connection had been stable.
     await servers[0].close()
     await until("the second bridge sends a value", lambda: browser.values["status"] != first)
-    assert (await hub.call("node.add", {}, "ada"))["actor"] == hub.run_id
+    assert (await hub.call(PARTICIPANT_READ, ParticipantRequest(), "ada")).name == hub.run_id
     assert {frame.get("bridge", "up") for frame in browser.frames if frame["type"] == "heartbeat"} == {"up"}
     await servers[1].close()
     await until("both bridges are down", lambda: hub.get_bridge_state() == "down")

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import time
 from typing import Any
 
 import pytest
 
-from dashboard.live import bridge_connection
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from dashboard.live.hub import (
@@ -23,7 +23,10 @@ from dashboard.live.hub import (
     Hub,
 )
 from tests.live.support import FakeBridge, FakeBrowser, until
-from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import ErrorInfo, Message
+from zkbridge.protocol.classroom import ParticipantIdentity, ParticipantRequest
+from zkbridge.protocol.editing import ApplyBatch, Operation
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_HUB_FRAME_BYTES,
@@ -33,6 +36,7 @@ from zkbridge.protocol.frames import (
     Result,
     Snapshot,
 )
+from zkbridge.protocol.lab import AddedNodes, AddNodes, Target
 from zkbridge.protocol.topics import InvalidTopicError
 
 
@@ -328,38 +332,34 @@ async def test_topic_error_reaches_only_its_subscribers(bridge: FakeBridge, hub:
 
 
 async def test_call_returns_result_or_raises_problem(bridge: FakeBridge, hub: Hub) -> None:
-    bridge.handle_call = lambda call: Result(call.id, {"id": "node-6"})
-    assert await hub.call("node.add", {}, "ann") == {"id": "node-6"}
+    bridge.handle_call = lambda call: Result(call.id, {"id": "node-6", "ids": ["node-6"]})
+    assert await hub.call(calls.NODE_ADD, AddNodes(), "ann") == AddedNodes("node-6", ["node-6"])
     assert bridge.calls[-1] == Call(1, "node.add", {}, "ann")
     bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("no-such-node", "There is no node-9."))
     with pytest.raises(CallError) as raised:
-        await hub.call("node.kill", {"id": "node-9"}, "ann")
+        await hub.call(calls.NODE_KILL, Target("node-9"), "ann")
     assert raised.value.problem.code == "no-such-node"
 
 
 async def test_call_fails_if_bridge_is_unavailable(hub: Hub) -> None:
     with pytest.raises(CallError) as raised:
-        await hub.call("node.add", {}, "ann")
+        await hub.call(calls.NODE_KILL, Target("node-1"), "ann")
     assert raised.value.problem.code == "bridge-unavailable"
 
 
 async def test_oversized_call_is_rejected_without_dropping_connection(bridge: FakeBridge, hub: Hub) -> None:
     with pytest.raises(CallError) as raised:
-        await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME_BYTES}, "ann")
+        await hub.call(calls.SUBTREE_APPLY, ApplyBatch([Operation("set", "/a", b"x" * MAX_HUB_FRAME_BYTES)]), "ann")
     assert raised.value.problem.code == "too-large" and "nothing was done" in raised.value.problem.message
-    assert await hub.call("node.add", {}, "ann") == {} and len(bridge.calls) == 1
+    assert await hub.call(calls.NODE_KILL, Target("node-1"), "ann") == Message() and len(bridge.calls) == 1
 
 
-async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(
-    bridge: FakeBridge, hub: Hub, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(bridge_connection, "get_timeout_seconds", lambda method: 0.2)
+async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(bridge: FakeBridge, hub: Hub) -> None:
     bridge.handle_call = lambda call: None
     with pytest.raises(CallError) as raised:
-        await hub.call("node.kill", {"id": "node-1"}, "ann")
+        await hub.call(dataclasses.replace(calls.NODE_KILL, timeout_seconds=0.2), Target("node-1"), "ann")
     assert raised.value.problem.code == "unknown"
-    monkeypatch.setattr(bridge_connection, "get_timeout_seconds", lambda method: 10)
-    interrupted_call = asyncio.create_task(hub.call("node.kill", {"id": "node-2"}, "ann"))
+    interrupted_call = asyncio.create_task(hub.call(calls.NODE_KILL, Target("node-2"), "ann"))
     await until("the call arrives", lambda: len(bridge.calls) == 2)
     await bridge.stop()
     with pytest.raises(CallError) as raised:
@@ -441,11 +441,11 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
     await subscribe_to_status(bridge, hub, browser)
     await bridge.send(Snapshot("status", 1, 6, {"words": "Zoë 動物園"}))
     await until("the frame is forwarded", lambda: any("Zoë" in text for text in browser.texts))
-    await hub.call("node.add", {}, "ann")
+    await hub.call(calls.NODE_KILL, Target("node-1"), "ann")
     bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("no-lab", "There is none."))
     with pytest.raises(CallError):
-        await hub.call("node.add", {}, "ann")
-    assert hub.counters.calls == {("node.add", "ok"): 1, ("node.add", "no-lab"): 1}
+        await hub.call(calls.NODE_KILL, Target("node-1"), "ann")
+    assert hub.counters.calls == {("node.kill", "ok"): 1, ("node.kill", "no-lab"): 1}
     await until("all frames are sent", lambda: hub.counters.frames == len(browser.texts))
     assert hub.counters.bytes == sum(len(text.encode()) for text in browser.texts)
 
@@ -485,9 +485,11 @@ async def test_one_user_cannot_occupy_all_call_slots(bridge: FakeBridge, hub: Hu
     """Calls beyond a user's limit wait in the hub's queue, while the calls of other users still run."""
     bridge.handle_call = lambda call: Result(call.id, {}) if call.actor != "greedy" else None
     await wait_until_up(hub)
-    call_tasks = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]
+    call_tasks = [
+        asyncio.create_task(hub.call(calls.PARTICIPANT_READ, ParticipantRequest(), "greedy")) for _ in range(90)
+    ]
     await until("the user's call slots are full", lambda: len(bridge.calls) == MAX_RUNNING_CALLS // 2)
-    assert await hub.call("znode.read", {}, "ann") == {}
+    assert await hub.call(calls.PARTICIPANT_READ, ParticipantRequest(), "ann") == ParticipantIdentity()
     assert len(bridge.calls) == MAX_RUNNING_CALLS // 2 + 1
     for task in call_tasks:
         task.cancel()

@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import os
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
+import msgspec
 import pytest
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -19,7 +20,9 @@ from dashboard.accounts import access_links
 from dashboard.decoding.service import DecodingService
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import HubCounters
+from tests.support.scripted_hub import ScriptedHub
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.calls import COMMANDS
 from zkbridge.protocol.clusters import Cluster
 
 TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
@@ -34,15 +37,30 @@ def configure_cluster(patch: pytest.MonkeyPatch, **fields: Any) -> None:
     patch.setattr(settings, "CLUSTERS", (replace(settings.CLUSTERS[0], **fields),))
 
 
-BeforeSend = Callable[[], Awaitable[None]]
+def complete_result(method: str, fields: dict[str, Any] | None = None) -> dict[str, Any]:
+    """Return a valid result of a command: ``fields``, and an empty value for every other required field."""
+    return {**_make_empty(msgspec.inspect.type_info(COMMANDS[method].result)), **(fields or {})}
 
 
-class FakeHub:
+def _make_empty(info: msgspec.inspect.Type) -> Any:
+    match info:
+        case msgspec.inspect.StructType():
+            return {field.encode_name: _make_empty(field.type) for field in info.fields if field.required}
+        case msgspec.inspect.UnionType():
+            return _make_empty(info.types[0])
+        case msgspec.inspect.LiteralType():
+            return info.values[0]
+    return {"Str": "", "Bytes": "", "Bool": False, "List": [], "Dict": {}}.get(
+        type(info).__name__.removesuffix("Type"), 0
+    )
+
+
+class FakeHub(ScriptedHub):
     """A hub that records bridge calls and returns scripted responses.
 
     Attributes:
         calls: The (method, parameters, username) of each call.
-        outcome: The result to return, or the exception to raise.
+        outcome: The fields of the result to return, or the exception to raise.
         outcomes: Overrides ``outcome`` for individual methods.
         gate: Calls block while this event is cleared.
     """
@@ -90,18 +108,14 @@ class FakeHub:
         async with asyncio.timeout(10 * TIMEOUT_SCALE):
             await self.first_call.wait()
 
-    async def call(
-        self, method: str, params: dict[str, Any], username: str, before_send: BeforeSend | None = None
-    ) -> dict[str, Any]:
-        if before_send is not None:
-            await before_send()
+    async def respond(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         self.calls.append((method, params, username))
         self.first_call.set()
         await self.gate.wait()
         outcome = self.outcomes.get(method, self.outcome)
         if isinstance(outcome, Exception):
             raise outcome
-        return outcome
+        return complete_result(method, outcome)
 
 
 class Browser(AsyncClient):

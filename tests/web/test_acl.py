@@ -6,6 +6,7 @@ import base64
 import json
 from typing import Any
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -87,8 +88,8 @@ def test_ambiguous_or_unknown_mask_is_rejected(ace: AclEntry, secret: str) -> No
 
 
 def decode_data(encoding: str, value: Any) -> bytes:
-    data = {"encoding": encoding, "value": value}
-    return Data(**data).to_bytes(json.dumps({"data": data}).encode())
+    body = json.dumps({"encoding": encoding, "value": value})
+    return msgspec.json.decode(body, type=Data).to_bytes(len(body))
 
 
 @given(st.binary(max_size=60))

@@ -11,7 +11,7 @@ import pytest
 
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
-from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, problem
+from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, complete_result, problem
 from zkbridge.protocol.calls import LAB_METHODS, LINK_ACTIONS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
 
 ACTION_URLS = {"node.add": "/api/nodes", "server.add": "/api/servers", "lab.heal": "/api/lab/heal"}
@@ -35,7 +35,7 @@ async def test_operator_action_is_called_once_and_audited(operator: SignedInUser
     hub.outcome = {"id": "node-6"} if is_add else {}
     response = await operator.post(ACTION_URLS[method], BODIES.get(method))
     assert response.status_code == (201 if is_add else 200)
-    assert response.json() == {"result": "ok", **hub.outcome}
+    assert response.json() == {"result": "ok", **complete_result(method, hub.outcome)}
     [(called, parameters, username)] = hub.calls
     assert (called, username) == (method, "operator")
     [entry] = await audit_entries()
@@ -184,7 +184,7 @@ async def test_valid_id_is_accepted(operator: SignedInUser, hub: FakeHub, id: st
 @pytest.mark.parametrize("url", ["/api/nodes/node-3/explode", "/api/servers/1/dismiss", "/api/nodes/node-3/add"])
 async def test_unknown_action_is_rejected(operator: SignedInUser, hub: FakeHub, url: str) -> None:
     response = await operator.post(url)
-    assert (response.status_code, problem(response)) == (404, "no-such-method")
+    assert (response.status_code, problem(response)) == (404, "not-found")
     assert hub.calls == []
 
 
@@ -252,7 +252,7 @@ async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: Fa
     hub.gate.set()
     responses = [*await asyncio.gather(*requests), await operator.post("/api/nodes", headers=headers)]
     assert [response.status_code for response in responses] == [201] * 5
-    assert [response.json() for response in responses] == [{"result": "ok", "id": "node-6"}] * 5
+    assert [response.json() for response in responses] == [{"result": "ok", "id": "node-6", "ids": []}] * 5
     assert len(hub.calls) == 1 and len(await audit_entries()) == 1
 
 
@@ -335,4 +335,4 @@ async def test_invalid_link_fault_is_rejected(operator: SignedInUser, hub: FakeH
 
 async def test_unknown_link_action_is_rejected(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/links/explode", BODIES["link.cut"])
-    assert (response.status_code, problem(response)) == (404, "no-such-method") and hub.calls == []
+    assert (response.status_code, problem(response)) == (404, "not-found") and hub.calls == []

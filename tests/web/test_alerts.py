@@ -25,7 +25,7 @@ async def test_only_admins_can_change_and_test_rules(operator: SignedInUser, hub
     assert (await operator.post("/api/alerts/test", body | {"send": True})).status_code == 200
     assert (await operator.post("/api/alerts/notify", {"receiver": "oncall"})).status_code == 200
     assert hub.get_calls("alerts.change") == [{"rules": {"spare": RULE}}]
-    assert hub.get_calls("alerts.test") == [body | {"send": False}, body | {"send": True}]
+    assert hub.get_calls("alerts.test") == [body, body | {"send": True}]
     entries = [entry async for entry in AuditEntry.objects.order_by("id")]
     assert [(entry.action, entry.target) for entry in entries] == [
         ("alerts.change", "spare"),

@@ -141,8 +141,8 @@ async def test_openapi_uses_parameter_aliases(viewer: SignedInUser) -> None:
     schema = (await viewer.browser.get("/api/openapi.json")).json()
     assert [parameter["name"] for parameter in schema["paths"]["/api/decoded"]["get"]["parameters"]] == [
         "path",
-        "as",
         "allow_stale",
+        "as",
     ]
     assert set(schema["components"]["schemas"]["DecodeRequest"]["properties"]) == {"data", "path", "as"}
 

@@ -14,7 +14,7 @@ from django.core.management import CommandError, call_command
 
 from dashboard.audit.models import AuditEntry
 from tests.live.support import FakeBridge
-from tests.web.support import FakeHub, SignedInUser, configure_cluster, problem
+from tests.web.support import FakeHub, SignedInUser, complete_result, configure_cluster, problem
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
@@ -24,7 +24,6 @@ PREVIEW_URL = "/api/ensemble/preview"
 RECONFIG_URL = "/api/ensemble/reconfig"
 NEW_SERVER = {"id": "4", "host": "zk4", "quorum": 2888, "election": 3888, "client": 2181}
 REQUEST_BODY = {"version": "0x100000000", "remove": ["3"]}
-BRIDGE_PARAMETERS = {"version": "0x100000000", "add": [], "remove": ["3"], "roles": {}, "force": False}
 
 
 @pytest.fixture
@@ -59,12 +58,12 @@ async def test_read_only_cluster_cannot_be_reconfigured(
 
 
 async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None:
-    hub.outcome = {"message": "2 servers", "notes": []}
+    hub.outcome = complete_result("ensemble.preview", {"message": "2 servers"})
     response = await admin.post(PREVIEW_URL, {"add": [NEW_SERVER], "roles": {"2": "observer"}})
     assert (response.status_code, response.json()) == (200, hub.outcome)
     [(method, parameters, _)] = hub.calls
     assert method == "ensemble.preview"
-    assert parameters["add"] == [NEW_SERVER | {"role": "participant", "client_host": ""}]
+    assert parameters["add"] == [NEW_SERVER]
     assert parameters["roles"] == {"2": "observer"} and await audit_entries() == []
 
 
@@ -76,13 +75,13 @@ async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
     for _ in range(2):
         response = await admin.post(RECONFIG_URL, REQUEST_BODY, headers=headers)
         assert response.json() == {"result": "ok", **hub.outcome}
-    assert hub.get_calls("ensemble.reconfig") == [BRIDGE_PARAMETERS]
+    assert hub.get_calls("ensemble.reconfig") == [REQUEST_BODY]
     [entry] = await audit_entries()
     assert (entry.action, entry.target, entry.result, entry.parameters) == (
         "ensemble.reconfig",
         "3",
         "ok",
-        BRIDGE_PARAMETERS,
+        REQUEST_BODY,
     )
 
 
@@ -92,7 +91,7 @@ async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
         ({"remove": ["3"]}, "bad-request"),
         (REQUEST_BODY | {"version": "7"}, "bad-request"),
         (REQUEST_BODY | {"remove": ["x"]}, "bad-request"),
-        (REQUEST_BODY | {"add": [NEW_SERVER | {"client": 0}]}, "bad-request"),
+        (REQUEST_BODY | {"add": [NEW_SERVER | {"client": 65_536}]}, "bad-request"),
         (REQUEST_BODY | {"add": [NEW_SERVER | {"more": 1}]}, "bad-request"),
         (REQUEST_BODY | {"roles": {"2": "king"}}, "bad-request"),
         (REQUEST_BODY | {"remove": ["1"] * 51}, "bad-request"),

@@ -80,15 +80,10 @@ async def test_silencing_requires_an_existing_problem_a_reason_and_a_valid_durat
     operator: SignedInUser, hub: FakeHub
 ) -> None:
     assert problem(await operator.post("/api/health/silence", make_silence("size:/gone"))) == "no-such-problem"
-    for invalid, explanation in (
-        ({"reason": " "}, "invalid: reason."),
-        ({"reason": "x" * 501}, "reason must be at most 500 characters long."),
-        ({"duration_seconds": 0}, "duration_seconds must be at least 1."),
-        ({"duration_seconds": 10**9}, "duration_seconds must be at most 31536000."),
-    ):
+    for invalid in ({"reason": " "}, {"reason": "x" * 501}, {"duration_seconds": 0}, {"duration_seconds": 10**9}):
         response = await operator.post("/api/health/silence", make_silence(CRITICAL.id) | invalid)
         assert problem(response) == "bad-request"
-        assert explanation in response.content.decode()
+        assert f"$.{next(iter(invalid))}" in response.json()["problem"]["message"]
     assert not hub.calls
 
 

@@ -40,12 +40,8 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
         "since": 5.0,
         "until": 20.0,
         "after": "1-0",
-        "before": "",
-        "limit": 1000,
         "latest": True,
         "gaps": True,
-        "session": "",
-        "data": True,
     }
     gap, created, acl = response.json()
     assert (gap["kind"], gap["from"], gap["at"], gap["path"]) == ("gap", 0.0, 9.0, "")
@@ -202,6 +198,4 @@ async def test_viewer_can_read_usage_and_session_activity(
     for invalid in ("/api/usage?hours=-1", "/api/history/sessions?limit=0", "/api/history/sessions/7"):
         assert problem(await viewer.browser.get(invalid)) == "bad-request"
     assert [method for method, *_ in hub.calls] == ["usage.read", "session.activity.list", "session.activity.read"]
-    assert hub.get_calls("session.activity.list") == [
-        {"since": 0, "until": 1e15, "path": "/a", "text": "node", "limit": 100}
-    ]
+    assert hub.get_calls("session.activity.list") == [{"path": "/a", "text": "node"}]

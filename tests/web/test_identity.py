@@ -44,7 +44,7 @@ async def test_identity_view_requires_permission(viewer: SignedInUser, operator:
         "acl_known": True,
         "no_acl_entry": False,
         "omitted_count": 0,
-        "children": [{"name": "a", "unreadable": False}],
+        "children": [{"name": "a"}],
     }
 
 

@@ -140,17 +140,15 @@ async def test_duplicate_request_returns_same_job(operator: SignedInUser, hub: F
 async def test_job_is_canceled_between_batches(operator: SignedInUser, hub: FakeTree) -> None:
     gate = asyncio.Event()
     reached = asyncio.Event()
-    original_call = hub.call
+    original_call = hub.respond
 
-    async def pause_before_second_batch(
-        method: str, params: dict[str, Any], username: str, **kwargs: Any
-    ) -> dict[str, Any]:
+    async def pause_before_second_batch(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         if method == "subtree.apply" and hub.batches:
             reached.set()
             await gate.wait()
-        return await original_call(method, params, username, **kwargs)
+        return await original_call(method, params, username)
 
-    hub.call = pause_before_second_batch  # type: ignore[method-assign]
+    hub.respond = pause_before_second_batch  # type: ignore[method-assign]
     job_id = (await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"]
     await reached.wait()
     response = await operator.post(f"/api/jobs/{job_id}/cancel")
@@ -408,17 +406,15 @@ async def test_export_is_served_as_attachment(operator: SignedInUser, hub: FakeT
 async def test_interrupted_export_is_audited_as_failed(operator: SignedInUser, hub: FakeTree) -> None:
     hub.page_size = 2
     reached = asyncio.Event()
-    original_call = hub.call
+    original_call = hub.respond
 
-    async def hang_after_first_page(
-        method: str, params: dict[str, Any], username: str, **kwargs: Any
-    ) -> dict[str, Any]:
+    async def hang_after_first_page(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         if params.get("after"):
             reached.set()
             await asyncio.Event().wait()
-        return await original_call(method, params, username, **kwargs)
+        return await original_call(method, params, username)
 
-    hub.call = hang_after_first_page  # type: ignore[method-assign]
+    hub.respond = hang_after_first_page  # type: ignore[method-assign]
     download = asyncio.create_task(download_export(operator, "/a"))
     await reached.wait()
     download.cancel()
@@ -491,15 +487,15 @@ async def test_masked_digest_is_restored_from_the_acl_of_the_subtree_root(
 ) -> None:
     digest = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
     hub.nodes["/a"].acl = [AclEntry("digest", digest, "r")]
-    original_call = hub.call
+    original_call = hub.respond
 
-    async def serve_root_acl(method: str, params: dict[str, Any], username: str, **kwargs: Any) -> dict[str, Any]:
+    async def serve_root_acl(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         if method == "znode.read":
             acl = [{"scheme": "digest", "id": digest, "perms": "r"}]
             return {"path": "/a", "exists": True, "acl": acl, "zxid": "0x1", "stat": STAT}
-        return await original_call(method, params, username, **kwargs)
+        return await original_call(method, params, username)
 
-    hub.call = serve_root_acl  # type: ignore[method-assign]
+    hub.respond = serve_root_acl  # type: ignore[method-assign]
     entry = {"scheme": "digest", "id": "bob:•••", "perms": "rw"}
     job = await run_job(operator, "/api/jobs/acl", {**ACL, "acl": [entry], "mode": "replace"})
     assert job["state"] == "done" and hub.nodes["/a/b/c"].acl == [AclEntry("digest", digest, "rw")]

@@ -2,45 +2,19 @@
 
 from __future__ import annotations
 
-import inspect
 import re
-import sys
-from collections import Counter
 from typing import Any
-from unittest import mock
 
-import msgspec
 import pytest
-from ninja import Schema
-from ninja.errors import ValidationError, ValidationErrorContext
 
 from dashboard.api import api
-from dashboard.api.schemas import _PROTOCOL_MESSAGES
 from dashboard.core.errors import HTTP_STATUS
-from dashboard.core.middleware import get_max_body_bytes
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
 
 async def get_openapi(browser: Browser) -> dict[str, Any]:
     schema: dict[str, Any] = (await browser.get("/api/openapi.json")).json()
     return schema
-
-
-def test_schema_names_are_unique() -> None:
-    """Two schema classes with the same name would be merged in the OpenAPI document."""
-    schema_classes = {
-        shape
-        for name, module in list(sys.modules.items())
-        if name.startswith("dashboard.api.")
-        for shape in vars(module).values()
-        if inspect.isclass(shape) and issubclass(shape, Schema) and shape is not Schema
-    }
-    names = Counter(shape.__name__ for shape in schema_classes)
-    assert len(names) > 30 and not [name for name, count in names.items() if count > 1]
-    _, protocol_schemas = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
-    assert protocol_schemas.keys() & names.keys() <= {"ErrorInfo"}, (
-        "only ErrorInfo may be both an API schema and a bridge protocol message"
-    )
 
 
 async def test_every_operation_documents_security_and_responses(anonymous: Browser) -> None:
@@ -64,7 +38,7 @@ async def test_every_operation_documents_security_and_responses(anonymous: Brows
     [
         ("/api/znodes", "path"),
         ("/api/children?path=%2F&limit=0", "limit"),
-        ("/api/audit?limit=x&before=0", "limit, before"),
+        ("/api/audit?limit=x", "limit"),
         ("/api/export?path=%2F&acl=perhaps", "acl"),
         ("/api/decoded?path=%2F&as=%20", "as"),
     ],
@@ -72,8 +46,7 @@ async def test_every_operation_documents_security_and_responses(anonymous: Brows
 async def test_validation_error_identifies_the_query_parameter(operator: SignedInUser, url: str, location: str) -> None:
     response = await operator.browser.get(url)
     assert problem(response) == "bad-request"
-    locations = response.json()["problem"]["message"].partition(": ")[2].removesuffix(".")
-    assert set(locations.split(", ")) == set(location.split(", "))
+    assert re.search(rf"[`.]{location}`", response.json()["problem"]["message"])
 
 
 @pytest.mark.parametrize(
@@ -82,9 +55,9 @@ async def test_validation_error_identifies_the_query_parameter(operator: SignedI
         ({"kind": "persistent"}, "path"),
         ({"path": "/a", "kind": "x"}, "kind"),
         ({"path": "/a", "more": 1}, "more"),
-        ({"path": "/a", "data": {"encoding": "text"}}, "data.value"),
-        ([], "the body"),
-        ({"path": "/a", "acl": [{"scheme": "world"}]}, "acl.0.perms"),
+        ({"path": "/a", "data": {"encoding": "text"}}, "value"),
+        ([], "array"),
+        ({"path": "/a", "acl": [{"scheme": "world"}]}, "perms"),
     ],
 )
 async def test_validation_error_identifies_the_body_field(
@@ -92,44 +65,22 @@ async def test_validation_error_identifies_the_body_field(
 ) -> None:
     response = await operator.post("/api/znodes", body)
     assert problem(response) == "bad-request" and not hub.calls
-    assert f": {location}." in response.json()["problem"]["message"]
+    assert re.search(rf"[`.]{location}`", response.json()["problem"]["message"])
 
 
-def build_invalid_body(shape: str, length: int) -> bytes:
-    """Build a body of about ``length`` bytes that causes as many validation errors as possible."""
-    keys = ",".join(f'"{number:x}":1' for number in range(length // 9))
-    entries = ",".join(["1"] * (length // 4 - 100))
-    return {
-        "keys": f"{{{keys}}}",
-        "keys in data": f'{{"path":"/a","data":{{{keys}}}}}',
-        "keys in an entry": f'{{"path":"/a","acl":[{{{keys}}}]}}',
-        "entries": f'{{"path":"/a","acl":[{entries}],"add":[{entries}]}}',
-        "roles": f'{{"roles":{{{keys}}}}}',
-    }[shape].encode()
-
-
-@pytest.mark.parametrize("shape", ["keys", "keys in data", "keys in an entry", "entries", "roles"])
-async def test_validation_error_count_is_bounded(operator: SignedInUser, hub: FakeHub, shape: str) -> None:
-    """Validation errors are expensive to build: 150,000 of them block the event loop for a second."""
-    routes = [
-        (http_method, re.sub(r"{\w+}", "1", path))
-        for path, operations in (await get_openapi(operator.browser))["paths"].items()
-        for http_method, operation in operations.items()
-        if "application/json" in operation.get("requestBody", {}).get("content", {})
-    ]
-    assert len(routes) > 15
-    errors: list[int] = []
-    build_validation_error = api.validation_error_from_error_contexts
-
-    def count_errors(contexts: list[ValidationErrorContext]) -> ValidationError:
-        errors.append(sum(context.pydantic_validation_error.error_count() for context in contexts))
-        return build_validation_error(contexts)
-
-    with mock.patch.object(api, "validation_error_from_error_contexts", count_errors):
-        for http_method, url in routes:
-            response = await operator.send(http_method, url, build_invalid_body(shape, get_max_body_bytes(url) - 1_000))
-            assert problem(response) in ("bad-request", "too-large"), url
-    assert errors and max(errors) < 15_000 and not hub.calls
+@pytest.mark.parametrize(
+    ("url", "body"),
+    [
+        ("/api/nodes/node-1/kill", {"actor": "ann"}),
+        ("/api/nodes/node-1/kill", {"id": "node-2"}),
+        ("/api/sessions/0x1/expire", {"protected_paths": []}),
+        ("/api/phones/answer", {"question": "1", "option": "a", "actor": "ann"}),
+    ],
+)
+async def test_body_cannot_set_internal_or_path_parameter(
+    operator: SignedInUser, hub: FakeHub, url: str, body: dict[str, Any]
+) -> None:
+    assert problem(await operator.post(url, body)) == "bad-request" and not hub.calls
 
 
 LONE_SURROGATE = "\ud800"
@@ -153,7 +104,7 @@ async def test_lone_surrogate_in_acl_is_rejected(operator: SignedInUser, hub: Fa
     ]
     for http_method, url, body in requests:
         response = await operator.send(http_method, url, {**body, "acl": [{**entry, "perms": "r"}]})
-        assert response.status_code == 400 and problem(response) == "bad-acl", url
+        assert response.status_code == 400 and problem(response) == "bad-request", url
     assert not hub.calls
 
 

@@ -29,7 +29,7 @@ from dashboard.core import csrf
 from dashboard.core.static_files import StaticFiles
 from dashboard.pages import views
 from tests.web.support import DEFAULT_CLUSTER, Browser, FakeHub, SignedInUser, configure_cluster, parse_sign_in, problem
-from zkbridge.protocol.calls import LAB_METHODS, ZNODE_WRITE_METHODS
+from zkbridge.protocol.calls import LAB_METHODS, LINK_ACTIONS, NODE_ACTIONS, SERVER_ACTIONS, ZNODE_WRITE_METHODS
 
 PUBLIC_ROUTES = {
     "login",
@@ -176,8 +176,8 @@ async def test_session_without_csrf_token_receives_a_new_one_only_once(operator:
 # Maps a method and route to the query string and body of a valid write request.
 VALID_WRITE_REQUESTS: dict[str, tuple[str, dict[str, Any] | None]] = {
     "post api/nodes": ("", None),
-    "post api/nodes/<id>/<action>": ("", None),
-    "post api/servers/<id>/<action>": ("", None),
+    "post api/nodes/<id>/kill": ("", None),
+    "post api/servers/<id>/kill": ("", None),
     "post api/znodes": ("", {"path": "/a"}),
     "put api/znodes": ("?path=/a", {"data": {"encoding": "text", "value": ""}, "version": 0}),
     "delete api/znodes": ("?path=/a&version=0", None),
@@ -373,9 +373,9 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/encode",
         "/api/me",
         "/api/nodes",
-        "/api/nodes/{id}/{action}",
+        *(f"/api/nodes/{{id}}/{action}" for action in NODE_ACTIONS),
         "/api/servers",
-        "/api/servers/{id}/{action}",
+        *(f"/api/servers/{{id}}/{action}" for action in SERVER_ACTIONS),
         "/api/workload",
         "/api/workload/stop",
         "/api/workload/clear",
@@ -393,7 +393,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/scenarios/{name}/run",
         "/api/scenarios/{name}/cancel",
         "/api/scenarios/{name}/reset",
-        "/api/links/{action}",
+        *(f"/api/links/{action}" for action in LINK_ACTIONS),
         "/api/lab/heal",
         "/api/ensemble/accept",
         "/api/ensemble/preview",

@@ -21,7 +21,7 @@ from tests.web.support import FakeHub, SignedInUser, problem
         ("delete", "/api/znodes?path=/a&version=0&recursive", None, "'recursive'"),
         ("delete", "/api/znodes?path=/a&path=/b&version=0", None, "more than once"),
         ("delete", "/api/znodes?path=/a&version=0", {"dry_run": True}, "does not accept a body"),
-        ("post", "/api/znodes", {"path": "/a", "data": {"encoding": "text", "value": "", "gzip": True}}, "data.gzip"),
+        ("post", "/api/znodes", {"path": "/a", "data": {"encoding": "text", "value": "", "gzip": True}}, "gzip"),
     ],
 )
 async def test_write_rejects_unused_parameter(

@@ -17,7 +17,7 @@ async def test_concurrent_requests_share_one_bridge_call(
     responses = await asyncio.gather(*(client.browser.get(url) for client in (viewer, operator, viewer)))
     assert [response.json() for response in responses] == [hub.outcome] * 3
     assert [(method, params) for method, params, _ in hub.calls] == [
-        ("history.topic", {"topic": "children?path=%2Fapp", "at": 1000})
+        ("history.topic", {"topic": "children?path=%2Fapp", "at": 1000.7})
     ]
 
 

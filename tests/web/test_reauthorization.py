@@ -69,15 +69,15 @@ REVOCATIONS: dict[Callable[[], None], str] = {
 
 def run_during_batch(hub: FakeTree, batch_number: int, action: Callable[[], None]) -> None:
     """Run ``action`` after batch ``batch_number`` is applied, but before the call returns. The first batch is 1."""
-    original_call = hub.call
+    original_call = hub.respond
 
-    async def call_and_run_action(method: str, params: dict[str, Any], username: str, **kwargs: Any) -> dict[str, Any]:
-        result = await original_call(method, params, username, **kwargs)
+    async def call_and_run_action(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
+        result = await original_call(method, params, username)
         if method == "subtree.apply" and len(hub.batches) == batch_number:
             await sync_to_async(action)()
         return result
 
-    hub.call = call_and_run_action  # type: ignore[method-assign]
+    hub.respond = call_and_run_action  # type: ignore[method-assign]
 
 
 async def wait_for_last_job() -> dict[str, Any]:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from dashboard.audit.models import AuditEntry
-from tests.web.support import Browser, FakeHub, SignedInUser, configure_cluster, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, complete_result, configure_cluster, problem
 
 SESSION_ID = "0x100001757c70000"
 EXPIRE_URL = f"/api/sessions/{SESSION_ID}/expire"
@@ -100,9 +100,9 @@ async def test_viewer_can_preview_expiry(viewer: SignedInUser, hub: FakeHub) -> 
 
 
 async def test_operator_lists_watches(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.outcome = {"at": 1.0}
-    assert (await operator.browser.get("/api/watches?path=%2Fa%20b")).json() == {"at": 1.0}
-    assert hub.calls == [("watches.read", {"path": "/a b", "session": ""}, "operator")]
+    hub.outcome = complete_result("watches.read", {"at": 1.0})
+    assert (await operator.browser.get("/api/watches?path=%2Fa%20b")).json() == hub.outcome
+    assert hub.calls == [("watches.read", {"path": "/a b"}, "operator")]
     assert await audit_entries() == []
     assert problem(await operator.browser.get("/api/watches?path=a")) == "bad-path"
     hub.fail_with("unknown")

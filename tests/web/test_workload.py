@@ -29,13 +29,13 @@ def test_every_workload_call_has_a_url() -> None:
 
 @pytest.mark.parametrize("method", WORKLOAD_METHODS)
 async def test_operator_call_is_forwarded_and_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
-    hub.outcome = {"tasks": 1_000, "first": 20}
+    hub.outcome = {"tasks": 1_000, "first" if method == "workload.start" else "deleted": 20}
     response = await post(operator, method)
     assert response.status_code == (201 if method == "workload.start" else 200)
-    assert response.json() == {"result": "ok", "tasks": 1_000, "first": 20}
+    assert response.json() == {"result": "ok", **hub.outcome}
     [(called, parameters, username)] = hub.calls
     assert (called, username) == (method, "operator")
-    assert parameters == ({"tasks": 1_000, "rate": 0, "seconds": 60, "work": 5} if get_body(method) else {})
+    assert parameters == (get_body(method) or {})
     entry = await AuditEntry.objects.aget()
     assert (entry.action, entry.result, entry.parameters) == (method, "ok", parameters)
 
@@ -52,7 +52,7 @@ async def test_workload_requires_permission(
     assert hub.calls == [] and not await AuditEntry.objects.aexists()
 
 
-@pytest.mark.parametrize("invalid", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]", ""])
+@pytest.mark.parametrize("invalid", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]"])
 async def test_invalid_body_is_rejected(operator: SignedInUser, hub: FakeHub, invalid: str) -> None:
     response = await operator.post("/api/workload", invalid)
     assert (response.status_code, problem(response)) == (400, "bad-request")

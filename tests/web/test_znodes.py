@@ -154,7 +154,7 @@ async def test_data_encodings_are_decoded(
     operator: SignedInUser, hub: FakeHub, encoding: str, value: Any, data: bytes
 ) -> None:
     await operator.post("/api/znodes", {"path": "/a", "data": {"encoding": encoding, "value": value}})
-    assert base64.b64decode(hub.get_calls("znode.create")[0]["data"]) == data
+    assert base64.b64decode(hub.get_calls("znode.create")[0].get("data", "")) == data
 
 
 @pytest.mark.parametrize(

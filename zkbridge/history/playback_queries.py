@@ -6,8 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview, ReadOverview, ReadSegment
+from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, ReadSegment
 from zkbridge.runtime.dispatcher import Dispatcher
 
 
@@ -32,6 +31,4 @@ class PlaybackCommands:
         return await self._recorder.read(request.at)
 
     async def overview(self, request: ReadOverview) -> Overview:
-        if not 1 <= request.parts <= MAX_OVERVIEW_BUCKETS:
-            raise CommandError("bad-request", f"The number of parts must be from 1 to {MAX_OVERVIEW_BUCKETS:,}.")
         return await self._recorder.overview(request)

@@ -55,7 +55,7 @@ class PointInTimeCommands:
         dispatcher.register(calls.HISTORY_TOPIC, self.topic)
 
     async def topic(self, request: ReadTopic) -> PastTopic:
-        at_ms = int(min(max(request.at, 0.0), 1e15))
+        at_ms = int(request.at)
         builders = {"children": self._build_children, "znode": self._build_znode, "changes": self._build_changes}
         try:
             topic = parse_topic(request.topic)
@@ -66,7 +66,7 @@ class PointInTimeCommands:
             value = await builders[topic.name](topic, at_ms)
         except InvalidTopicError as error:
             raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
-        return PastTopic(znode_topic.mark_redacted(value, self._access.hidden))
+        return PastTopic(msgspec.to_builtins(znode_topic.mark_redacted(value, self._access.hidden)))
 
     async def _build_children(self, topic: Topic, at_ms: int) -> Message:
         window = children_topic.parse_children_query(topic)

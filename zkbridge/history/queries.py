@@ -21,7 +21,6 @@ from zkbridge.protocol import history as protocol
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import (
-    MAX_CHANGES_PER_PAGE,
     DiffPage,
     History,
     PastChange,
@@ -99,8 +98,6 @@ class HistoryCommands:
 
     async def read(self, request: ReadHistory) -> History:
         _validate_recorded_path(request.path)
-        if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
-            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
         after = _parse_position(request.after, GAP_NUMBER)
         before = _parse_position(request.before, 0)
         first_ms, last_ms = (int(min(max(ms, 0.0), 1e15)) for ms in (request.since, request.until))

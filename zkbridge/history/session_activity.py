@@ -9,7 +9,6 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import join
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import (
     ListSessionActivity,
@@ -39,8 +38,6 @@ class SessionActivityCommands:
 
     async def list_activity(self, request: ListSessionActivity) -> SessionActivityList:
         validate_path(request.path)
-        if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
-            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
         first_ms, last_ms = (int(min(max(ms, 0.0), 1e15)) for ms in (request.since, request.until))
         session = 0
         text = request.text.strip()

@@ -24,7 +24,7 @@ from zkbridge.model.znode import Znode, join, length_of, next_sequence_number
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import MAX_USAGE_HOURS, ReadUsage, SubtreeUsage, Usage, Writer
+from zkbridge.protocol.usage import ReadUsage, SubtreeUsage, Usage, Writer
 from zkbridge.runtime.dispatcher import Dispatcher
 
 # The size of a znode in a snapshot, excluding its path and data: two lengths, an ACL reference and the Stat.
@@ -79,8 +79,6 @@ class UsageCommands:
 
     async def read(self, request: ReadUsage) -> Usage:
         hours = request.hours
-        if not 0 <= hours <= MAX_USAGE_HOURS:
-            raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._lock:  # Concurrent requests share one computation.
             access_version = (self._tree.generation, frozenset(self._tree.unreadable))
             if access_version != self._access_version:  # Cached results may name znodes that are now unreadable.

@@ -316,8 +316,7 @@ class LabCommands:
         record_request(self._write_record, record)
 
     def _record_link_request(self, method: str, request: LinkTarget) -> None:
-        connector = "and" if request.both else "to"
-        self._record_request(method, request.actor, link=f"{request.origin} {connector} {request.to}")
+        self._record_request(method, request.actor, link=request.label)
 
     def _read_ensemble(self) -> Ensemble:
         ensemble = self._topics.value(_ENSEMBLE, self._clock())

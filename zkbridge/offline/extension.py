@@ -24,9 +24,9 @@ from zkbridge.offline.session import OfflineMirror, OfflineSession
 from zkbridge.offline.timeline import Timeline
 from zkbridge.protocol import calls
 from zkbridge.protocol import status as protocol
-from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import RETENTION_DAYS_RANGE
-from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview, ReadOverview, ReadSegment
+from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, ReadSegment
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.services import Services
@@ -208,8 +208,6 @@ class OfflineExtension:
             return connection.timeline.read_segment(request.at, status)
 
         async def read_overview(request: ReadOverview) -> Overview:
-            if not 1 <= request.parts <= MAX_OVERVIEW_BUCKETS:
-                raise CommandError("bad-request", f"The number of parts must be from 1 to {MAX_OVERVIEW_BUCKETS:,}.")
             importer.require_history()
             return connection.timeline.summarize(request)
 

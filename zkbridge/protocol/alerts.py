@@ -5,9 +5,11 @@ What is wrong with a cluster is not here, but in `zkbridge.protocol.problems`.
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from zkbridge.protocol.base import Message, Ms, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import Actor, Message, Ms, Request
 from zkbridge.protocol.problems import Severity
 
 RuleKind = Literal["lag", "latency", "members", "sessions"]
@@ -78,15 +80,18 @@ class Alerts(Message, frozen=True):
     sender: Sender = ""
 
 
-RuleTable = dict[str, Any]
+Name = Annotated[str, Meta(min_length=1, max_length=60)]
+"""The name of a rule or a receiver."""
+
+RuleTable = Annotated[dict[str, Any], Meta(max_length=20)]
 """A rule in the same format as in the configuration file. See `zkbridge.protocol.alert_rules.parse_rules`."""
 
 
 class ChangeRules(Request, frozen=True):
     """``alerts.change``: replace all rules. If ``rules`` is None, restore the rules from the configuration."""
 
-    rules: dict[str, RuleTable] | None
-    actor: str = ""
+    rules: Annotated[dict[Name, RuleTable], Meta(max_length=50)] | None
+    actor: Actor = ""
 
 
 class AlertRules(Message, frozen=True):
@@ -103,10 +108,10 @@ class AlertRules(Message, frozen=True):
 class EvaluateRule(Request, frozen=True):
     """``alerts.test``: evaluate a rule without saving it. With ``send``, also send a test notification."""
 
-    name: str
+    name: Name
     rule: RuleTable
     send: bool = False
-    actor: str = ""
+    actor: Actor = ""
 
 
 class RuleTestResult(Message, frozen=True):
@@ -123,8 +128,8 @@ class RuleTestResult(Message, frozen=True):
 class NotifyReceiver(Request, frozen=True):
     """``alerts.notify``: send a test notification to one receiver."""
 
-    receiver: str
-    actor: str = ""
+    receiver: Name
+    actor: Actor = ""
 
 
 class ReceiverTestResult(Message, frozen=True):

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Message, Ms, Path, Request
+from zkbridge.protocol.base import AllowStale, Message, Ms, Path, Request
 from zkbridge.protocol.problems import HealthStatus
 
 DEFAULT_PAGE_ROWS = 50
@@ -20,7 +20,7 @@ STATUS_COLUMN = "status"
 
 class ReadTable(Request, frozen=True):
     path: Path
-    table: str = ""
+    table: Annotated[str, Meta(max_length=200)] = ""
     """The table's ID, or empty for the application's default table."""
     filter: Annotated[str, Meta(max_length=MAX_FILTER_CHARS)] = ""
     """Search terms. A row must match all of them.
@@ -29,14 +29,13 @@ class ReadTable(Request, frozen=True):
     """
     problems: bool = False
     """Whether to return only rows that have a problem."""
-    sort: str = STATUS_COLUMN
+    sort: Annotated[str, Meta(max_length=200)] = STATUS_COLUMN
     """The ID of the column to sort by. The prefix ``-`` reverses the order."""
-    offset: Annotated[int, Meta(ge=0)] = 0
+    offset: Annotated[int, Meta(ge=0, lt=2**31)] = 0
     limit: Annotated[int, Meta(ge=1, le=MAX_PAGE_ROWS)] = DEFAULT_PAGE_ROWS
     wait: Annotated[float, Meta(ge=0, le=MAX_WAIT_SECONDS)] = MAX_WAIT_SECONDS
     """How many seconds to wait for the rows to be up to date."""
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    allow_stale: AllowStale = False
 
 
 class TableColumn(Message, frozen=True):

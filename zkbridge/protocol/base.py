@@ -7,8 +7,10 @@ A field that equals its default is omitted from the JSON. ``null`` appears only 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Annotated
 
 import msgspec
+from msgspec import Meta
 
 Ms = float
 """Unix time in milliseconds on the bridge's clock."""
@@ -18,6 +20,27 @@ Hex = str
 
 Path = str
 """An absolute znode path, such as ``/election/c_0000000003``."""
+
+
+def full_match(pattern: str) -> Meta:
+    """Constrain a string to ``pattern``. Unlike in JSON Schema, ``$`` in Python would allow a trailing newline."""
+    return Meta(pattern=rf"^({pattern})\Z", extra_json_schema={"pattern": f"^({pattern})$"})
+
+
+# The types below are for parameters. Their constraints also appear in the OpenAPI document.
+
+# The pattern only documents the format. `zkbridge.protocol.topics.check_path` gives better error messages.
+ZnodePath = Annotated[str, Meta(extra_json_schema={"pattern": "^(/|(/[^/]+)+)$"})]
+UnixMs = Annotated[float, Meta(ge=0, le=1e15)]
+SessionId = Annotated[str, full_match("0x[0-9a-f]{1,16}")]
+OptionalHex = Annotated[str, full_match("(0x[0-9a-f]{1,16})?")]
+AllowStale = Annotated[bool, Meta(description="answer from the last known state if the ensemble is unavailable")]
+
+# Marks a parameter that Zooscope sets, and that the REST API therefore neither documents nor accepts.
+INTERNAL = Meta(extra={"internal": True})
+
+# The calling user. The bridge fills it in.
+Actor = Annotated[str, INTERNAL]
 
 
 class Message(msgspec.Struct, omit_defaults=True, frozen=True):

@@ -7,7 +7,7 @@ registered handler. Both processes look up the command's requirements in `COMMAN
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeVar, get_args
+from typing import Any, Generic, TypeVar
 
 from zkbridge.protocol import (
     alerts,
@@ -83,10 +83,6 @@ def _declare(
     return command
 
 
-def get_timeout_seconds(method: str) -> float:
-    return COMMANDS[method].timeout_seconds if method in COMMANDS else DEFAULT_TIMEOUT_SECONDS
-
-
 # Znodes
 ZNODE_CREATE = _declare("znode.create", editing.CreateZnode, editing.WriteResult, "znode.create", mutates=True)
 ZNODE_SET = _declare("znode.set", editing.SetData, editing.WriteResult, "znode.set", mutates=True)
@@ -150,7 +146,7 @@ HEALTH_SCAN_CANCEL = _declare("health.scan.cancel", problems.ScanRequest, proble
 INCIDENTS_READ = _declare("incidents.read", problems.ReadIncidents, problems.Incidents)
 
 # Alerts
-ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules)
+ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules, "alerts.change")
 ALERTS_CHANGE = _declare("alerts.change", alerts.ChangeRules, alerts.AlertRules, "alerts.change")
 ALERTS_TEST = _declare("alerts.test", alerts.EvaluateRule, alerts.RuleTestResult, "alerts.change", timeout_seconds=65)
 ALERTS_NOTIFY = _declare(
@@ -204,17 +200,12 @@ CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, 
 
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-
 SCENARIO_CONTROL_METHODS = (SCENARIO_CANCEL.name, SCENARIO_RESET.name)
 WORKLOAD_METHODS = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
 
-NodeAction = Literal["stop", "kill", "pause", "resume", "start", "dismiss"]
-ServerAction = Literal["stop", "kill", "pause", "resume", "start", "remove", "wipe"]
-LinkAction = Literal["cut", "slow", "heal"]
-
-NODE_ACTIONS: tuple[str, ...] = get_args(NodeAction)
-SERVER_ACTIONS: tuple[str, ...] = get_args(ServerAction)
-LINK_ACTIONS: tuple[str, ...] = get_args(LinkAction)
+NODE_ACTIONS = ("stop", "kill", "pause", "resume", "start", "dismiss")
+SERVER_ACTIONS = ("stop", "kill", "pause", "resume", "start", "remove", "wipe")
+LINK_ACTIONS = ("cut", "slow", "heal")
 
 # Actions on the lab's nodes, servers and links. Each has a permission of the same name.
 LAB_METHODS: tuple[str, ...] = (

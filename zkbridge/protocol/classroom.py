@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import Message, Ms, Request
+from zkbridge.protocol.base import INTERNAL, Actor, Message, Ms, Request
 
 # Each candidate is an ephemeral sequential znode, /class/c_N, whose data is the participant's nickname.
 CLASSROOM_PATH = "/class"
@@ -135,7 +135,7 @@ class Classroom(Message, frozen=True):
 class ParticipantRequest(Request, frozen=True):
     """Parameters of ``participant.join``, ``participant.leave`` and ``participant.crash``. ``actor`` is a username."""
 
-    actor: str
+    actor: Actor = ""
 
 
 class ParticipantIdentity(Message, frozen=True):
@@ -151,9 +151,9 @@ class ParticipantIdentity(Message, frozen=True):
 class AnswerQuestion(Request, frozen=True):
     """``participant.answer``: vote as the user ``actor``. Once admission is closed, only participants can vote."""
 
-    actor: str
     question: str
     option: str
+    actor: Actor = ""
 
 
 class AskQuestion(Request, frozen=True):
@@ -161,8 +161,8 @@ class AskQuestion(Request, frozen=True):
 
     text: str
     options: list[str]
-    source: Literal["lecturer", "scenario"] = "lecturer"
-    introduction: str = ""
+    source: Annotated[Literal["lecturer", "scenario"], INTERNAL] = "lecturer"
+    introduction: Annotated[str, INTERNAL] = ""
 
 
 class QuestionOpened(Message, frozen=True):

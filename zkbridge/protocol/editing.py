@@ -7,9 +7,11 @@ While the ensemble is unavailable, some commands can return the last known state
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import AllowStale, ErrorInfo, Hex, Message, Ms, OptionalHex, Path, Request, ZnodePath
 from zkbridge.protocol.znodes import MissingDataReason, Stat, ZnodeKind
 
 # Servers accept about 1 MB unless ``jute.maxbuffer`` is raised.
@@ -17,6 +19,11 @@ MAX_DATA_BYTES = 16_777_216
 
 # EphemeralType.TTL stores the TTL in 40 bits.
 MAX_TTL_MS = 2**40 - 1
+
+MAX_PAGE_NAMES = 10_000
+
+# The expected version: a signed 32-bit integer that wraps around. -1 matches any version.
+Version = Annotated[int, Meta(ge=-(1 << 31), le=(1 << 31) - 1)]
 
 
 class AclEntry(Request, frozen=True):
@@ -61,18 +68,18 @@ class SetData(Request, frozen=True):
     path: Path
     data: bytes
     version: int
-    mzxid: Hex = ""
+    mzxid: OptionalHex = ""
     """The expected mzxid, or empty for any."""
 
 
 class DeleteZnode(Request, frozen=True):
     """``znode.delete``: delete a znode without children. ``version`` is the expected version, or -1 for any."""
 
-    path: Path
-    version: int
-    czxid: Hex = ""
+    path: ZnodePath
+    version: Version
+    czxid: OptionalHex = ""
     """The expected czxid, or empty for any."""
-    mzxid: Hex = ""
+    mzxid: OptionalHex = ""
     """The expected mzxid, or empty for any."""
 
 
@@ -97,9 +104,8 @@ class WriteResult(Message, frozen=True):
 class ReadZnode(Request, frozen=True):
     """``znode.read``: sync with the leader, and then read one znode."""
 
-    path: Path
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    path: ZnodePath
+    allow_stale: AllowStale = False
 
 
 class ZnodeContents(Message, frozen=True):
@@ -135,9 +141,9 @@ class ZnodeContents(Message, frozen=True):
 class UseIdentity(Request, frozen=True):
     """``identity.use``: read a znode with the ``digest`` identity of this user and password."""
 
-    path: Path
-    user: str
-    password: str
+    path: ZnodePath
+    user: Annotated[str, Meta(max_length=200, pattern="^[^:\0]+$")]
+    password: Annotated[str, Meta(min_length=1, max_length=1_000)]
 
 
 class IdentityChild(Message, frozen=True):
@@ -175,9 +181,8 @@ class IdentityReadResult(Message, frozen=True):
 class CountSubtree(Request, frozen=True):
     """``subtree.count``: count a znode and its descendants in the mirror."""
 
-    path: Path
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    path: ZnodePath
+    allow_stale: AllowStale = False
 
 
 class SubtreeCount(Message, frozen=True):
@@ -209,12 +214,11 @@ class SubtreeCount(Message, frozen=True):
 class ListChildNames(Request, frozen=True):
     """``subtree.names``: list a znode's children from the mirror, sorted by code point."""
 
-    path: Path
-    after: str = ""
+    path: ZnodePath
+    after: Annotated[str, Meta(max_length=4_096)] = ""
     """The ``next`` cursor of the previous page. Empty for the first page."""
-    limit: int = 1_000
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    limit: Annotated[int, Meta(ge=1, le=MAX_PAGE_NAMES)] = 1_000
+    allow_stale: AllowStale = False
 
 
 class ChildNames(Message, frozen=True):
@@ -249,8 +253,7 @@ class ReadSubtreePage(Request, frozen=True):
     """The approximate size of a page in bytes. A znode that exceeds this size is returned on a page of its own."""
     znodes: int = 2_000
     """The maximum number of znodes per page."""
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    allow_stale: AllowStale = False
 
 
 class SubtreeEntry(Message, frozen=True):

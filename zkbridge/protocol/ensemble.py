@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import Actor, ErrorInfo, Hex, Message, Ms, OptionalHex, Request, full_match
 
 Role = Literal["leading", "following", "observing", "standalone", "looking", "read-only", "down", "unknown"]
 
@@ -321,15 +323,15 @@ class RestartServers(Request, frozen=True):
     """
 
     action: Literal["start", "skip", "cancel"] = "start"
-    id: str = ""
+    id: Annotated[str, Meta(max_length=80)] = ""
     force: bool = False
-    actor: str = ""
+    actor: Actor = ""
 
 
 class AcceptDataLoss(Request, frozen=True):
     """``ensemble.accept``: accept a loss of data, and show the ensemble as it is now. It is not modified."""
 
-    actor: str = ""
+    actor: Actor = ""
 
 
 # Dynamic reconfiguration:
@@ -341,16 +343,26 @@ class AcceptDataLoss(Request, frozen=True):
 PeerType = Literal["participant", "observer"]
 
 
+ServerId = Annotated[str, full_match("[1-9][0-9]{0,18}")]
+
+# An existing member has the port 0 if its configuration has none.
+Port = Annotated[int, Meta(ge=0, le=65_535)]
+
+
 class ServerSpec(Request, frozen=True):
-    """A ``server.N=…`` line of the configuration. An empty ``client_host`` means all interfaces."""
+    """A ``server.N=…`` line of the configuration. An empty ``client_host`` means all interfaces.
+
+    A server that is being added needs an ID from 1 to 255, a host name or an IP address, and three different ports.
+    It must already be running and in sync with the leader.
+    """
 
     id: str
     host: str
-    quorum: int
+    quorum: Port
     """The port on which the server accepts followers while it is the leader."""
-    election: int
+    election: Port
     """The port for leader elections."""
-    client: int
+    client: Port
     """The port for client connections."""
     role: PeerType = "participant"
     client_host: str = ""
@@ -359,10 +371,10 @@ class ServerSpec(Request, frozen=True):
 class Reconfigure(Request, frozen=True):
     """A membership change. ``version`` is the expected configuration version, or empty to accept any version."""
 
-    version: Hex = ""
-    add: list[ServerSpec] = []
-    remove: list[str] = []
-    roles: dict[str, PeerType] = {}
+    version: OptionalHex = ""
+    add: Annotated[list[ServerSpec], Meta(max_length=50)] = []
+    remove: Annotated[list[ServerId], Meta(max_length=50)] = []
+    roles: Annotated[dict[ServerId, PeerType], Meta(max_length=50)] = {}
     """New roles for existing members, by server ID."""
     force: bool = False
     """Whether to add a server even if it is unreachable or has not caught up.

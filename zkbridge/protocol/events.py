@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Request, Sources
+from zkbridge.protocol.base import Hex, Message, Ms, OptionalHex, Path, Request, Sources, UnixMs, ZnodePath
 
 EventKind = Literal[
     # Servers and the quorum
@@ -120,10 +120,10 @@ class Events(Message, frozen=True):
 class ReadEvents(Request, frozen=True):
     """``events.read``: list the events that match all of the given filters. ``path`` matches a subtree."""
 
-    since: Ms | None = None
-    until: Ms | None = None
+    since: UnixMs | None = None
+    until: UnixMs | None = None
     kind: list[EventKind] = []
-    server: str = ""
-    session: Hex = ""
-    path: Path = ""
+    server: Annotated[str, Meta(max_length=200)] = ""
+    session: OptionalHex = ""
+    path: ZnodePath | None = None
     limit: Annotated[int, Meta(ge=1, le=MAX_EVENTS_PER_PAGE)] = 100

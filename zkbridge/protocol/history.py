@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Any, Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import INTERNAL, Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath, full_match
 from zkbridge.protocol.editing import AclEntry, SubtreeEntry
+from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
 from zkbridge.protocol.znodes import MissingDataReason
 
 MAX_CHANGES_PER_PAGE = 1_000
+
+# The ``id`` of a recorded change, or its ``zxid``.
+ChangeId = Annotated[str, full_match("([0-9a-f]{1,16}-[0-9a-f]{1,8}|0x[0-9a-f]{1,16})?")]
 
 
 class ReadHistory(Request, frozen=True):
@@ -19,21 +25,21 @@ class ReadHistory(Request, frozen=True):
     get the newest instead.
     """
 
-    path: Path
+    path: ZnodePath
     recursive: bool = False
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     """If set, list only changes of this kind."""
-    text: str = ""
+    text: Annotated[str, Meta(max_length=200)] = ""
     """If set, list only changes of znodes whose path contains this text, ignoring case."""
-    since: Ms = 0.0
-    until: Ms = 1e15
-    after: str = ""
-    before: str = ""
-    limit: int = 100
+    since: UnixMs = 0.0
+    until: UnixMs = 1e15
+    after: ChangeId = ""
+    before: ChangeId = ""
+    limit: Annotated[int, Meta(ge=1, le=MAX_CHANGES_PER_PAGE)] = MAX_CHANGES_PER_PAGE
     latest: bool = False
     gaps: bool = False
     """Whether to also list gaps in the history."""
-    session: Hex = ""
+    session: OptionalHex = ""
     """If set, list only changes by this session."""
     data: bool = True
     """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
@@ -82,10 +88,10 @@ class History(Message, frozen=True):
 class ReadDiff(Request, frozen=True):
     """``history.diff``: diff a subtree between two points in time. ``after`` is the previous page's ``next`` cursor."""
 
-    path: Path
-    since: Ms
-    until: Ms
-    after: Path = ""
+    path: ZnodePath
+    since: UnixMs
+    until: UnixMs
+    after: Annotated[Path, INTERNAL] = ""
 
 
 class ZnodeDiff(Message, frozen=True):
@@ -138,11 +144,11 @@ class PastSubtreePage(Message, frozen=True):
 class ReadTopic(Request, frozen=True):
     """``history.topic``: the value of a ``children``, ``znode`` or ``changes`` topic at a point in time."""
 
-    topic: str
-    at: Ms
+    topic: Annotated[str, Meta(max_length=MAX_TOPIC_KEY_LENGTH)]
+    at: UnixMs
 
 
 class PastTopic(Message, frozen=True):
     """The past value of a topic: a `Children`, `Znode` or `Changes`."""
 
-    value: Message
+    value: dict[str, Any]

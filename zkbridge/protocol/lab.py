@@ -8,8 +8,9 @@ from __future__ import annotations
 from typing import Annotated, Literal
 
 import msgspec
+from msgspec import Meta
 
-from zkbridge.protocol.base import Hex, Message, Ms, Request
+from zkbridge.protocol.base import Actor, Hex, Message, Ms, Request, full_match
 from zkbridge.protocol.ensemble import PeerType
 
 MAX_NODES_PER_CALL = 40
@@ -17,12 +18,10 @@ MAX_FAULT_SECONDS = 3_600
 
 # The number of seconds after which the lab undoes a fault. By default, a pause or a link fault lasts 60 s, and a
 # stopped server stays down.
-FaultSeconds = Annotated[float, msgspec.Meta(ge=1, le=MAX_FAULT_SECONDS)]
+FaultSeconds = Annotated[float, Meta(ge=1, le=MAX_FAULT_SECONDS)]
 
 # One end of a link: a node ('node-2'), a server ('server-1'), or 'ensemble' for all servers.
-Endpoint = Annotated[str, msgspec.Meta(min_length=1, max_length=40)]
-
-LinkSetting = Annotated[float, msgspec.Meta(ge=0, le=1e9)]
+Endpoint = Annotated[str, full_match("ensemble|(server|node)-[0-9]{1,6}")]
 
 FaultKind = Literal[
     "link.cut",
@@ -124,8 +123,8 @@ class Lab(Message, frozen=True):
 class Target(Request, frozen=True):
     """The node ('node-3') or server ('2') that a command acts on."""
 
-    id: Annotated[str, msgspec.Meta(min_length=1)]
-    actor: str = ""
+    id: Annotated[str, full_match("([a-z]+-)?[0-9]{1,6}|0x[0-9a-f]{1,16}")]
+    actor: Actor = ""
 
 
 class PauseNode(Target, frozen=True):
@@ -150,9 +149,9 @@ class WipedServer(Message, frozen=True):
 
 
 class AddNodes(Request, frozen=True):
-    count: Annotated[int, msgspec.Meta(ge=1, le=MAX_NODES_PER_CALL)] = 1
+    count: Annotated[int, Meta(ge=1, le=MAX_NODES_PER_CALL)] = 1
     variant: Literal["chain", "herd"] = "chain"
-    actor: str = ""
+    actor: Actor = ""
 
 
 class AddedNodes(Message, frozen=True):
@@ -165,7 +164,7 @@ class AddedNodes(Message, frozen=True):
 
 class AddServer(Request, frozen=True):
     role: PeerType = "participant"
-    actor: str = ""
+    actor: Actor = ""
 
 
 class AddedServer(Message, frozen=True):
@@ -184,12 +183,19 @@ class RemovedServer(Message, frozen=True):
 
 
 class LinkTarget(Request, frozen=True):
-    """The link that a command acts on. Unless ``both`` is set, only traffic from ``from`` to ``to`` is affected."""
+    """The link that a command acts on. Unless ``both`` is set, only traffic from ``from`` to ``to`` is affected.
+
+    Each end is a node such as 'node-3', a server such as 'server-1', or 'ensemble' for all servers.
+    """
 
     origin: Endpoint = msgspec.field(name="from")
     to: Endpoint
     both: bool = True
-    actor: str = ""
+    actor: Actor = ""
+
+    @property
+    def label(self) -> str:
+        return f"{self.origin} {'and' if self.both else 'to'} {self.to}"
 
 
 class PartitionLink(LinkTarget, frozen=True):
@@ -203,10 +209,10 @@ class SlowLink(LinkTarget, frozen=True):
     """Degrade a link. ``latency`` and ``jitter`` are in ms, ``rate`` in kB/s and ``loss`` in percent."""
 
     seconds: FaultSeconds | None = None
-    latency: LinkSetting | None = None
-    jitter: LinkSetting | None = None
-    rate: LinkSetting | None = None
-    loss: LinkSetting | None = None
+    latency: Annotated[float, Meta(ge=0, le=60_000)] | None = None
+    jitter: Annotated[float, Meta(ge=0, le=60_000)] | None = None
+    rate: Annotated[float, Meta(ge=0, le=1_000_000)] | None = None
+    loss: Annotated[float, Meta(ge=0, le=90)] | None = None
 
 
 class InjectedFault(Message, frozen=True):
@@ -216,7 +222,7 @@ class InjectedFault(Message, frozen=True):
 
 
 class HealAll(Request, frozen=True):
-    actor: str = ""
+    actor: Actor = ""
 
 
 class HealedFaults(Message, frozen=True):

@@ -6,11 +6,12 @@ all show its list.
 
 from __future__ import annotations
 
-from typing import Literal, get_args
+from typing import Annotated, Literal, get_args
 
+from msgspec import Meta
 from msgspec.structs import replace
 
-from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request, Sources
+from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Message, Ms, Request, Sources, UnixMs
 
 Severity = Literal["advice", "warning", "critical"]
 """``critical``: act now. ``warning``: act today. ``advice``: a recommendation, which does not affect the status."""
@@ -213,10 +214,10 @@ class Incidents(Message, frozen=True):
 class ReadIncidents(Request, frozen=True):
     """``incidents.read``: list the incidents that overlap a time range, or only the one with this ``id``."""
 
-    id: str = ""
-    since: Ms | None = None
-    until: Ms | None = None
-    limit: int = 100
+    id: Annotated[str, INTERNAL] = ""
+    since: UnixMs | None = None
+    until: UnixMs | None = None
+    limit: Annotated[int, Meta(ge=1, le=1_000)] = 100
 
 
 class ProblemTrend(Message, frozen=True):
@@ -226,15 +227,18 @@ class ProblemTrend(Message, frozen=True):
     values: list[float] = []
 
 
+ProblemId = Annotated[str, Meta(min_length=1, description="the problem's ID")]
+
+
 class SilenceProblem(Request, frozen=True):
-    problem: str
-    reason: str
-    duration_seconds: int
-    actor: str = ""
+    problem: ProblemId
+    reason: Annotated[str, Meta(max_length=MAX_SILENCE_REASON_LENGTH, pattern=r"\S")]
+    duration_seconds: Annotated[int, Meta(ge=1, le=MAX_SILENCE_SECONDS)]
+    actor: Actor = ""
 
 
 class UnsilenceProblem(Request, frozen=True):
-    problem: str
+    problem: ProblemId
 
 
 class ScanRequest(Request, frozen=True):

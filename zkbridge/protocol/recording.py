@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import Message, Ms, Path, Request, Sources
+from msgspec import Meta
+
+from zkbridge.protocol.base import Message, Ms, Path, Request, Sources, UnixMs
 
 MAX_OVERVIEW_BUCKETS = 1_000
 MAX_OVERVIEW_MARKERS = 200
@@ -17,7 +19,7 @@ class ReadSegment(Request, frozen=True):
     If no segment contains that time, read the first later segment. If there is no later segment, read the last one.
     """
 
-    at: Ms
+    at: UnixMs
 
 
 class EncodedSegment(Message, frozen=True):
@@ -36,11 +38,11 @@ class EncodedSegment(Message, frozen=True):
 class ReadOverview(Request, frozen=True):
     """Summarize a time range, divided into ``parts`` buckets of equal length."""
 
-    since: Ms | None = None
+    since: UnixMs | None = None
     """Defaults to the start of the recording."""
-    until: Ms | None = None
+    until: UnixMs | None = None
     """Defaults to the current time."""
-    parts: int = 200
+    parts: Annotated[int, Meta(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
 
 
 MarkerKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quorum"]

@@ -2,37 +2,42 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
 
 StepState = Literal["running", "done", "failed"]
 RunState = Literal["running", "holding", "resetting", "passed", "failed", "canceled"]
 RunOutcome = Literal["passed", "failed", "canceled"]
 
 
+ScenarioName = Annotated[str, full_match("([a-z]+(-[a-z]+)*)?"), Meta(max_length=40)]
+
+
 class RunScenario(Request, frozen=True):
     """``scenario.run``: start a scenario. Fails if another run is active or the lab has a fault."""
 
-    name: str
+    name: ScenarioName
     hold: bool = False
     """Whether to keep the final state for up to ten minutes before resetting the lab."""
     slow: bool = False
     """Whether to pause between steps so that an audience can follow."""
-    actor: str = ""
+    actor: Actor = ""
 
 
 class CancelScenario(Request, frozen=True):
     """``scenario.cancel``: stop the current run and reset the lab."""
 
-    name: str = ""
+    name: ScenarioName = ""
     """If set, the command fails unless the running scenario has this name."""
 
 
 class ResetScenario(Request, frozen=True):
     """``scenario.reset``: reset the lab after a run with ``hold``. Fails if no run is keeping its final state."""
 
-    name: str = ""
+    name: ScenarioName = ""
     """If set, the command fails unless the scenario that is keeping its final state has this name."""
 
 

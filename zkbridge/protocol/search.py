@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import Message, Ms, Path, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import AllowStale, Message, Ms, Path, Request
 from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
@@ -51,13 +53,12 @@ MAX_SEARCH_LIMIT = 1_000
 class ReadSearch(Request, frozen=True):
     """``search.read``: search paths and data once. ``limit`` applies separately to path matches and data matches."""
 
-    q: str
+    q: Annotated[str, Meta(min_length=1, max_length=1_000)]
     mode: Literal["substring", "glob", "regex"] = "substring"
-    limit: int = 200
+    limit: Annotated[int, Meta(ge=1, le=MAX_SEARCH_LIMIT)] = 200
     full_data: bool = False
     """Whether to search each znode's complete data instead of only the first bytes, which the bridge caches."""
-    allow_stale: bool = False
-    """Whether to answer from the last known state if the ensemble is unavailable."""
+    allow_stale: AllowStale = False
 
 
 class SearchResult(Message, frozen=True):

@@ -6,7 +6,21 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request, Sources
+from zkbridge.protocol.base import (
+    INTERNAL,
+    Actor,
+    ErrorInfo,
+    Hex,
+    Message,
+    Ms,
+    OptionalHex,
+    Path,
+    Request,
+    SessionId,
+    Sources,
+    UnixMs,
+    full_match,
+)
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.groups import GroupKind
@@ -127,8 +141,8 @@ class EndedSession(Message, frozen=True):
 class ReadEndedSessions(Request, frozen=True):
     """``sessions.ended``: list the sessions that ended in a time range."""
 
-    since: Ms | None = None
-    until: Ms | None = None
+    since: UnixMs | None = None
+    until: UnixMs | None = None
     limit: Annotated[int, Meta(ge=1, le=MAX_ENDED_SESSIONS_PER_PAGE)] = 100
 
 
@@ -227,7 +241,7 @@ class ExpiryPreview(Message, frozen=True):
 class PreviewExpiry(Request, frozen=True):
     """Parameters of ``session.preview``, which returns an `ExpiryPreview`."""
 
-    id: Hex
+    id: SessionId
 
 
 class ExpireSession(Request, frozen=True):
@@ -239,12 +253,11 @@ class ExpireSession(Request, frozen=True):
     ``protected_paths``.
     """
 
-    id: Hex
-    ephemeral_count: int | None = None
-    fingerprint: str = ""
-    protected_paths: list[Path] = []
-    actor: str = ""
-    """The requesting user. The bridge sets this."""
+    id: SessionId
+    ephemeral_count: Annotated[int, Meta(ge=0)] | None = None
+    fingerprint: Annotated[str, full_match("([0-9a-f]{1,16}-[0-9a-f]{12})?")] = ""
+    protected_paths: Annotated[list[Path], INTERNAL] = []
+    actor: Actor = ""
 
 
 class ExpiredSession(Message, frozen=True):
@@ -268,7 +281,7 @@ class ReadWatches(Request, frozen=True):
     """Optional filters by znode and by session."""
 
     path: Path = ""
-    session: Hex = ""
+    session: OptionalHex = ""
 
 
 class WatchSource(Message, frozen=True):

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request
+from msgspec import Meta
+
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request, SessionId, UnixMs, ZnodePath
+from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 
 MAX_USAGE_HOURS = 10_000
 
@@ -12,7 +15,7 @@ MAX_USAGE_HOURS = 10_000
 class ReadUsage(Request, frozen=True):
     """``usage.read``: report usage, totaling the changes of the last ``hours`` hours. 0 selects the whole history."""
 
-    hours: int = 0
+    hours: Annotated[int, Meta(ge=0, le=MAX_USAGE_HOURS)] = 0
 
 
 class Writer(Message, frozen=True):
@@ -73,11 +76,11 @@ class ListSessionActivity(Request, frozen=True):
     filter that must match a whole session ID, or part of a name or address.
     """
 
-    since: Ms = 0.0
-    until: Ms = 1e15
-    path: Path = "/"
-    text: str = ""
-    limit: int = 100
+    since: UnixMs = 0.0
+    until: UnixMs = 1e15
+    path: ZnodePath = "/"
+    text: Annotated[str, Meta(max_length=200)] = ""
+    limit: Annotated[int, Meta(ge=1, le=MAX_CHANGES_PER_PAGE)] = 100
 
 
 class SessionActivity(Message, frozen=True):
@@ -121,7 +124,7 @@ class SessionActivityList(Message, frozen=True):
 class ReadSessionActivity(Request, frozen=True):
     """``session.activity.read``: read the recorded activity of one session."""
 
-    id: Hex
+    id: SessionId
 
 
 class SessionActivityDetail(Message, frozen=True):

@@ -15,7 +15,7 @@ import msgspec
 from zkbridge.protocol import CLI_COMMAND, calls
 from zkbridge.protocol.abbreviation import abbreviate_json
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.calls import COMMANDS, Command, ParamsT, ResultT, get_timeout_seconds
+from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command, ParamsT, ResultT
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.zookeeper.command_client import CURRENT_USER
@@ -52,7 +52,8 @@ class Dispatcher:
 
     async def dispatch(self, call: Call) -> Result:
         """Run a call within its timeout. Failures are returned in the result instead of being raised."""
-        timeout_seconds = get_timeout_seconds(call.method) - TIMEOUT_MARGIN_SECONDS
+        command = COMMANDS.get(call.method)
+        timeout_seconds = (command.timeout_seconds if command else DEFAULT_TIMEOUT_SECONDS) - TIMEOUT_MARGIN_SECONDS
         username = _sanitize(call.actor)
         CURRENT_USER.set(username)
         try:

@@ -16,10 +16,7 @@ from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.ensemble import Ensemble, Role
-from zkbridge.protocol.sessions import (
-    EndedSession,
-    SessionEndCause,
-)
+from zkbridge.protocol.sessions import EndedSession, SessionEndCause
 from zkbridge.runtime.signals import Signal
 from zkbridge.sessions.ended import EndedSessionLog
 

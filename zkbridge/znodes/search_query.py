@@ -10,7 +10,7 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import STAT, Znode, displayed_kind, join, length_of, unpack
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.search import MAX_SEARCH_LIMIT, ReadSearch, SearchResult, SearchResults
+from zkbridge.protocol.search import ReadSearch, SearchResult, SearchResults
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.protocol.znodes import ReportedZnodeKind
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -53,8 +53,6 @@ class SearchCommand:
         dispatcher.register(calls.SEARCH_READ, self.read)
 
     async def read(self, request: ReadSearch) -> SearchResults:
-        if not 0 < request.limit <= MAX_SEARCH_LIMIT:
-            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_SEARCH_LIMIT:,}.")
         try:
             path_query = Query(request.q, "path", request.mode)
             data_query = Query(request.q, "data", request.mode)

@@ -49,7 +49,6 @@ ACL_READ_BATCH_SIZE = 500
 
 MAX_PAGE_BYTES = 1_000_000
 MAX_PAGE_ZNODES = 5_000
-MAX_PAGE_NAMES = 10_000
 ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
 FULL_DATA_BYTES = 1 << 30  # A read limit that is high enough never to truncate a znode's data.
@@ -145,8 +144,6 @@ class SubtreeReadCommands:
     async def names(self, request: ListChildNames) -> ChildNames:
         """Return the next page of child names from the mirror."""
         validate_path(request.path)
-        if not 0 < request.limit <= MAX_PAGE_NAMES:
-            raise CommandError("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
         stale_since = self._last_known.get_stale_since(request.allow_stale)
         if stale_since is None:
             self._client.require_connection(reading=True)

@@ -17,6 +17,7 @@ from dashboard.management.find_run import RunCommand
 from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.ensemble import AcceptDataLoss
 
 
 class Command(RunCommand):
@@ -56,7 +57,7 @@ async def _accept(cluster: Cluster, actor: str) -> None:
         entry = AuditEntry(user=actor, action=ENSEMBLE_ACCEPT.name, cluster=cluster.name)
         await sync_to_async(audit_log.open_entry)(entry)
         try:
-            await connection.call(ENSEMBLE_ACCEPT.name, {}, actor)
+            await connection.call(ENSEMBLE_ACCEPT, AcceptDataLoss(), actor)
         except CallError as error:
             result = audit_log.Result.UNKNOWN if error.problem.code == "unknown" else audit_log.Result.FAILED
             await audit_log.close_entry(entry, result, {"problem": asdict(error.problem)}, error.problem.code)

@@ -2,7 +2,7 @@
 // Each write has a CSRF token and a request ID, and is never retried.
 import type { ErrorInfo } from "../live/protocol";
 import { csrfToken } from "./csrf";
-import type { ActionResult, Endpoints, ErrorResponse } from "./endpoints";
+import type { AddedNodes, AddedServer, Endpoints, ErrorResponse, HealedFaults } from "./endpoints";
 import { clusterUrl } from "./urls";
 
 /**
@@ -66,23 +66,23 @@ export interface Failure {
 
 const ACTION_PATHS = {
   "node.add": "/api/nodes",
-  "node.pause": "/api/nodes/{id}/{action}",
-  "node.resume": "/api/nodes/{id}/{action}",
-  "node.start": "/api/nodes/{id}/{action}",
-  "node.stop": "/api/nodes/{id}/{action}",
-  "node.kill": "/api/nodes/{id}/{action}",
-  "node.dismiss": "/api/nodes/{id}/{action}",
+  "node.pause": "/api/nodes/{id}/pause",
+  "node.resume": "/api/nodes/{id}/resume",
+  "node.start": "/api/nodes/{id}/start",
+  "node.stop": "/api/nodes/{id}/stop",
+  "node.kill": "/api/nodes/{id}/kill",
+  "node.dismiss": "/api/nodes/{id}/dismiss",
   "server.add": "/api/servers",
-  "server.start": "/api/servers/{id}/{action}",
-  "server.pause": "/api/servers/{id}/{action}",
-  "server.resume": "/api/servers/{id}/{action}",
-  "server.stop": "/api/servers/{id}/{action}",
-  "server.kill": "/api/servers/{id}/{action}",
-  "server.wipe": "/api/servers/{id}/{action}",
-  "server.remove": "/api/servers/{id}/{action}",
-  "link.cut": "/api/links/{action}",
-  "link.slow": "/api/links/{action}",
-  "link.heal": "/api/links/{action}",
+  "server.start": "/api/servers/{id}/start",
+  "server.pause": "/api/servers/{id}/pause",
+  "server.resume": "/api/servers/{id}/resume",
+  "server.stop": "/api/servers/{id}/stop",
+  "server.kill": "/api/servers/{id}/kill",
+  "server.wipe": "/api/servers/{id}/wipe",
+  "server.remove": "/api/servers/{id}/remove",
+  "link.cut": "/api/links/cut",
+  "link.slow": "/api/links/slow",
+  "link.heal": "/api/links/heal",
   "lab.heal": "/api/lab/heal",
   "ensemble.accept": "/api/ensemble/accept",
   "ensemble.restart": "/api/ensemble/restart",
@@ -99,6 +99,9 @@ export type ActionMethod = keyof typeof ACTION_PATHS;
 
 export type ActionBody<Method extends ActionMethod = ActionMethod> = BodyOf<(typeof ACTION_PATHS)[Method]>;
 
+/** The fields that the UI reads from the results of actions. Each action returns only some of them. */
+export type ActionResult = Partial<AddedNodes & AddedServer & HealedFaults>;
+
 type StripClassroomPrefix<Path> = Path extends `/api/classroom/${infer Action}` ? Action : never;
 
 /** A path under /api/classroom/, such as "question/close". */
@@ -108,8 +111,7 @@ export type ClassroomBody<Action extends ClassroomAction = ClassroomAction> = Bo
 
 /** `actionUrl("node.kill", "node-3")` is '/api/nodes/node-3/kill'. */
 export function actionUrl(method: ActionMethod, id: string): string {
-  const [, verb = ""] = method.split(".");
-  return ACTION_PATHS[method].replace("{action}", verb).replace(/\{(id|name)\}/, encodeURIComponent(id));
+  return ACTION_PATHS[method].replace(/\{(id|name)\}/, encodeURIComponent(id));
 }
 
 /**

@@ -1,5 +1,4 @@
-import type { ActionMethod } from "../api/client";
-import type { ActionResult } from "../api/endpoints";
+import type { ActionMethod, ActionResult } from "../api/client";
 import { reportOutcome } from "../api/outcomes";
 import { ADD_NODE, ADD_SERVER, dismissNodes, findAction, HEAL_ALL, ROLLING_RESTART } from "../features/actions";
 import type { ViewState } from "../live/view";

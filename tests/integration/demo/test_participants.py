@@ -229,7 +229,7 @@ async def test_class_is_restored_after_a_crash(election: ClassroomElection) -> N
     election.poll.ask(AskQuestion("Who is the next leader?", ["maple", "otter"]))
     question = election.value().question
     assert question is not None
-    election.poll.answer(AnswerQuestion(LOGINS[0], question.id, "b"))
+    election.poll.answer(AnswerQuestion(question.id, "b", LOGINS[0]))
     election.is_open = False
     election.tick()
     restored = ClassroomElection(election.session_factory)

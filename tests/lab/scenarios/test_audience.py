@@ -66,7 +66,7 @@ class FakeClassroom:
 async def test_scenario_waits_for_the_lecturer_and_reveals_the_answer() -> None:
     classroom = FakeClassroom()
     voting, question = await classroom.start_voting()
-    classroom.poll.answer(AnswerQuestion("ann", question.id, "b"))
+    classroom.poll.answer(AnswerQuestion(question.id, "b", "ann"))
     await asyncio.sleep(0.1)
     assert not voting.done() and (question.text, question.options) == (QUESTION.text, {"a": "node-5", "b": "node-2"})
     classroom.poll.close(CloseVoting())

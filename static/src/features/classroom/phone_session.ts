@@ -1,5 +1,5 @@
 import type { ApiPath, Outcome } from "../../api/client";
-import type { PhoneResponse, VoteRequest } from "../../api/endpoints";
+import type { ParticipantIdentity, AnswerQuestion } from "../../api/endpoints";
 import type { Classroom, ErrorInfo, Phone } from "../../live/protocol";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
@@ -8,7 +8,10 @@ const REJOIN_WINDOW_MS = 2_000;
 export type PhoneAction = "join" | "leave" | "crash";
 
 export interface PhoneSessionOptions {
-  post(path: Extract<ApiPath<"POST">, `/api/phones${string}`>, body?: VoteRequest): Promise<Outcome<PhoneResponse>>;
+  post(
+    path: Extract<ApiPath<"POST">, `/api/phones${string}`>,
+    body?: AnswerQuestion,
+  ): Promise<Outcome<ParticipantIdentity>>;
   onChange(): void;
   onWatchFired(): void;
   schedule(callback: () => void, delayMs: number): void;

@@ -1,5 +1,5 @@
 import type { ApiClient, Outcome } from "../../api/client";
-import type { Changed } from "../../api/endpoints";
+import type { WriteResult } from "../../api/endpoints";
 import type { AclEntry } from "../../format/acl";
 import type { ErrorInfo, Znode } from "../../live/protocol";
 import {
@@ -192,7 +192,7 @@ export class EditSession {
     this.onChange();
   }
 
-  private handleSaveOutcome(outcome: Outcome<Changed>, data: Uint8Array): void {
+  private handleSaveOutcome(outcome: Outcome<WriteResult>, data: Uint8Array): void {
     const result = parseWriteResult(outcome, data);
     this.phase = "editing";
     switch (result.status) {

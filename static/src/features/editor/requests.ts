@@ -1,6 +1,6 @@
 // The requests with which the editor reads and saves a znode's data, and the meaning of their responses.
 import type { ApiClient, Failure, Outcome } from "../../api/client";
-import type { Changed } from "../../api/endpoints";
+import type { WriteResult } from "../../api/endpoints";
 import { type AclEntry, isMaskedDigest } from "../../format/acl";
 import { fromBase64, toBase64 } from "../../format/bytes";
 import { REDACTED_MESSAGE } from "../../format/znode_labels";
@@ -20,7 +20,7 @@ export function wasRecreated(current: { czxid?: string }, earlier: { mzxid: stri
   return !!current.czxid && earlier.mzxid !== "" && isLaterZxid(current.czxid, earlier.mzxid);
 }
 
-function toVersionedData({ stat }: Pick<Changed, "stat">, data: Uint8Array): VersionedData {
+function toVersionedData({ stat }: Pick<WriteResult, "stat">, data: Uint8Array): VersionedData {
   return { version: stat?.version ?? 0, mzxid: stat?.mzxid ?? "", czxid: stat?.czxid ?? "", data };
 }
 
@@ -78,7 +78,7 @@ export function writeData(
   path: string,
   data: Uint8Array,
   expected: VersionedData,
-): Promise<Outcome<Changed>> {
+): Promise<Outcome<WriteResult>> {
   const { version, mzxid } = expected;
   return api.request("PUT", "/api/znodes", {
     query: { path },
@@ -92,7 +92,7 @@ export function recreateZnode(
   path: string,
   data: Uint8Array,
   { kind, acl }: { kind: string; acl: readonly AclEntry[] | null },
-): Promise<Outcome<Changed>> {
+): Promise<Outcome<WriteResult>> {
   return api.request("POST", "/api/znodes", {
     body: {
       path,
@@ -104,7 +104,7 @@ export function recreateZnode(
   });
 }
 
-type WriteResult =
+type SaveResult =
   | { status: "saved"; saved: VersionedData }
   /** Another client has changed the znode to `current`. */
   | { status: "conflict"; current: VersionedData }
@@ -114,7 +114,7 @@ type WriteResult =
   | { status: "failed"; problem: ErrorInfo | null };
 
 /** Interprets the outcome of a request to write `data`. */
-export function parseWriteResult(outcome: Outcome<Changed>, data: Uint8Array): WriteResult {
+export function parseWriteResult(outcome: Outcome<WriteResult>, data: Uint8Array): SaveResult {
   if (outcome.ok) return { status: "saved", saved: toVersionedData(outcome.value, data) };
   const { problem, value } = outcome;
   switch (problem?.code) {

@@ -3,7 +3,7 @@ import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
-import type { Preview, ReconfigRequest, ServerSpec } from "../../api/endpoints";
+import type { Preview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { ErrorInfo, Quorum } from "../../live/protocol";
@@ -120,7 +120,7 @@ export class ReconfigDialog extends Dialog {
     if (this.draft?.isValid && !this.form.isSubmitting) void this.loadPreview.run([this.draft]);
   }
 
-  private requestPreview(body: ReconfigRequest) {
+  private requestPreview(body: Reconfigure) {
     return this.services.api.request("POST", "/api/ensemble/preview", { body });
   }
 

@@ -1,4 +1,4 @@
-import type { ReconfigRequest, ServerSpec } from "../../api/endpoints";
+import type { Reconfigure, ServerSpec } from "../../api/endpoints";
 
 const MAX_SERVER_ID = 255;
 const MAX_PORT = 65_535;
@@ -107,7 +107,7 @@ export class ReconfigDraft {
     return this.with({ memberChanges, force: false });
   }
 
-  toRequest(): Required<ReconfigRequest> {
+  toRequest(): Required<Reconfigure> {
     const { memberChanges, newServer, force } = this.edits;
     const remove: string[] = [];
     const roles: Record<string, MemberRole> = {};

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
-import type { RollingRestartRequest } from "../../api/endpoints";
+import type { RestartServers } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatShortServerId } from "../../format/servers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
@@ -10,7 +10,7 @@ import { ROLLING_RESTART } from "../actions";
 import "./rolling_restart.css";
 
 interface RestartRequest {
-  body?: RollingRestartRequest;
+  body?: RestartServers;
 }
 
 // One API method starts and controls a rolling restart. A request without a body starts it.

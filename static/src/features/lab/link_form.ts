@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
-import type { LinkActionRequest } from "../../api/endpoints";
+import type { LinkTarget, SlowLink } from "../../api/endpoints";
 import { formatCount } from "../../format/numbers";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
@@ -75,7 +75,7 @@ const DURATIONS = [
 ];
 
 /** Returns the endpoints of a link action, in the direction of the affected packets. */
-export function toLinkRequest({ from, to }: SelectedLink, direction: LinkDirection): LinkActionRequest {
+export function toLinkRequest({ from, to }: SelectedLink, direction: LinkDirection): LinkTarget {
   if (direction === "inbound") return { from: to, to: from, both: false };
   return { from, to, both: direction === "both" };
 }
@@ -211,7 +211,7 @@ export class LinkForm extends AppComponent {
     if (!this.view.permissions.has(method)) return nothing;
     const { hint, disabled = false, needsConfirmation, parameters } = options;
     const { icon: iconName, label } = findAction(method)!;
-    const body: LinkActionRequest = {
+    const body: SlowLink = {
       ...toLinkRequest(link, this.direction.value),
       seconds: this.durationSeconds.value,
       ...parameters,

@@ -4,7 +4,7 @@
 // An endpoint is a node ("node-3"), a server ("server-2") or all servers ("ensemble"), and its peers are the servers to
 // which it has links. A link is "open" if it is healthy, and "cut" if it is partitioned.
 import { html, nothing, type TemplateResult } from "lit";
-import type { LinkActionRequest } from "../../api/endpoints";
+import type { PartitionLink } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration } from "../../format/times";
 import type { Lab } from "../../live/protocol";
@@ -74,7 +74,7 @@ export function getLinkState(lab: Lab | null, endpoint: string, peers: readonly 
 }
 
 /** The body of the `link.cut` action, which blocks traffic from `from` to `to` or, with `both`, in both directions. */
-export type PartitionRequest = Pick<LinkActionRequest, "from" | "to" | "both" | "seconds">;
+export type PartitionRequest = Pick<PartitionLink, "from" | "to" | "both" | "seconds">;
 
 const DEFAULT_PARTITION_SECONDS = 60;
 

@@ -1,7 +1,7 @@
 // The status of a run, the buttons that run, cancel and reset scenarios, and the one-line progress bar.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import type { ScenarioRunRequest } from "../../api/endpoints";
+import type { RunScenario } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import type { ScenarioRun } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -76,7 +76,7 @@ export function renderRunButton(
   const startRun = (): void => {
     if (isBusy) return;
     // `slow` adds pauses, so that viewers can follow the steps.
-    const body: ScenarioRunRequest = holdsEndState ? { hold: true, slow: true } : { slow: true };
+    const body: RunScenario = holdsEndState ? { hold: true, slow: true } : { slow: true };
     view.dispatch({ type: "run-action", method: "scenario.run", id: name, body });
     focusScenarios();
   };

@@ -4,7 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
-import type { WorkloadRequest } from "../../api/endpoints";
+import type { StartWorkload } from "../../api/endpoints";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { Node, Workload } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
@@ -189,7 +189,7 @@ export class WorkloadForm extends AppComponent {
   private readonly start = (event: Event): void => {
     event.preventDefault();
     if (this.getError() !== "") return;
-    const body: WorkloadRequest = {};
+    const body: StartWorkload = {};
     for (const name of FIELDS_BY_MODE[this.mode.value]) body[name] = Number(this.inputs.value[name]);
     this.view.dispatch({ type: "workload", act: "start", body });
   };

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
-import type { Changed, JobResponse } from "../../api/endpoints";
+import type { WriteResult, JobResponse } from "../../api/endpoints";
 import { aclsEqual, OPEN_ACL } from "../../format/acl";
 import { pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
@@ -52,7 +52,7 @@ export class AclDialog extends Dialog {
   @state() private confirmation = "";
   private initialDraft = this.draft;
 
-  private readonly form = new FormController<Changed | JobResponse>(this, {
+  private readonly form = new FormController<WriteResult | JobResponse>(this, {
     describe: () => `ACL of ${truncateName(this.path)}`,
     isValid: () => this.isValid,
     send: () => (this.isRecursive ? this.startJob() : this.save()),
@@ -191,7 +191,7 @@ export class AclDialog extends Dialog {
     return this.services.jobs.start("/api/jobs/acl", { body });
   }
 
-  private async save(): Promise<Outcome<Changed>> {
+  private async save(): Promise<Outcome<WriteResult>> {
     const { path } = this;
     const { api } = this.services;
     // The write succeeds only if the ACL still has this version. After a conflict, the user has chosen to overwrite the
@@ -206,7 +206,7 @@ export class AclDialog extends Dialog {
     return this.conflicting ? { ...outcome, problem: null } : outcome;
   }
 
-  private handleSuccess(result: Changed | JobResponse): void {
+  private handleSuccess(result: WriteResult | JobResponse): void {
     const { dialogs, toasts, znodeActions } = this.services;
     if ("job" in result) return dialogs.open(new JobDialog(result.job.id));
     this.close();

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { Changed, CreateRequest } from "../../api/endpoints";
+import type { WriteResult, CreateRequest } from "../../api/endpoints";
 import { OPEN_ACL } from "../../format/acl";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { getNameError, joinPath, nameOf, ROOT } from "../../format/paths";
@@ -56,7 +56,7 @@ export class CreateDialog extends Dialog {
   private readonly existing = new ZnodeSubscription(this, () => (this.isPathWellFormed ? this.path : ""), {
     debounce: true,
   });
-  private readonly form = new FormController<Changed>(this, {
+  private readonly form = new FormController<WriteResult>(this, {
     describe: () => `Create ${truncateName(this.path)}`,
     isValid: () => this.isValid,
     send: () => this.services.api.request("POST", "/api/znodes", { body: this.buildRequest() }),

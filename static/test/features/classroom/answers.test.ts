@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { FakeApi } from "../../../gallery/fake_api";
 import { ApiClient } from "../../../src/api/client";
-import type { VoteRequest } from "../../../src/api/endpoints";
+import type { AnswerQuestion } from "../../../src/api/endpoints";
 import { ClassParticipation } from "../../../src/features/classroom/class_participation";
 import { PhoneSession } from "../../../src/features/classroom/phone_session";
 
@@ -13,7 +13,7 @@ const OPEN_QUESTION = "q2";
 function createApi(): ApiClient {
   const server = new FakeApi();
   const problem = { code: "invalid-state", message: "The question is closed.", hint: "" };
-  server.handlers.push(({ body }) => ((body as VoteRequest).question === CLOSED_QUESTION ? [409, { problem }] : {}));
+  server.handlers.push(({ body }) => ((body as AnswerQuestion).question === CLOSED_QUESTION ? [409, { problem }] : {}));
   return new ApiClient(vi.fn(), server.fetch);
 }
 

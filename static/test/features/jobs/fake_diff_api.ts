@@ -38,7 +38,6 @@ export function createDiffJob(id: string, znodes: Znodes): Job {
     path: "/a",
     parameters: { left: "/a", right: "/b" },
     report: { counts, differences, truncated: false },
-    problem: null,
     done: paths.length,
     total: paths.length,
   });

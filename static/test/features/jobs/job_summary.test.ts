@@ -16,7 +16,7 @@ it.each([
 
 it("shows no progress bar for an ended job that changed nothing", () => {
   const hasBar = (job: Partial<Job>) => renderJobProgress(createJob(job)) !== nothing;
-  expect(hasBar({ state: "running", total: null })).toBe(true);
+  expect(hasBar({ state: "running", total: 0 })).toBe(true);
   expect(hasBar({ state: "done", done: 500 })).toBe(true);
   expect(hasBar({ state: "canceled", done: 20 })).toBe(true);
   expect(hasBar({ state: "done", done: 0 })).toBe(false);

@@ -1,0 +1,272 @@
+"""Derive the validation and the OpenAPI description of an endpoint from the type annotations of its view.
+
+Django Ninja routes and authenticates requests, and assembles the OpenAPI document. Its own validation needs pydantic
+models, so msgspec does that part instead, and a view can take and return the structs of a bridge command:
+
+- An argument named ``body`` is a struct that is decoded from the JSON body.
+- An argument named ``query`` is a struct whose fields are query parameters.
+- Any other argument is a single query parameter.
+- A placeholder in the URL, such as ``{id}``, supplies the argument or the field of that name.
+- Clients can neither see nor set a field that is marked `INTERNAL`.
+- The return annotation describes the response, unless the route sets ``response``.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, Generic, NotRequired, TypedDict, TypeVar, Unpack, get_args, get_origin, get_type_hints
+
+import msgspec
+import ninja
+from django.conf import settings
+from django.http import HttpResponseBase, JsonResponse
+from msgspec.structs import FieldInfo, asdict
+
+from dashboard.accounts.api_request import ApiRequest
+from dashboard.api.auth import SAFE_METHODS
+from dashboard.core import errors
+from dashboard.core.errors import RequestError
+from zkbridge.protocol.base import INTERNAL, Request
+from zkbridge.protocol.calls import COMMANDS, ResultT
+
+JsonSchema = dict[str, Any]
+View = Callable[..., Awaitable[object]]
+ViewT = TypeVar("ViewT", bound=View)
+
+# The parameters of commands that have another name in URLs.
+QUERY_NAMES = {"since": "from", "until": "to", "text": "q"}
+
+# Stale reads are opt-in for commands. A query only reads, so it opts in unless the client declines.
+QUERY_DEFAULTS = {"allow_stale": True}
+
+MAX_ERROR_LENGTH = 300
+
+REF_TEMPLATE = "#/components/schemas/{name}"
+
+_NO_BODY = (b"", b"{}")
+_BINARY = {"type": "string", "format": "binary"}
+
+
+@dataclass(frozen=True)
+class Done(Generic[ResultT]):
+    """The response to an action: the fields of ``result``, and ``"result": "ok"``."""
+
+    result: ResultT
+
+    def to_json(self) -> dict[str, Any]:
+        return {"result": "ok", **msgspec.to_builtins(self.result)}
+
+
+@dataclass(frozen=True)
+class File:
+    """Describes a response that is a download or a stream. Without a ``schema``, its content is binary."""
+
+    content_type: str
+    schema: JsonSchema | None = None
+
+
+class RouteOptions(TypedDict):
+    summary: str
+    # The HTTP status on success. Defaults to 200.
+    status: NotRequired[int]
+    # The type of the response or a `File`, for a view that returns an `HttpResponse` or a dictionary.
+    response: NotRequired[Any]
+
+
+class Router:
+    """A group of endpoints that share an OpenAPI tag and a URL prefix under /api."""
+
+    def __init__(self, tag: str, prefix: str = "") -> None:
+        self.ninja = ninja.Router(tags=[tag])
+        self.prefix = prefix
+        self.endpoints: list[Endpoint] = []
+
+    def get(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+        return self._route("GET", path, options)
+
+    def post(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+        return self._route("POST", path, options)
+
+    def put(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+        return self._route("PUT", path, options)
+
+    def delete(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+        return self._route("DELETE", path, options)
+
+    def _route(self, method: str, path: str, options: RouteOptions) -> Callable[[ViewT], ViewT]:
+        def register(view: ViewT) -> ViewT:
+            endpoint = Endpoint(f"/api{self.prefix}{path}", view, options)
+            self.endpoints.append(endpoint)
+            self.ninja.add_api_operation(
+                path,
+                [method],
+                endpoint.build_ninja_view(),
+                operation_id=endpoint.operation_id,
+                summary=options["summary"],
+            )
+            return view
+
+        return register
+
+
+class Endpoint:
+    """The adapter between an HTTP request and a typed view."""
+
+    def __init__(self, path: str, view: View, options: RouteOptions) -> None:
+        hints = get_type_hints(view, include_extras=True)
+        self.operation_id = f"{view.__module__.rpartition('.')[2]}_{view.__name__.rstrip('_')}"
+        self._view = view
+        self._status = options.get("status", 200)
+        self._response = options.get("response", hints["return"])
+        self._upload_type = settings.UPLOADS.get(path)
+        self._path_names = frozenset(re.findall(r"(\w+)}", path))
+        self._structs = {name: hints[name] for name in ("query", "body") if name in hints}
+        arguments = [
+            FieldInfo(name, name, hints[name], msgspec.NODEFAULT if each.default is each.empty else each.default)
+            for name, each in inspect.signature(view).parameters.items()
+            if name not in ("request", *self._structs)
+        ]
+        self._argument_names = [field.name for field in arguments]
+        self._body_type = _omit_fields(hints["body"], self._path_names) if "body" in hints else None
+        url_fields = [
+            *arguments,
+            *_list_query_fields(hints.get("query", Request)),
+            *(field for field in _list_public_fields(hints.get("body", Request)) if field.name in self._path_names),
+        ]
+        self._url_fields = {field.encode_name: field for field in url_fields}
+        self._url_type = _define_struct(f"{self.operation_id}_parameters", url_fields)
+
+    def build_ninja_view(self) -> View:
+        """Return a view that declares only the URL's placeholders, so that Ninja validates nothing."""
+
+        async def ninja_view(request: ApiRequest, **path_values: object) -> HttpResponseBase:
+            value = await self._view(request, **self._parse_arguments(request))
+            if isinstance(value, HttpResponseBase):
+                return value
+            content = value.to_json() if isinstance(value, Done) else msgspec.to_builtins(value)
+            return JsonResponse(content, status=self._status, safe=False)
+
+        parameters = [
+            inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=Any) for name in self._path_names
+        ]
+        ninja_view.__dict__["__signature__"] = inspect.Signature(parameters)
+        ninja_view.__doc__ = self._view.__doc__
+        return ninja_view
+
+    def _parse_arguments(self, request: ApiRequest) -> dict[str, Any]:
+        """Return the arguments of the view, or raise `RequestError`."""
+        assert request.resolver_match is not None
+        try:
+            url_values = self._read_query(request) | request.resolver_match.kwargs
+            values = asdict(msgspec.convert(url_values, self._url_type, strict=False))
+            if self._body_type is not None:
+                values |= asdict(msgspec.json.decode(request.body.decode() or "{}", type=self._body_type))
+            elif request.method not in SAFE_METHODS and not self._upload_type and request.body.strip() not in _NO_BODY:
+                raise _bad_request("This endpoint does not accept a body.")
+        except msgspec.ValidationError as error:
+            raise _bad_request(f"The request is not valid: {str(error)[:MAX_ERROR_LENGTH]}.") from None
+        except (ValueError, RecursionError):
+            raise _bad_request("The body is not JSON, contains invalid Unicode, or is nested too deeply.") from None
+        arguments = {name: values[name] for name in self._argument_names}
+        for name, struct in self._structs.items():
+            arguments[name] = struct(**{field: values[field] for field in struct.__struct_fields__ if field in values})
+        return arguments
+
+    def _read_query(self, request: ApiRequest) -> dict[str, Any]:
+        """Return the query parameters. A write rejects those that it would otherwise ignore."""
+        is_write = request.method not in SAFE_METHODS
+        query: dict[str, Any] = {}
+        for name, values in request.GET.lists():
+            if name not in self._url_fields or name in self._path_names:
+                if is_write:
+                    raise _bad_request(f"Unknown query parameter {name[:60]!r}.")
+            elif get_origin(self._url_fields[name].type) is list:
+                query[name] = values
+            elif is_write and len(values) > 1:
+                raise _bad_request(f"The query parameter {name!r} is given more than once.")
+            else:
+                query[name] = values[-1]
+        return query
+
+    def describe(self, definitions: dict[str, JsonSchema]) -> JsonSchema:
+        """Return the fields of the OpenAPI operation, and add the schemas that they refer to to ``definitions``."""
+        response = get_args(self._response)[0] if get_origin(self._response) is Done else self._response
+        types = [self._url_type, self._body_type, None if isinstance(response, File) else response]
+        (_, body_schema, response_schema), components = msgspec.json.schema_components(types, ref_template=REF_TEMPLATE)
+        url_schema = components.pop(self._url_type.__name__)
+        for name, component in components.items():
+            if definitions.setdefault(name, component) != component:
+                raise TypeError(f"The API has two different types named {name}.")
+        content_type = "application/json"
+        if isinstance(self._response, File):
+            content_type, response_schema = self._response.content_type, self._response.schema or _BINARY
+        elif get_origin(self._response) is Done:
+            is_ok = {"type": "object", "properties": {"result": {"const": "ok"}}, "required": ["result"]}
+            response_schema = {"allOf": [response_schema, is_ok]}
+        success = {
+            "description": HTTPStatus(self._status).phrase,
+            "content": {content_type: {"schema": response_schema}},
+        }
+        operation: JsonSchema = {
+            "parameters": [self._describe_parameter(*item) for item in url_schema["properties"].items()],
+            "responses": {self._status: success},
+        }
+        if self._upload_type:
+            operation["requestBody"] = {"content": {self._upload_type: {"schema": _BINARY}}, "required": True}
+        elif self._body_type is not None:
+            is_required = any(field.required for field in msgspec.structs.fields(self._body_type))
+            operation["requestBody"] = {
+                "content": {"application/json": {"schema": body_schema}},
+                "required": is_required,
+            }
+        return operation
+
+    def _describe_parameter(self, name: str, schema: JsonSchema) -> JsonSchema:
+        in_path = name in self._path_names
+        is_required = in_path or self._url_fields[name].required
+        parameter = {"in": "path" if in_path else "query", "name": name, "schema": schema, "required": is_required}
+        if "description" in schema:
+            parameter["description"] = schema["description"]
+        return parameter
+
+
+def _list_public_fields(struct: type[msgspec.Struct]) -> list[FieldInfo]:
+    return [field for field in msgspec.structs.fields(struct) if INTERNAL not in get_args(field.type)]
+
+
+def _list_query_fields(struct: type[msgspec.Struct]) -> list[FieldInfo]:
+    names = QUERY_NAMES if any(command.params is struct for command in COMMANDS.values()) else {}
+    return [
+        msgspec.structs.replace(
+            field,
+            encode_name=names.get(field.name, field.encode_name),
+            default=QUERY_DEFAULTS.get(field.name, field.default),
+        )
+        for field in _list_public_fields(struct)
+    ]
+
+
+def _omit_fields(struct: type[msgspec.Struct], names: frozenset[str]) -> type[msgspec.Struct]:
+    """Return ``struct`` without its internal fields and those in ``names``."""
+    fields = [field for field in _list_public_fields(struct) if field.name not in names]
+    return _define_struct(struct.__name__, fields, struct.__doc__)
+
+
+def _define_struct(name: str, fields: Iterable[FieldInfo], doc: str | None = None) -> type[msgspec.Struct]:
+    definitions = [
+        (
+            field.name,
+            field.type,
+            msgspec.field(name=field.encode_name, default=field.default, default_factory=field.default_factory),  # type: ignore[call-overload]
+        )
+        for field in fields
+    ]
+    return msgspec.defstruct(name, definitions, namespace={"__doc__": doc}, kw_only=True, forbid_unknown_fields=True)
+
+
+def _bad_request(message: str) -> RequestError:
+    return RequestError(errors.make_problem("bad-request", message, "See /api/docs for the parameters."))

@@ -1,0 +1,78 @@
+"""Find the hubs that a request can use, and call a bridge on behalf of a user."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from django.conf import settings
+from django.http import HttpRequest
+
+from dashboard.accounts import permissions
+from dashboard.core.clusters import get_cluster
+from dashboard.core.errors import RequestError
+from dashboard.live.bridge_connection import CallError
+from dashboard.live.hub import Hub
+from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.patch import Json
+
+
+def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:
+    """Return every cluster with its hub. For a request under ``/c/NAME``, return only the cluster NAME."""
+    scope = getattr(request, "scope", {})
+    own_hub = [(get_cluster(request), scope.get("hub"))]
+    is_cluster_url = request.META.get("SCRIPT_NAME", "") != settings.PREFIX
+    hubs: Sequence[tuple[Cluster, Hub]] = own_hub if is_cluster_url else scope.get("hubs") or own_hub  # type: ignore[assignment]
+    return hubs
+
+
+def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:
+    """Return each cluster with its hub, omitting the cluster that the request is for."""
+    own_name = get_cluster(request).name
+    hubs = getattr(request, "scope", {}).get("hubs", ())
+    return [(cluster, hub) for cluster, hub in hubs if cluster.name != own_name]
+
+
+def find_hub(request: HttpRequest, cluster: Cluster | None = None) -> Hub | None:
+    """Return the hub of ``cluster``, which defaults to the request's cluster, or None if it has no hub."""
+    if cluster is None or cluster.name == get_cluster(request).name:
+        hub: Hub | None = getattr(request, "scope", {}).get("hub")
+        return hub
+    return next((hub for other, hub in get_other_hubs(request) if other.name == cluster.name), None)
+
+
+class AuthorizedHub:
+    """Wrap a hub so that the user's permissions are rechecked before each call.
+
+    Every bridge call on behalf of a user goes through this class, even one that is made long after the request.
+    """
+
+    def __init__(self, hub: Hub, user: permissions.AnyUser, *, recheck: bool = True) -> None:
+        self._hub = hub
+        self._user = user
+        self._should_recheck = recheck
+
+    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
+        """Run a command once. Raise `CallError` if it fails."""
+        before_send = self._recheck if self._should_recheck else None
+        return await self._hub.call(command, params, self._user.get_username(), before_send=before_send)
+
+    async def get_snapshots(self, topics: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
+        """Return the current values of ``topics``, omitting those that do not arrive in time."""
+        await self._recheck()
+        return await self._hub.fetch_topics(topics, timeout_seconds)
+
+    async def can_export(self, path: str) -> bool:
+        """Return whether the user can export ``path``, and therefore read the password digests in its ACLs."""
+        return await permissions.allows(self._user, "subtree.export", path)
+
+    @property
+    def unchecked(self) -> AuthorizedHub:
+        """A hub for removing temporary ACL entries, which must finish even if the user has lost the permission."""
+        return AuthorizedHub(self._hub, self._user, recheck=False)
+
+    async def _recheck(self) -> None:
+        try:
+            await permissions.recheck(self._user)
+        except RequestError as error:
+            raise CallError(error.problem) from None
