@@ -6,6 +6,8 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.change_store import ChangeStore
 from zkbridge.history.messages import PastDirectory, PastLog, ReadDirectory, ReadLog, Row
@@ -15,6 +17,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 from zkbridge.protocol.history import ReadTopic
+from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.protocol.topics import format_topic
 
 
@@ -46,5 +49,5 @@ class PastTopics:
         self.command = PointInTimeCommands(FakeRecorder(), access, OrderedGroupDetector, lambda session: "")  # type: ignore[arg-type]
 
     async def read_topic(self, topic: str, at: int, **parameters: str | int) -> Any:
-        result: Any = await self.command.topic(ReadTopic(topic=format_topic(topic, **parameters), at=at))
-        return result.value
+        result = await self.command.topic(ReadTopic(topic=format_topic(topic, **parameters), at=at))
+        return msgspec.convert(result.value, TOPIC_VALUES[topic])

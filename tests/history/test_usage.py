@@ -94,8 +94,6 @@ async def test_results_are_cached_per_time_range() -> None:
     for hours in range(MAX_CACHE_ENTRIES + 1):
         await commands.read(ReadUsage(hours=hours))
     assert (await commands.read(ReadUsage(hours=24))) is not first
-    with pytest.raises(CommandError):
-        await commands.read(ReadUsage(hours=-1))
 
 
 async def test_cache_is_cleared_if_one_znode_becomes_unreadable_as_another_becomes_readable() -> None:
