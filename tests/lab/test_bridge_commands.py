@@ -14,16 +14,17 @@ import pytest
 
 from tests.support.dispatching import make_dispatcher
 from tests.support.results import numbers_in
-from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
+from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.records import ProcessRecord
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
-from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS
+from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS, Command
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Node
+from zkbridge.protocol.lab import AddedNodes, AddNodes, Link, PartitionLink, SlowLink, TakeDownServer, Target
 from zkbridge.protocol.lab import Lab as LabTopic
-from zkbridge.protocol.lab import Link
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime import dispatcher
 
@@ -76,48 +77,13 @@ class FakeLabClient:
         self.error: ErrorInfo | None = None
         self.is_hanging = False
 
-        self.ids = ["node-6"]
-
-    async def add_nodes(self, count: int = 1, variant: str = "") -> list[str]:
-        action = f"add {variant}"
-        await self._perform(action if count == 1 else (action, count))
-        return self.ids
-
-    async def signal(self, id: str, signal: str, seconds: float | None = None, actor: str = "") -> None:
-        await self._perform((id, signal) if seconds is None else (id, signal, seconds))
-
-    async def start_server(self, id: str) -> None:
-        await self._perform((id, "start"))
-
-    async def start_node(self, id: str) -> None:
-        await self._perform((id, "start"))
-
-    async def wipe_server(self, id: str) -> None:
-        await self._perform((id, "wipe"))
-
-    async def cut(self, origin: str, to: str, both: bool, seconds: float | None, actor: str) -> str:
-        await self._perform(("cut", origin, to, both, seconds, actor))
-        return "f1"
-
-    async def slow(
-        self, origin: str, to: str, both: bool, seconds: float | None, actor: str, link_settings: dict[str, float]
-    ) -> str:
-        await self._perform(("slow", origin, to, both, seconds, actor, link_settings))
-        return "f2"
-
-    async def heal(self, origin: str, to: str, both: bool, actor: str) -> None:
-        await self._perform(("heal", origin, to, both, actor))
-
-    async def heal_all(self, actor: str) -> dict[str, int]:
-        await self._perform(("heal all", actor))
-        return {"links": 1, "resumed": 2, "started": 3}
-
-    async def _perform(self, action: Any) -> None:
-        self.actions_log.append(action)
+    async def call(self, command: Command[Any, Any], params: Any) -> Message:
+        self.actions_log.append((command.name, params))
         if self.is_hanging:
             await asyncio.Event().wait()
         if self.error:
             raise LabError(self.error)
+        return AddedNodes("node-6", ["node-6"]) if command is calls.NODE_ADD else Message()
 
 
 class FakeServerCommands:
@@ -178,40 +144,37 @@ def harness() -> CommandHarness:
 
 
 @pytest.mark.parametrize(
-    ("method", "target_id", "signal"),
+    ("method", "target_id"),
     [
-        ("node.stop", "node-1", "TERM"),
-        ("node.kill", "node-1", "KILL"),
-        ("node.pause", "node-1", "STOP"),
-        ("node.resume", "node-3", "CONT"),
+        ("node.stop", "node-1"),
+        ("node.kill", "node-1"),
+        ("node.pause", "node-1"),
+        ("node.resume", "node-3"),
     ],
 )
-async def test_signal_is_recorded_before_it_is_sent(
-    harness: CommandHarness, method: str, target_id: str, signal: str
-) -> None:
+async def test_signal_is_recorded_before_it_is_sent(harness: CommandHarness, method: str, target_id: str) -> None:
     assert await harness.call(method, id=target_id) == Result(7, {})
     assert harness.actions_log == [
         ProcessRecord(NOW, target_id, "requested", action=method, actor="ann"),
-        (target_id, signal),
+        (method, calls.COMMANDS[method].params(target_id, "ann")),
     ]
 
 
 async def test_add_node_returns_its_id(harness: CommandHarness) -> None:
     assert (await harness.call("node.add")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert harness.actions_log == [ProcessRecord(NOW, "lab", "requested", action="node.add", actor="ann"), "add chain"]
+    assert harness.actions_log == [
+        ProcessRecord(NOW, "lab", "requested", action="node.add", actor="ann"),
+        ("node.add", AddNodes(actor="ann")),
+    ]
 
 
 async def test_add_node_accepts_a_variant(harness: CommandHarness) -> None:
     assert (await harness.call("node.add", variant="herd")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert harness.actions_log[-1] == "add herd"
+    assert harness.actions_log[-1] == ("node.add", AddNodes(variant="herd", actor="ann"))
     assert (await harness.expect_problem("node.add", variant=1)).code == "bad-request"
 
 
-async def test_add_nodes_warns_if_fewer_nodes_start_than_requested(harness: CommandHarness) -> None:
-    harness.lab.ids = ["node-6", "node-7"]
-    assert (await harness.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
-    value = (await harness.call("node.add", count=10)).value
-    assert value is not None and numbers_in(value["warning"]) == [2, 10]
+async def test_add_nodes_rejects_an_invalid_count(harness: CommandHarness) -> None:
     for count in (0, 41, -1, 2.5, True, "ten"):
         assert (await harness.expect_problem("node.add", count=count)).code == "bad-request"
 
@@ -219,7 +182,7 @@ async def test_add_nodes_warns_if_fewer_nodes_start_than_requested(harness: Comm
 @pytest.mark.parametrize("action", ["stop", "kill", "pause"])
 async def test_server_fault_that_would_lose_quorum_requires_force(harness: CommandHarness, action: str) -> None:
     assert (await harness.call(f"server.{action}", id="3", seconds=20)).problem is None
-    assert harness.actions_log[-1] == ("server-3", SIGNALS[action], 20)
+    assert harness.actions_log[-1] == (f"server.{action}", TakeDownServer("3", "ann", seconds=20))
     problem = await harness.expect_problem(f"server.{action}", id="2")
     assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message
     assert (await harness.call(f"server.{action}", id="2", force=True)).problem is None
@@ -232,21 +195,24 @@ async def test_paused_server_can_be_resumed(harness: CommandHarness) -> None:
     assert (await harness.call("server.resume", id="3")).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-3", "requested", action="server.resume", actor="ann"),
-        ("server-3", "CONT"),
+        ("server.resume", Target("3", "ann")),
     ]
 
 
 async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
-    assert (await harness.call("link.cut", **{"from": "node-1", "to": "ensemble"})).value == {"fault": "f1"}
+    assert (await harness.call("link.cut", **{"from": "node-1", "to": "ensemble"})).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "lab", "requested", action="link.cut", actor="ann", to="node-1 and ensemble"),
-        ("cut", "node-1", "ensemble", True, None, "ann"),
+        ("link.cut", PartitionLink("node-1", "ensemble", actor="ann")),
     ]
     params = {"from": "server-1", "to": "server-2", "both": False, "seconds": 5, "latency": 200, "loss": 10}
-    assert (await harness.call("link.slow", **params)).value == {"fault": "f2"}
-    assert harness.actions_log[-1] == ("slow", "server-1", "server-2", False, 5, "ann", {"latency": 200, "loss": 10})
+    assert (await harness.call("link.slow", **params)).problem is None
+    assert harness.actions_log[-1] == (
+        "link.slow",
+        SlowLink("server-1", "server-2", False, "ann", 5, latency=200, loss=10),
+    )
     assert (await harness.call("link.heal", **{"from": "node-1", "to": "server-1"})).value == {}
-    assert (await harness.call("lab.heal")).value == {"links": 1, "resumed": 2, "started": 3}
+    assert (await harness.call("lab.heal")).problem is None
 
 
 @pytest.mark.parametrize(
@@ -278,7 +244,7 @@ async def test_only_dead_nodes_can_be_dismissed(harness: CommandHarness) -> None
         ("node.dance", {"id": "node-1"}, "no-such-method"),
         ("", {}, "no-such-method"),
         ("node.kill", {"id": "node-9"}, "no-such-node"),
-        ("node.kill", {"id": "../../etc"}, "no-such-node"),
+        ("node.kill", {"id": "../../etc"}, "bad-request"),
         ("node.kill", {"id": "server-1"}, "no-such-node"),
         ("node.kill", {"id": "1"}, "no-such-node"),
         ("node.kill", {}, "bad-request"),
@@ -310,12 +276,12 @@ async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarnes
     problem = await harness.expect_problem("server.kill", id="2")
     assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message and harness.actions_log == []
     assert (await harness.call("server.kill", id="2", force=True)).problem is None
-    assert harness.actions_log[-1] == ("server-2", "KILL")
+    assert harness.actions_log[-1] == ("server.kill", TakeDownServer("2", "ann", force=True))
 
 
 async def test_partition_that_would_lose_quorum_requires_force(harness: CommandHarness) -> None:
     isolate_leader = {"from": "server-1", "to": "ensemble"}
-    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, (
+    assert (await harness.call("link.cut", **isolate_leader)).problem is None, (
         "the partition must be allowed, because the other two servers form a quorum"
     )
     harness.cluster_state.servers = [make_server("1", "leading"), make_server("2"), make_server("3", "down", "killed")]
@@ -354,7 +320,7 @@ async def test_exited_node_can_be_restarted(harness: CommandHarness) -> None:
     assert (await harness.call("node.start", id="node-2")).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "node-2", "requested", action="node.start", actor="ann"),
-        ("node-2", "start"),
+        ("node.start", Target("node-2", "ann")),
     ]
     assert "cannot be started" in (await harness.expect_problem("node.start", id="node-1")).message
 
@@ -379,7 +345,7 @@ async def test_wipe_that_would_lose_quorum_requires_force(harness: CommandHarnes
     assert (await harness.call("server.wipe", id="2", force=True)).value == {"serving": True}
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-2", "requested", action="server.wipe", actor="ann"),
-        ("server-2", "wipe"),
+        ("server.erase", Target("2")),
     ]
     assert (await harness.expect_problem("server.wipe", id="2", seconds=5)).code == "bad-request"
 
@@ -416,7 +382,7 @@ async def test_timeout_is_reported_as_unknown_and_not_retried(
     monkeypatch.setattr(dispatcher, "TIMEOUT_MARGIN_SECONDS", DEFAULT_TIMEOUT_SECONDS - 0.05)
     harness.lab.is_hanging = True
     assert (await harness.expect_problem("node.kill", id="node-1")).code == "unknown"
-    assert harness.actions_log.count(("node-1", "KILL")) == 1
+    assert harness.actions_log.count(("node.kill", Target("node-1", "ann"))) == 1
 
 
 async def test_username_is_sanitized_before_recording(harness: CommandHarness) -> None:

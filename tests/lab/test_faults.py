@@ -135,10 +135,6 @@ async def test_partition_and_slow_link_combine(supervisor: FakeSupervisor) -> No
     await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=slow)
     await supervisor.faults.cut("node-1", "server-1", both=False, seconds=None, actor="ann")
     assert supervisor.network.states == {"node-1>server-1": LinkState(cut=True, latency=100), "server-1>node-1": slow}
-    with pytest.raises(CommandError, match="latency"):
-        await supervisor.faults.slow(
-            "node-1", "server-1", both=True, seconds=None, actor="ann", state=LinkState(latency=1e9)
-        )
     with pytest.raises(CommandError, match="at least one nonzero setting"):
         await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=LinkState())
 
@@ -249,13 +245,6 @@ async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSu
     ]
 
 
-async def test_invalid_fault_does_not_replace_the_previous_one(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_paused("node-1", seconds=30, actor="ann")
-    with pytest.raises(CommandError, match="seconds"):
-        supervisor.faults.on_paused("node-1", seconds=0, actor="bob")
-    assert [fault.actor for fault in supervisor.faults.active] == ["ann"]
-
-
 async def test_ensemble_partition_extends_to_a_new_server(supervisor: FakeSupervisor) -> None:
     await supervisor.faults.cut("server-1", ENSEMBLE, both=True, seconds=60, actor="ann")
     supervisor.network.server_count = 4
@@ -306,12 +295,6 @@ async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor
     supervisor.faults.on_exited("server-2")
     await asyncio.sleep(0)
     assert "server-2" in supervisor.running and supervisor.faults.active == []
-
-
-@pytest.mark.parametrize("seconds", [0, 0.5, 3_601, -1])
-async def test_duration_out_of_range_is_rejected(supervisor: FakeSupervisor, seconds: float) -> None:
-    with pytest.raises(CommandError, match="seconds"):
-        await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=seconds, actor="ann")
 
 
 async def test_only_some_kinds_of_fault_expire_by_default(supervisor: FakeSupervisor) -> None:

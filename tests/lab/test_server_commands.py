@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from zkbridge.ensemble.reconfig import JoiningServer
-from zkbridge.lab import server_commands
+from zkbridge.lab import rpc, server_commands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
-from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message
+from zkbridge.protocol.calls import Command
 from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
@@ -59,14 +61,15 @@ class FakeLab:
     async def probe(self, spec: ServerSpec) -> JoiningServer:
         return self.probe_results.pop(0) if len(self.probe_results) > 1 else self.probe_results[0]
 
-    async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
-        self.steps.append(f"start {role} of {len(members)}")
-        return "server-4", "server.4=127.0.0.1:3004:4004:participant;127.0.0.1:2004"
-
-    async def remove_server(self, id: str) -> None:
-        self.steps.append(f"end {id}")
+    async def call(self, command: Command[Any, Any], params: Any) -> Message:
+        if command is rpc.SERVER_PROVISION:
+            self.steps.append(f"start {params.role} of {len(params.members)}")
+            return rpc.ProvisionedServer("server-4", "server.4=127.0.0.1:3004:4004:participant;127.0.0.1:2004")
+        assert command is rpc.SERVER_DISCARD
+        self.steps.append(f"end {params.id}")
         if self.removal_problem is not None:
             raise LabError(self.removal_problem)
+        return Message()
 
     async def wipe_server(self, id: str) -> None:
         self.steps.append(f"wipe {id}")

@@ -25,7 +25,9 @@ from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.run_dir import ProcessRegistry, signal_processes
+from zkbridge.protocol import calls
 from zkbridge.protocol.groups import Diagram
+from zkbridge.protocol.lab import AddNodes
 from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
@@ -142,7 +144,7 @@ class WorkloadLab:
     async def add_nodes(self, count: int) -> None:
         """Add nodes, and wait until there is a leader and at least ``count`` nodes are alive."""
         for _ in range(count):
-            await self.supervisor.add_nodes()
+            await self.supervisor.call(calls.NODE_ADD, AddNodes())
         await self.mirrored.wait_until(
             f"{count} nodes have joined", lambda: self.diagram.leader and len(self.list_alive()) >= count
         )

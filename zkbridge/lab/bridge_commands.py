@@ -8,8 +8,9 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Literal
+from typing import TypeVar
 
+from zkbridge.lab import rpc
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.lab.partitions import (
     ServerPair,
@@ -23,6 +24,7 @@ from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.quorum import QuorumRule
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
+from zkbridge.protocol.calls import Command
 from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
 from zkbridge.protocol.groups import Node
 from zkbridge.protocol.lab import (
@@ -35,7 +37,6 @@ from zkbridge.protocol.lab import (
     InjectedFault,
     LinkTarget,
     PartitionLink,
-    PauseNode,
     RemovedServer,
     SlowLink,
     TakeDownServer,
@@ -53,10 +54,7 @@ from zkbridge.runtime.topics import TopicSource
 ASSUME_DOWN_MS = 15_000.0
 
 
-SLOW_LINK_PARAMS = ("latency", "jitter", "rate", "loss")
-
-Signal = Literal["TERM", "KILL", "STOP", "CONT"]
-SIGNALS: dict[str, Signal] = {"stop": "TERM", "kill": "KILL", "pause": "STOP", "resume": "CONT"}
+TargetT = TypeVar("TargetT", bound=Target)
 
 _ENSEMBLE = parse_topic("ensemble")
 _LAB = parse_topic("lab")
@@ -96,18 +94,18 @@ class LabCommands:
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.NODE_ADD, self.add_nodes)
-        dispatcher.register(calls.NODE_START, self.start_node)
-        dispatcher.register(calls.NODE_STOP, partial(self.signal_node, "stop"))
-        dispatcher.register(calls.NODE_KILL, partial(self.signal_node, "kill"))
-        dispatcher.register(calls.NODE_PAUSE, partial(self.signal_node, "pause"))
-        dispatcher.register(calls.NODE_RESUME, partial(self.signal_node, "resume"))
+        dispatcher.register(calls.NODE_START, partial(self.control_node, calls.NODE_START))
+        dispatcher.register(calls.NODE_STOP, partial(self.control_node, calls.NODE_STOP))
+        dispatcher.register(calls.NODE_KILL, partial(self.control_node, calls.NODE_KILL))
+        dispatcher.register(calls.NODE_PAUSE, partial(self.control_node, calls.NODE_PAUSE))
+        dispatcher.register(calls.NODE_RESUME, partial(self.control_node, calls.NODE_RESUME))
         dispatcher.register(calls.NODE_DISMISS, self.dismiss_node)
         dispatcher.register(calls.SERVER_ADD, self.add_server)
-        dispatcher.register(calls.SERVER_STOP, partial(self.take_down_server, "stop"))
-        dispatcher.register(calls.SERVER_KILL, partial(self.take_down_server, "kill"))
-        dispatcher.register(calls.SERVER_PAUSE, partial(self.take_down_server, "pause"))
-        dispatcher.register(calls.SERVER_START, partial(self.bring_up_server, "start"))
-        dispatcher.register(calls.SERVER_RESUME, partial(self.bring_up_server, "resume"))
+        dispatcher.register(calls.SERVER_STOP, partial(self.take_down_server, calls.SERVER_STOP))
+        dispatcher.register(calls.SERVER_KILL, partial(self.take_down_server, calls.SERVER_KILL))
+        dispatcher.register(calls.SERVER_PAUSE, partial(self.take_down_server, calls.SERVER_PAUSE))
+        dispatcher.register(calls.SERVER_START, partial(self.bring_up_server, calls.SERVER_START))
+        dispatcher.register(calls.SERVER_RESUME, partial(self.bring_up_server, calls.SERVER_RESUME))
         dispatcher.register(calls.SERVER_REMOVE, self.remove_server)
         dispatcher.register(calls.SERVER_WIPE, self.wipe_server)
         dispatcher.register(calls.LINK_CUT, self.partition_link)
@@ -117,22 +115,12 @@ class LabCommands:
 
     async def add_nodes(self, request: AddNodes) -> AddedNodes:
         self._record_request("node.add", request.actor)
-        ids = await self._lab.add_nodes(request.count, request.variant)
-        warning = f"{len(ids)} of {request.count} nodes were started." if len(ids) < request.count else ""
-        return AddedNodes(ids[0], ids, warning)
+        return await self._lab.call(calls.NODE_ADD, request)
 
-    async def start_node(self, request: Target) -> Message:
-        self._check_node_action(request.id, "start")
-        self._record_request("node.start", request.actor, request.id)
-        await self._lab.start_node(request.id)
-        return Message()
-
-    async def signal_node(self, action: str, request: Target) -> Message:
-        self._check_node_action(request.id, action)
-        self._record_request(f"node.{action}", request.actor, request.id)
-        seconds = request.seconds if isinstance(request, PauseNode) else None
-        await self._lab.signal(request.id, SIGNALS[action], seconds, request.actor)
-        return Message()
+    async def control_node(self, command: Command[TargetT, Message], request: TargetT) -> Message:
+        self._check_node_action(request.id, command.name.removeprefix("node."))
+        self._record_request(command.name, request.actor, request.id)
+        return await self._lab.call(command, request)
 
     async def dismiss_node(self, request: Target) -> Message:
         node = self._require_node(request.id)
@@ -147,23 +135,18 @@ class LabCommands:
     async def add_server(self, request: AddServer) -> AddedServer:
         return await self._server_commands.add(request.role, lambda: self._record_request("server.add", request.actor))
 
-    async def take_down_server(self, action: str, request: TakeDownServer) -> Message:
-        server = self._check_server_action(request.id, action)
+    async def take_down_server(self, command: Command[TakeDownServer, Message], request: TakeDownServer) -> Message:
+        server = self._check_server_action(request.id, command.name.removeprefix("server."))
         if not request.force:
             self._check_quorum_without(self._read_ensemble(), server)
-        name = f"server-{request.id}"
-        self._record_request(f"server.{action}", request.actor, name)
-        await self._take_down(request.id, self._lab.signal(name, SIGNALS[action], request.seconds, request.actor))
+        self._record_request(command.name, request.actor, f"server-{request.id}")
+        await self._take_down(request.id, self._lab.call(command, request))
         return Message()
 
-    async def bring_up_server(self, action: str, request: Target) -> Message:
-        self._check_server_action(request.id, action)
-        name = f"server-{request.id}"
-        self._record_request(f"server.{action}", request.actor, name)
-        if action == "resume":
-            await self._lab.signal(name, "CONT", None, request.actor)
-        else:
-            await self._lab.start_server(name)
+    async def bring_up_server(self, command: Command[Target, Message], request: Target) -> Message:
+        self._check_server_action(request.id, command.name.removeprefix("server."))
+        self._record_request(command.name, request.actor, f"server-{request.id}")
+        await self._lab.call(command, request)
         self._downed_at_ms.pop(request.id, None)
         return Message()
 
@@ -184,7 +167,7 @@ class LabCommands:
 
         async def wipe() -> None:
             self._record_request("server.wipe", request.actor, name)
-            await self._take_down(request.id, self._lab.wipe_server(name))
+            await self._take_down(request.id, self._lab.call(rpc.SERVER_ERASE, Target(request.id)))
 
         result = await self._server_commands.wipe(request.id, wipe)
         self._downed_at_ms.pop(request.id, None)
@@ -194,25 +177,20 @@ class LabCommands:
         if not request.force:
             self._check_quorum_after_partition(request.origin, request.to, request.both)
         self._record_link_request("link.cut", request)
-        fault_id = await self._lab.cut(request.origin, request.to, request.both, request.seconds, request.actor)
-        return InjectedFault(fault_id)
+        return await self._lab.call(calls.LINK_CUT, request)
 
     async def slow_link(self, request: SlowLink) -> InjectedFault:
-        settings = {name: value for name in SLOW_LINK_PARAMS if (value := getattr(request, name)) is not None}
         self._record_link_request("link.slow", request)
-        return InjectedFault(
-            await self._lab.slow(request.origin, request.to, request.both, request.seconds, request.actor, settings)
-        )
+        return await self._lab.call(calls.LINK_SLOW, request)
 
     async def heal_link(self, request: LinkTarget) -> Message:
         self._record_link_request("link.heal", request)
-        await self._lab.heal(request.origin, request.to, request.both, request.actor)
-        return Message()
+        return await self._lab.call(calls.LINK_HEAL, request)
 
     async def heal_all(self, request: HealAll) -> HealedFaults:
         self._record_request("lab.heal", request.actor)
         self._downed_at_ms.clear()
-        return HealedFaults(**await self._lab.heal_all(request.actor))
+        return await self._lab.call(calls.LAB_HEAL, request)
 
     def _require_node(self, node_id: str) -> Node:
         node = self._find_node(node_id)
@@ -250,7 +228,7 @@ class LabCommands:
             )
         return server
 
-    async def _take_down(self, server_id: str, operation: Awaitable[None]) -> None:
+    async def _take_down(self, server_id: str, operation: Awaitable[Message]) -> None:
         """Mark the server as down without waiting for a probe to fail, and then await ``operation``."""
         self._downed_at_ms[server_id] = self._clock()
         try:

@@ -7,9 +7,9 @@ import contextlib
 import fcntl
 import logging
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import IO, Any, Literal
+from typing import IO
 
 import msgspec
 import psutil
@@ -23,6 +23,7 @@ from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol.calls import Command, ParamsT, ResultT
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
@@ -44,8 +45,7 @@ class LabError(CommandError):
 class LabClient:
     """Send commands to the supervisor, over a Unix socket that only its owner can access.
 
-    Calls may run concurrently. IDs are process names ('node-2', 'server-1'), or a plain number for a server. Failures
-    raise `LabError`.
+    Calls may run concurrently. Failures raise `LabError`.
 
     Args:
         endpoint: The path of the socket, from the lab description.
@@ -59,77 +59,8 @@ class LabClient:
         self._peer_name = peer_name
         self._timeout_seconds = timeout_seconds
 
-    async def add_nodes(self, count: int = 1, variant: str = "") -> list[str]:
-        """Start nodes and return their IDs. ``variant`` names an election variant, or is '' for the default."""
-        return list((await self.request("add-nodes", count=count, variant=variant))["names"])
-
-    async def signal(
-        self, id: str, signal: Literal["TERM", "KILL", "STOP", "CONT"], seconds: float | None = None, actor: str = ""
-    ) -> None:
-        """Send a signal to a node or a server on behalf of the user ``actor``.
-
-        A paused process resumes after ``seconds``, or after a minute by default. A stopped or killed server restarts
-        after ``seconds``, if given.
-        """
-        await self.request("signal", name=_to_process_name(id), signal=signal, seconds=seconds, actor=actor)
-
-    async def start_server(self, id: str) -> None:
-        """Restart an exited server."""
-        await self.request("start-server", name=_to_process_name(id))
-
-    async def start_node(self, id: str) -> None:
-        """Restart an exited node under the same name."""
-        await self.request("start-node", name=id)
-
-    async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
-        """Start a server that connects to the ensemble but is not yet one of its members.
-
-        ``members`` contains the ``server.N=…`` lines of the current members.
-
-        Returns:
-            The server's name, such as 'server-4', and its own ``server.N=…`` line.
-        """
-        response = await self.request("add-server", role=role, members=list(members))
-        return str(response["name"]), str(response["spec"])
-
-    async def remove_server(self, id: str) -> None:
-        """Stop a server and delete its files. The caller must have removed it from the ensemble."""
-        await self.request("remove-server", name=_to_process_name(id))
-
-    async def wipe_server(self, id: str) -> None:
-        """Stop a server if it is running, delete its data and restart it."""
-        await self.request("wipe-server", name=_to_process_name(id))
-
-    async def cut(self, origin: str, to: str, both: bool, seconds: float | None, actor: str) -> str:
-        """Partition a link and return the fault's ID. Endpoints look like 'server-1', 'node-2' or 'ensemble'."""
-        response = await self.request("cut", **{"from": origin}, to=to, both=both, seconds=seconds, actor=actor)
-        return str(response["fault"])
-
-    async def slow(
-        self, origin: str, to: str, both: bool, seconds: float | None, actor: str, link_settings: dict[str, float]
-    ) -> str:
-        """Slow a link and return the fault's ID. ``link_settings`` may contain latency, jitter, rate and loss."""
-        params = {
-            "from": origin,
-            "to": to,
-            "both": both,
-            "seconds": seconds,
-            "actor": actor,
-            "link_state": link_settings,
-        }
-        return str((await self.request("slow", **params))["fault"])
-
-    async def heal(self, origin: str, to: str, both: bool, actor: str) -> None:
-        """Heal a partitioned or slow link."""
-        await self.request("heal", **{"from": origin}, to=to, both=both, actor=actor)
-
-    async def heal_all(self, actor: str) -> dict[str, int]:
-        """Heal all faults, and return the number of links healed, processes resumed and servers started."""
-        response = await self.request("heal-all", actor=actor)
-        return {key: int(response[key]) for key in ("links", "resumed", "started")}
-
-    async def request(self, method: str, **params: Any) -> dict[str, Any]:
-        """Send one request on a new connection and return its result."""
+    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
+        """Run a command on a new connection, and return its result."""
         try:
             async with asyncio.timeout(self._timeout_seconds), contextlib.AsyncExitStack() as stack:
                 try:
@@ -137,7 +68,7 @@ class LabClient:
                 except OSError:
                     problem = ErrorInfo("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
                     raise LabError(problem) from None
-                await ipc.send(writer, rpc.Request(method, params))
+                await ipc.send(writer, rpc.Request(command.name, msgspec.to_builtins(params)))
                 response = await ipc.receive(reader, rpc.response_decoder)
         except (TimeoutError, OSError, msgspec.DecodeError):
             raise LabError(
@@ -149,11 +80,7 @@ class LabClient:
             ) from None
         if response.problem is not None:
             raise LabError(response.problem)
-        return response.result
-
-
-def _to_process_name(id: str) -> str:
-    return f"server-{id}" if id.isdigit() else id
+        return msgspec.convert(response.result, command.result)
 
 
 # Memory usage is rounded down to a multiple of this, so that small fluctuations are not published.

@@ -4,16 +4,29 @@ from __future__ import annotations
 
 import contextlib
 import signal
-from collections.abc import Awaitable, Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from functools import partial
+from typing import TYPE_CHECKING, Literal
 
-import msgspec
-
+from zkbridge.lab import rpc
 from zkbridge.lab.links import LinkState, parse_process_number
 from zkbridge.lab.network import RelayError
 from zkbridge.lab.servers import LabServers
-from zkbridge.lab.variants import CHAIN
-from zkbridge.protocol.base import CommandError
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Message
+from zkbridge.protocol.lab import (
+    AddedNodes,
+    AddNodes,
+    HealAll,
+    HealedFaults,
+    InjectedFault,
+    LinkTarget,
+    PartitionLink,
+    PauseNode,
+    SlowLink,
+    TakeDownServer,
+    Target,
+)
 
 if TYPE_CHECKING:
     from zkbridge.lab.supervisor import LabSupervisor
@@ -28,11 +41,11 @@ class ServerProvisioner:
     def __init__(self, supervisor: LabSupervisor) -> None:
         self._supervisor = supervisor
 
-    async def add(self, role: str, members: Iterable[str]) -> dict[str, str]:
+    async def add(self, request: rpc.ProvisionServer) -> rpc.ProvisionedServer:
         """Start a server that syncs with the ensemble formed by ``members``, without adding it to the membership."""
         supervisor = self._supervisor
         lab_servers = self._require_lab_servers()
-        number, spec = lab_servers.add(role, members)
+        number, spec = lab_servers.add(request.role, request.members)
         name = f"server-{number}"
         try:
             if supervisor.network is not None:
@@ -45,20 +58,22 @@ class ServerProvisioner:
         except CommandError:
             await self._discard(name)
             raise
-        return {"name": name, "spec": spec}
+        return rpc.ProvisionedServer(name, spec)
 
-    async def remove(self, name: str) -> str:
+    async def remove(self, request: Target) -> Message:
         """Stop a server's process and delete its files."""
+        name = _get_process_name(request)
         self._require_lab_servers()
         self._require_server(name)
         with self._reserve(name):
             await self._supervisor.terminate(name)
             self._supervisor.forget(name)
             await self._discard(name)
-        return name
+        return Message()
 
-    async def wipe(self, name: str) -> str:
+    async def wipe(self, request: Target) -> Message:
         """Stop a server, delete its data and restart it."""
+        name = _get_process_name(request)
         supervisor = self._supervisor
         lab_servers = self._require_lab_servers()
         self._require_server(name)
@@ -66,7 +81,7 @@ class ServerProvisioner:
             await supervisor.terminate(name)
             lab_servers.wipe(parse_process_number(name))
             supervisor.restart(name)
-        return name
+        return Message()
 
     @contextlib.contextmanager
     def _reserve(self, name: str) -> Iterator[None]:
@@ -101,123 +116,88 @@ class ServerProvisioner:
         return self._supervisor.servers
 
 
-SIGNALS = ("TERM", "KILL", "STOP", "CONT")
-
-Command = Callable[[dict[str, Any]], Awaitable[dict[str, Any]]]
-
-
 class SupervisorCommands:
-    """Dispatch the supervisor's commands. Each handler returns a result or raises `CommandError`."""
+    """The handlers of the supervisor's commands."""
 
     def __init__(self, supervisor: LabSupervisor) -> None:
         self._supervisor = supervisor
-        self._provisioner = ServerProvisioner(supervisor)
-        self.handlers: dict[str, Command] = {
-            "add-nodes": self._add_nodes,
-            "start-server": self._start_server,
-            "start-node": self._start_node,
-            "signal": self._signal,
-            "add-server": self._add_server,
-            "remove-server": self._remove_server,
-            "wipe-server": self._wipe_server,
-            "cut": self._cut,
-            "slow": self._slow,
-            "heal": self._heal,
-            "heal-all": self._heal_all,
-        }
 
-    async def execute(self, method: str, params: dict[str, Any]) -> dict[str, Any]:
-        if method not in self.handlers:
-            raise CommandError("no-such-method", f"Unknown supervisor method {method[:40]!r}.")
-        return await self.handlers[method](params)
+    def register(self, responder: rpc.Responder) -> None:
+        provisioner = ServerProvisioner(self._supervisor)
+        responder.register(calls.NODE_ADD, self._add_nodes)
+        responder.register(calls.NODE_START, self._start_node)
+        responder.register(calls.NODE_STOP, partial(self._signal, signal.SIGTERM))
+        responder.register(calls.NODE_KILL, partial(self._signal, signal.SIGKILL))
+        responder.register(calls.NODE_PAUSE, self._pause)
+        responder.register(calls.NODE_RESUME, self._resume)
+        responder.register(calls.SERVER_START, self._start_server)
+        responder.register(calls.SERVER_STOP, partial(self._shut_down_server, "server.stop", signal.SIGTERM))
+        responder.register(calls.SERVER_KILL, partial(self._shut_down_server, "server.kill", signal.SIGKILL))
+        responder.register(calls.SERVER_PAUSE, self._pause)
+        responder.register(calls.SERVER_RESUME, self._resume)
+        responder.register(rpc.SERVER_PROVISION, provisioner.add)
+        responder.register(rpc.SERVER_DISCARD, provisioner.remove)
+        responder.register(rpc.SERVER_ERASE, provisioner.wipe)
+        responder.register(calls.LINK_CUT, self._cut)
+        responder.register(calls.LINK_SLOW, self._slow)
+        responder.register(calls.LINK_HEAL, self._heal)
+        responder.register(calls.LAB_HEAL, self._heal_all)
 
-    async def _add_nodes(self, params: dict[str, Any]) -> dict[str, Any]:
-        variant = _read_string(params, "variant") or CHAIN.name
-        return {"names": await self._supervisor.add_nodes(_read_positive_int(params, "count", 1), variant)}
+    async def _add_nodes(self, request: AddNodes) -> AddedNodes:
+        ids = await self._supervisor.add_nodes(request.count, request.variant)
+        warning = f"{len(ids)} of {request.count} nodes were started." if len(ids) < request.count else ""
+        return AddedNodes(ids[0], ids, warning)
 
-    async def _start_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._supervisor.start_server(_read_string(params, "name"))}
+    async def _start_node(self, request: Target) -> Message:
+        await self._supervisor.start_node(request.id)
+        return Message()
 
-    async def _start_node(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._supervisor.start_node(_read_string(params, "name"))}
+    async def _start_server(self, request: Target) -> Message:
+        await self._supervisor.start_server(_get_process_name(request))
+        return Message()
 
-    async def _add_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        members = params.get("members", [])
-        if not isinstance(members, list) or not all(isinstance(line, str) for line in members):
-            raise CommandError("bad-request", "The parameter 'members' must be a list of strings.")
-        return dict(await self._provisioner.add(_read_string(params, "role"), members))
+    async def _signal(self, number: signal.Signals, request: Target) -> Message:
+        program = self._supervisor.find(_get_process_name(request))
+        self._supervisor.signal(program.name, number)
+        return Message()
 
-    async def _remove_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._provisioner.remove(_read_string(params, "name"))}
-
-    async def _wipe_server(self, params: dict[str, Any]) -> dict[str, Any]:
-        return {"name": await self._provisioner.wipe(_read_string(params, "name"))}
-
-    async def _signal(self, params: dict[str, Any]) -> dict[str, Any]:
-        name = _read_string(params, "name")
-        signal_name = _read_string(params, "signal")
-        if signal_name not in SIGNALS:
-            raise CommandError("bad-request", f"Unsupported signal {signal_name[:40]!r}.")
-        supervisor = self._supervisor
-        seconds = _read_seconds(params)
-        actor = _read_string(params, "actor")
-        program = supervisor.find(name)
-        if signal_name == "CONT":
-            supervisor.faults.on_resumed(name, actor)
-        elif signal_name == "STOP" and supervisor.is_running(name):
+    async def _pause(self, request: PauseNode | TakeDownServer) -> Message:
+        name = _get_process_name(request)
+        if self._supervisor.is_running(name):
             # Record the pause and its time limit first, so that no process can stay paused forever.
-            supervisor.faults.on_paused(name, seconds, actor)
-        elif program.kind == "server" and supervisor.is_running(name):
-            supervisor.faults.on_shut_down(
-                name, "server.kill" if signal_name == "KILL" else "server.stop", seconds, actor
-            )
-        return {"pid": supervisor.signal(name, signal.Signals[f"SIG{signal_name}"])}
+            self._supervisor.faults.on_paused(name, request.seconds, request.actor)
+        return await self._signal(signal.SIGSTOP, request)
 
-    async def _cut(self, params: dict[str, Any]) -> dict[str, Any]:
+    async def _resume(self, request: Target) -> Message:
+        self._supervisor.faults.on_resumed(_get_process_name(request), request.actor)
+        return await self._signal(signal.SIGCONT, request)
+
+    async def _shut_down_server(
+        self, kind: Literal["server.stop", "server.kill"], number: signal.Signals, request: TakeDownServer
+    ) -> Message:
+        name = _get_process_name(request)
+        if self._supervisor.is_running(name):
+            self._supervisor.faults.on_shut_down(name, kind, request.seconds, request.actor)
+        return await self._signal(number, request)
+
+    async def _cut(self, request: PartitionLink) -> InjectedFault:
         faults = self._supervisor.faults
-        return {"fault": await faults.cut(*_read_link(params), _read_seconds(params), _read_string(params, "actor"))}
+        return InjectedFault(await faults.cut(request.origin, request.to, request.both, request.seconds, request.actor))
 
-    async def _slow(self, params: dict[str, Any]) -> dict[str, Any]:
-        try:
-            link_state = msgspec.convert(params.get("link_state", {}), LinkState)
-        except msgspec.ValidationError as error:
-            raise CommandError("bad-request", f"Invalid settings for a slow link: {error}.") from None
-        origin, target, both = _read_link(params)
-        seconds = _read_seconds(params)
-        actor = _read_string(params, "actor")
-        return {"fault": await self._supervisor.faults.slow(origin, target, both, seconds, actor, link_state)}
+    async def _slow(self, request: SlowLink) -> InjectedFault:
+        state = LinkState(latency=request.latency, jitter=request.jitter, rate=request.rate, loss=request.loss)
+        faults = self._supervisor.faults
+        return InjectedFault(
+            await faults.slow(request.origin, request.to, request.both, request.seconds, request.actor, state)
+        )
 
-    async def _heal(self, params: dict[str, Any]) -> dict[str, Any]:
-        await self._supervisor.faults.heal(*_read_link(params), _read_string(params, "actor"))
-        return {}
+    async def _heal(self, request: LinkTarget) -> Message:
+        await self._supervisor.faults.heal(request.origin, request.to, request.both, request.actor)
+        return Message()
 
-    async def _heal_all(self, params: dict[str, Any]) -> dict[str, Any]:
-        return dict(await self._supervisor.faults.heal_all(_read_string(params, "actor")))
+    async def _heal_all(self, request: HealAll) -> HealedFaults:
+        return HealedFaults(**await self._supervisor.faults.heal_all(request.actor))
 
 
-def _read_string(params: dict[str, Any], key: str) -> str:
-    value = params.get(key, "")
-    if not isinstance(value, str):
-        raise CommandError("bad-request", f"The parameter {key!r} must be a string.")
-    return value
-
-
-def _read_positive_int(params: dict[str, Any], key: str, default: int) -> int:
-    value = params.get(key, default)
-    if not isinstance(value, int) or isinstance(value, bool) or value < 1:
-        raise CommandError("bad-request", f"The parameter {key!r} must be a positive integer.")
-    return value
-
-
-def _read_seconds(params: dict[str, Any]) -> float | None:
-    value = params.get("seconds")
-    if value is not None and (not isinstance(value, int | float) or isinstance(value, bool)):
-        raise CommandError("bad-request", "The parameter 'seconds' must be a number.")
-    return value
-
-
-def _read_link(params: dict[str, Any]) -> tuple[str, str, bool]:
-    both = params.get("both", True)
-    if not isinstance(both, bool):
-        raise CommandError("bad-request", "The parameter 'both' must be true or false.")
-    return _read_string(params, "from"), _read_string(params, "to"), both
+def _get_process_name(target: Target) -> str:
+    return f"server-{target.id}" if target.id.isdigit() else target.id

@@ -15,7 +15,7 @@ from typing import Any, Literal, Protocol
 
 import msgspec
 
-from zkbridge.lab.links import SLOW_LINK_LIMITS, LinkState, link_key, parse_process_number
+from zkbridge.lab.links import LinkState, link_key, parse_process_number
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
@@ -55,18 +55,6 @@ class Fault(msgspec.Struct, frozen=True):
     def verb(self) -> str:
         """The part of ``kind`` after the dot, such as 'pause' for 'node.pause'."""
         return self.kind.partition(".")[2]
-
-
-def validate_duration(seconds: float | None) -> float:
-    """Return ``seconds`` as the duration of a fault, or the default duration if ``seconds`` is None.
-
-    Raise `CommandError` if the duration is out of range.
-    """
-    if seconds is None:
-        return DEFAULT_FAULT_SECONDS
-    if not 1 <= seconds <= MAX_FAULT_SECONDS:
-        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {MAX_FAULT_SECONDS:g}.")
-    return float(seconds)
 
 
 ENSEMBLE = "ensemble"
@@ -119,9 +107,6 @@ class FaultInjector:
         self, origin: str, target: str, both: bool, seconds: float | None, actor: str, state: LinkState
     ) -> str:
         """Slow traffic from ``origin`` to ``target``, or in ``both`` directions, and return the fault's ID."""
-        for name, maximum in SLOW_LINK_LIMITS.items():
-            if not 0 <= getattr(state, name) <= maximum:
-                raise CommandError("bad-request", f"The parameter '{name}' must be a number from 0 to {maximum}.")
         if not state.is_slow:
             raise CommandError(
                 "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
@@ -158,7 +143,7 @@ class FaultInjector:
 
     def on_paused(self, name: str, seconds: float | None, actor: str) -> None:
         """Record that a process was paused. If it was already paused, the new duration replaces the old one."""
-        duration_seconds = validate_duration(seconds)
+        duration_seconds = seconds or DEFAULT_FAULT_SECONDS
         self._deactivate_matching(name, ("pause",), actor)
         kind: FaultKind = "server.pause" if name.startswith("server-") else "node.pause"
         self._activate(self._create_fault(kind, name, duration_seconds, actor))
@@ -167,9 +152,8 @@ class FaultInjector:
         self, name: str, action: Literal["server.stop", "server.kill"], seconds: float | None, actor: str
     ) -> None:
         """Record that a server was stopped or killed, and restart it after ``seconds`` if given."""
-        duration_seconds = None if seconds is None else validate_duration(seconds)
         self._deactivate_matching(name, SHUTDOWN_VERBS, actor)
-        self._activate(self._create_fault(action, name, duration_seconds, actor))
+        self._activate(self._create_fault(action, name, seconds, actor))
 
     def on_resumed(self, name: str, actor: str) -> None:
         self._deactivate_matching(name, ("pause",), actor)
@@ -242,7 +226,7 @@ class FaultInjector:
         self, kind: FaultKind, origin: str, target: str, both: bool, seconds: float | None, actor: str, state: LinkState
     ) -> str:
         self._validate_link(origin, target)
-        fault = self._create_fault(kind, origin, validate_duration(seconds), actor, target, both, state)
+        fault = self._create_fault(kind, origin, seconds or DEFAULT_FAULT_SECONDS, actor, target, both, state)
         directions = set(self._directions_of(fault))
         if not directions:
             message = f"There is no link from {origin} to {target}."

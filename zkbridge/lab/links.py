@@ -22,9 +22,6 @@ MAX_SERVER_ID = 60
 # Nodes use the addresses 127.200.1.x to 127.254.250.x.
 MAX_NODE_NUMBER = 55 * 250
 
-# The maximum value of each setting of a slow link. See `LinkState` for the units.
-SLOW_LINK_LIMITS = {"latency": 60_000, "jitter": 60_000, "rate": 1_000_000, "loss": 90}
-
 
 class LinkState(msgspec.Struct, frozen=True, omit_defaults=True):
     """The faults on one direction of a link. The default is a healthy link.

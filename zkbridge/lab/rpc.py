@@ -1,6 +1,7 @@
 """Remote procedure calls from the bridge to the lab's supervisor and classroom processes.
 
-Each call uses its own connection.
+Both processes serve commands of `zkbridge.protocol.calls`, which the bridge checks and then forwards. The supervisor
+also serves the three commands that are declared here. Each call uses its own connection.
 """
 
 from __future__ import annotations
@@ -13,13 +14,38 @@ from typing import Any
 import msgspec
 
 from zkbridge import ipc
-from zkbridge.protocol.base import CommandError, ErrorInfo
+from zkbridge.protocol import base
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message
+from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.ensemble import PeerType
+from zkbridge.protocol.lab import Target
 
 logger = logging.getLogger(__name__)
 
 
+class ProvisionServer(base.Request, frozen=True):
+    """``members`` contains the ``server.N=…`` lines of the current members."""
+
+    role: PeerType
+    members: list[str]
+
+
+class ProvisionedServer(Message, frozen=True):
+    """The server's name, such as 'server-4', and its own ``server.N=…`` line."""
+
+    name: str
+    line: str
+
+
+# The steps of ``server.add``, ``server.remove`` and ``server.wipe`` that concern a server's process and files.
+# The bridge changes the ensemble's membership.
+SERVER_PROVISION = Command("server.provision", ProvisionServer, ProvisionedServer, "server.add")
+SERVER_DISCARD = Command("server.discard", Target, Message, "server.remove")
+SERVER_ERASE = Command("server.erase", Target, Message, "server.wipe")
+
+
 class Request(msgspec.Struct, frozen=True):
-    """A call. The handler of ``method`` validates ``params``."""
+    """A call of the command named ``method``."""
 
     method: str
     params: dict[str, Any] = {}
@@ -36,20 +62,27 @@ request_decoder = msgspec.msgpack.Decoder(Request)
 response_decoder = msgspec.msgpack.Decoder(Response)
 
 
-async def respond(
-    writer: asyncio.StreamWriter,
-    request: Request,
-    execute: Callable[[str, dict[str, Any]], Awaitable[object]],
-    process_name: str,
-) -> None:
-    """Run ``execute(method, params)``, and send its result or error. ``process_name`` appears in error messages."""
-    try:
-        response = Response(msgspec.to_builtins(await execute(request.method, request.params)))
-    except CommandError as error:
-        response = Response(problem=error.problem)
-    except ValueError as error:
-        response = Response(problem=ErrorInfo("bad-request", f"Invalid {process_name} request: {error}."))
-    except Exception as error:
-        logger.exception("The command %s failed", request.method)
-        response = Response(problem=ErrorInfo("failed", f"The lab's {process_name} failed: {error}."))
-    await ipc.send(writer, response)
+class Responder:
+    """Validate calls against their commands, and run their handlers. ``process_name`` appears in error messages."""
+
+    def __init__(self, process_name: str) -> None:
+        self._process_name = process_name
+        self._handlers: dict[str, Callable[[dict[str, Any]], Awaitable[Message]]] = {}
+
+    def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
+        self._handlers[command.name] = lambda params: handler(msgspec.convert(params, command.params))
+
+    async def respond(self, writer: asyncio.StreamWriter, request: Request) -> None:
+        """Run a call, and send its result or error."""
+        try:
+            if request.method not in self._handlers:
+                raise CommandError("no-such-method", f"Unknown {self._process_name} method {request.method[:40]!r}.")
+            response = Response(msgspec.to_builtins(await self._handlers[request.method](request.params)))
+        except CommandError as error:
+            response = Response(problem=error.problem)
+        except ValueError as error:
+            response = Response(problem=ErrorInfo("bad-request", f"Invalid {self._process_name} request: {error}."))
+        except Exception as error:
+            logger.exception("The command %s failed", request.method)
+            response = Response(problem=ErrorInfo("failed", f"The lab's {self._process_name} failed: {error}."))
+        await ipc.send(writer, response)

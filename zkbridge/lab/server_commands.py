@@ -10,11 +10,12 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from zkbridge.ensemble.reconfig import JoiningServer, ReconfigCommands
+from zkbridge.lab import rpc
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
-from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
+from zkbridge.protocol.ensemble import Ensemble, PeerType, Reconfigure, ServerSpec
+from zkbridge.protocol.lab import AddedServer, RemovedServer, Target, WipedServer
 
 # How long to wait for a newly started server to follow the leader. On a fast machine, this takes about one second.
 SERVER_START_TIMEOUT_SECONDS = 28.0
@@ -48,14 +49,15 @@ class LabServerCommands:
         self._record_progress = record_progress
         self._lock = asyncio.Lock()
 
-    async def add(self, role: str, record_request: Callable[[], None]) -> AddedServer:
+    async def add(self, role: PeerType, record_request: Callable[[], None]) -> AddedServer:
         """Start a server and add it to the ensemble. ``record_request`` is called before anything changes."""
         async with self._lock:
             config = await self._read_configuration()
             record_request()
             lines = [f"server.{server_id}={text}" for server_id, text in config.texts.items()]
-            name, line = await self._lab.add_server(role, lines)
-            (spec,) = parse_config(line).specs.values()
+            server = await self._lab.call(rpc.SERVER_PROVISION, rpc.ProvisionServer(role, lines))
+            name = server.name
+            (spec,) = parse_config(server.line).specs.values()
             try:
                 self._record_progress(name, "started")
                 await self._wait_until_serving(name, spec)
@@ -85,7 +87,7 @@ class LabServerCommands:
             else:
                 record_request()
             try:
-                await self._lab.remove_server(name)
+                await self._lab.call(rpc.SERVER_DISCARD, Target(name))
             except LabError as error:
                 if result is None:
                     raise
@@ -156,7 +158,7 @@ class LabServerCommands:
         problem = cause.problem
         self._record_progress(name, "undone")
         try:
-            await self._lab.remove_server(name)
+            await self._lab.call(rpc.SERVER_DISCARD, Target(name))
         except LabError as error:
             outcome = f"Its process may still run ({error.problem.message})."
         else:

@@ -255,8 +255,6 @@ class LabServers:
         Raises:
             CommandError: An argument is invalid or the lab is full.
         """
-        if role not in ("participant", "observer"):
-            raise CommandError("bad-request", f"Unknown role {role[:40]!r}.", "Roles: participant, observer.")
         if len(self._server_numbers) >= MAX_SERVERS:
             raise CommandError(
                 "too-many",

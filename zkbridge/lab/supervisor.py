@@ -46,7 +46,8 @@ class LabSupervisor(Supervisor):
         self.reserved_servers: set[str] = set()
         # Held while nodes are counted and started, so that concurrent requests cannot exceed the node limit.
         self._node_lock = asyncio.Lock()
-        self._commands = SupervisorCommands(self)
+        self._responder = rpc.Responder("supervisor")
+        SupervisorCommands(self).register(self._responder)
         self._listener: asyncio.Server | None = None
 
     def find(self, name: str) -> Program:
@@ -71,7 +72,7 @@ class LabSupervisor(Supervisor):
 
     async def _handle_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = await ipc.receive(reader, rpc.request_decoder)
-        await rpc.respond(writer, request, self._commands.execute, "supervisor")
+        await self._responder.respond(writer, request)
 
     def write(self, record: ProcessRecord) -> None:
         """Append a record to the process log. Errors are only logged, so that a full disk does not block actions."""

@@ -62,8 +62,8 @@ class Command(Generic[ParamsT, ResultT]):
     params: type[ParamsT]
     result: type[ResultT]
     permission: str
-    mutates: bool
-    timeout_seconds: float
+    mutates: bool = False
+    timeout_seconds: float = DEFAULT_TIMEOUT_SECONDS
 
 
 COMMANDS: dict[str, Command[Any, Any]] = {}

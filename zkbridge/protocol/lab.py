@@ -209,10 +209,10 @@ class SlowLink(LinkTarget, frozen=True):
     """Degrade a link. ``latency`` and ``jitter`` are in ms, ``rate`` in kB/s and ``loss`` in percent."""
 
     seconds: FaultSeconds | None = None
-    latency: Annotated[float, Meta(ge=0, le=60_000)] | None = None
-    jitter: Annotated[float, Meta(ge=0, le=60_000)] | None = None
-    rate: Annotated[float, Meta(ge=0, le=1_000_000)] | None = None
-    loss: Annotated[float, Meta(ge=0, le=90)] | None = None
+    latency: Annotated[float, Meta(ge=0, le=60_000)] = 0
+    jitter: Annotated[float, Meta(ge=0, le=60_000)] = 0
+    rate: Annotated[float, Meta(ge=0, le=1_000_000)] = 0
+    loss: Annotated[float, Meta(ge=0, le=90)] = 0
 
 
 class InjectedFault(Message, frozen=True):

@@ -23,6 +23,8 @@ from zkbridge.lab.process_log import ProcessLogReader
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.run_dir import ProcessRegistry, read_start_time, signal_processes
+from zkbridge.protocol import calls
+from zkbridge.protocol.lab import AddNodes, PauseNode, TakeDownServer, Target
 
 SUPERVISOR_SCRIPT = """
 import asyncio, signal, sys
@@ -76,6 +78,9 @@ class RunningSupervisor:
         self._records += self._tail.read_new()
         return [record for record in self._records if record.process_id == process_name and record.kind == kind]
 
+    async def add_nodes(self, count: int = 1) -> list[str]:
+        return (await self.client.call(calls.NODE_ADD, AddNodes(count))).ids
+
     def pids(self) -> set[int]:
         return {identity.pid for identity in ProcessRegistry(self.path / "processes").list_alive()}
 
@@ -95,16 +100,16 @@ def lab(tmp_path: Path) -> Iterator[RunningSupervisor]:
 
 
 async def test_nodes_are_added_and_their_exits_recorded(lab: RunningSupervisor) -> None:
-    assert await lab.client.add_nodes(2) == ["node-1", "node-2"]
+    assert await lab.add_nodes(2) == ["node-1", "node-2"]
     assert lab.find_records("node-1", "spawned")[0].pid in lab.pids()
-    await lab.client.signal("node-1", "KILL")
+    await lab.client.call(calls.NODE_KILL, Target("node-1"))
     wait_for("the exit is recorded", lambda: lab.find_records("node-1", "exited"), 2)
     assert lab.find_records("node-1", "exited")[0].signal == signal.SIGKILL
-    assert await lab.client.add_nodes() == ["node-3"], "node IDs must not be reused"
+    assert await lab.add_nodes() == ["node-3"], "node IDs must not be reused"
 
 
 async def test_external_kill_is_recorded_within_250_ms(lab: RunningSupervisor) -> None:
-    await lab.client.add_nodes()
+    await lab.add_nodes()
     (spawned,) = lab.find_records("node-1", "spawned")
     assert spawned.pid is not None
     before = time.time() * 1000
@@ -116,11 +121,11 @@ async def test_external_kill_is_recorded_within_250_ms(lab: RunningSupervisor) -
 
 
 async def test_sigterm_stops_a_paused_node(lab: RunningSupervisor) -> None:
-    await lab.client.add_nodes()
-    await lab.client.signal("node-1", "STOP")
+    await lab.add_nodes()
+    await lab.client.call(calls.NODE_PAUSE, PauseNode("node-1"))
     (spawned,) = lab.find_records("node-1", "spawned")
     wait_for("the node is paused", lambda: psutil.Process(spawned.pid).status() == psutil.STATUS_STOPPED, 2)
-    await lab.client.signal("node-1", "TERM")
+    await lab.client.call(calls.NODE_STOP, Target("node-1"))
     wait_for("the process exits", lambda: lab.find_records("node-1", "exited"), 2)
 
 
@@ -130,40 +135,44 @@ async def test_invalid_commands_are_refused(lab: RunningSupervisor) -> None:
             await call
         return refused.value.problem.code
 
-    assert await code(lab.client.signal("node-9", "TERM")) == "no-such-node"
-    assert await code(lab.client.signal("bridge", "KILL")) == "no-such-node"
-    assert await code(lab.client.signal("server-9", "KILL")) == "no-such-server"
-    assert await code(lab.client.start_server("1")) == "invalid-state"
-    assert await code(lab.client.start_server("9")) == "no-such-server"
-    assert await code(lab.client.signal("server-1", "USR1")) == "bad-request"  # type: ignore[arg-type]
-    await lab.client.add_nodes(3)
-    assert await code(lab.client.add_nodes()) == "too-many"
-    await lab.client.signal("node-1", "KILL")
+    assert await code(lab.client.call(calls.NODE_STOP, Target("node-9"))) == "no-such-node"
+    assert await code(lab.client.call(calls.NODE_KILL, Target("bridge"))) == "bad-request"
+    assert await code(lab.client.call(calls.SERVER_KILL, TakeDownServer("9"))) == "no-such-server"
+    assert await code(lab.client.call(calls.SERVER_START, Target("1"))) == "invalid-state"
+    assert await code(lab.client.call(calls.SERVER_START, Target("9"))) == "no-such-server"
+    await lab.add_nodes(3)
+    assert await code(lab.add_nodes()) == "too-many"
+    await lab.client.call(calls.NODE_KILL, Target("node-1"))
     wait_for("the process exits", lambda: lab.find_records("node-1", "exited"), 2)
-    assert await code(lab.client.signal("node-1", "KILL")) == "invalid-state"
-    assert await lab.client.add_nodes() == ["node-4"]
+    assert await code(lab.client.call(calls.NODE_KILL, Target("node-1"))) == "invalid-state"
+    assert await lab.add_nodes() == ["node-4"]
 
 
 async def test_concurrent_commands_are_all_executed(lab: RunningSupervisor) -> None:
-    ids = [id for [id] in await asyncio.gather(*(lab.client.add_nodes() for _ in range(3)))]
+    ids = [id for [id] in await asyncio.gather(*(lab.add_nodes() for _ in range(3)))]
     assert sorted(ids) == ["node-1", "node-2", "node-3"]
-    await asyncio.gather(*(lab.client.signal(id, "KILL") for id in ids), lab.client.signal("1", "KILL"))
+    await asyncio.gather(
+        *(lab.client.call(calls.NODE_KILL, Target(id)) for id in ids),
+        lab.client.call(calls.SERVER_KILL, TakeDownServer("1")),
+    )
     wait_for("all processes exit", lambda: all(lab.find_records(id, "exited") for id in [*ids, "server-1"]), 3)
-    await lab.client.start_server("1")
+    await lab.client.call(calls.SERVER_START, Target("1"))
     assert len(lab.find_records("server-1", "spawned")) == 2
 
 
 async def test_node_limit_holds_under_concurrent_requests(lab: RunningSupervisor) -> None:
-    results = await asyncio.gather(*(lab.client.add_nodes(2) for _ in range(3)), return_exceptions=True)
+    results = await asyncio.gather(*(lab.add_nodes(2) for _ in range(3)), return_exceptions=True)
     problems = [result.problem for result in results if isinstance(result, LabError)]
     assert [problem.code for problem in problems] == ["too-many"] * 2
-    assert await lab.client.add_nodes() == ["node-3"] and len(lab.pids()) == 2 + 3
+    assert await lab.add_nodes() == ["node-3"] and len(lab.pids()) == 2 + 3
 
 
 async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) -> None:
-    await lab.client.signal("1", "KILL")
+    await lab.client.call(calls.SERVER_KILL, TakeDownServer("1"))
     wait_for("the process exits", lambda: lab.find_records("server-1", "exited"), 2)
-    results = await asyncio.gather(*(lab.client.start_server("1") for _ in range(3)), return_exceptions=True)
+    results = await asyncio.gather(
+        *(lab.client.call(calls.SERVER_START, Target("1")) for _ in range(3)), return_exceptions=True
+    )
     assert sorted(result.problem.code if isinstance(result, LabError) else "" for result in results) == [
         "",
         "invalid-state",
@@ -174,46 +183,48 @@ async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) ->
 
 
 async def test_exited_node_can_be_restarted_with_the_same_name(lab: RunningSupervisor) -> None:
-    await lab.client.add_nodes(3)
-    for signal_name in ("KILL", "TERM"):
+    await lab.add_nodes(3)
+    for command in (calls.NODE_KILL, calls.NODE_STOP):
         exit_count = len(lab.find_records("node-2", "exited"))
         with pytest.raises(LabError) as refused:
-            await lab.client.start_node("node-2")
+            await lab.client.call(calls.NODE_START, Target("node-2"))
         assert refused.value.problem.code == "invalid-state"
-        await lab.client.signal("node-2", signal_name)
+        await lab.client.call(command, Target("node-2"))
         wait_for(
             "the process exits", lambda exit_count=exit_count: len(lab.find_records("node-2", "exited")) > exit_count, 2
         )  # type: ignore[misc]
-        await lab.client.start_node("node-2")
+        await lab.client.call(calls.NODE_START, Target("node-2"))
     assert len(lab.find_records("node-2", "spawned")) == 3
     assert lab.find_records("node-2", "spawned")[-1].pid in lab.pids()
-    await lab.client.signal("node-2", "KILL")
+    await lab.client.call(calls.NODE_KILL, Target("node-2"))
     wait_for("the process exits", lambda: len(lab.find_records("node-2", "exited")) == 3, 2)
-    assert await lab.client.add_nodes() == ["node-4"]
+    assert await lab.add_nodes() == ["node-4"]
     for name, code in (("node-2", "too-many"), ("node-9", "no-such-node"), ("server-1", "no-such-node")):
         with pytest.raises(LabError) as refused:
-            await lab.client.start_node(name)
+            await lab.client.call(calls.NODE_START, Target(name))
         assert refused.value.problem.code == code
 
 
 async def test_supervisor_recovers_from_a_failed_launch(lab: RunningSupervisor) -> None:
-    assert await lab.client.add_nodes() == ["node-1"]
-    await lab.client.signal("server-1", "KILL")
+    assert await lab.add_nodes() == ["node-1"]
+    await lab.client.call(calls.SERVER_KILL, TakeDownServer("1"))
     wait_for("the process exits", lambda: lab.find_records("server-1", "exited"), 2)
     (lab.path / "logs").rename(lab.path / "gone")
     for _ in range(2):
         with pytest.raises(LabError) as refused:
-            await lab.client.start_server("1")
+            await lab.client.call(calls.SERVER_START, Target("1"))
         assert refused.value.problem.code == "failed"
     (lab.path / "gone").rename(lab.path / "logs")
-    await lab.client.start_server("1")
-    assert await lab.client.add_nodes() == ["node-2"]
+    await lab.client.call(calls.SERVER_START, Target("1"))
+    assert await lab.add_nodes() == ["node-2"]
 
 
 async def test_hanging_and_unreachable_supervisors_have_different_error_codes(lab: RunningSupervisor) -> None:
     async def code() -> str:
         with pytest.raises(LabError) as error:
-            await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()
+            await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).call(
+                calls.NODE_ADD, AddNodes()
+            )
         return error.value.problem.code
 
     lab.process.send_signal(signal.SIGSTOP)
@@ -240,8 +251,8 @@ def test_bridge_is_respawned_but_server_is_not(lab: RunningSupervisor) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 async def test_signal_stops_all_processes(lab: RunningSupervisor, number: signal.Signals) -> None:
-    await lab.client.add_nodes()
-    await lab.client.signal((await lab.client.add_nodes())[0], "STOP")
+    await lab.add_nodes()
+    await lab.client.call(calls.NODE_PAUSE, PauseNode((await lab.add_nodes())[0]))
     pids = lab.pids()
     assert len(pids) == 4
     lab.process.send_signal(number)
@@ -251,7 +262,7 @@ async def test_signal_stops_all_processes(lab: RunningSupervisor, number: signal
 
 
 async def test_cleanup_kills_only_the_processes_of_a_dead_supervisor(lab: RunningSupervisor, tmp_path: Path) -> None:
-    await lab.client.add_nodes()
+    await lab.add_nodes()
     leftover_pids = lab.pids()
     other = RunningSupervisor(tmp_path)
     unrelated = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"])  # noqa: ASYNC220

@@ -38,7 +38,9 @@ from zkbridge.lab.workload.model import (
     encode_json,
 )
 from zkbridge.lab.workload.worker import BUSY_INTERVAL_SECONDS, LeadershipLostError, Master, NodeTasks, Worker, commit
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.lab import AddNodes, Target
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.workload import StartWorkload, StopWorkload
 from zkbridge.zookeeper.command_client import CommandClient
@@ -90,8 +92,8 @@ async def inject_faults(lab: WorkloadLab) -> None:
             workers = [node for node in running if node != leader]
             target = leader if role == "leader" and leader in running else workers[-1]
             if action == "kill":
-                await lab.supervisor.signal(target, "KILL")
-                await lab.supervisor.add_nodes()
+                await lab.supervisor.call(calls.NODE_KILL, Target(target))
+                await lab.supervisor.call(calls.NODE_ADD, AddNodes())
             else:
                 paused.add(target)
                 resume_tasks.append(asyncio.create_task(resume_later(lab.pause(target))))
@@ -145,7 +147,7 @@ async def test_audit_detects_non_atomic_workers(ensemble: RunningEnsemble, tmp_p
             return [line["node"] for line in lab.journal if line["what"] == "done"]
 
         await lab.mirrored.wait_until("a task is done", list_reporting_nodes)
-        await lab.supervisor.signal(list_reporting_nodes()[0], "KILL")
+        await lab.supervisor.call(calls.NODE_KILL, Target(list_reporting_nodes()[0]))
         await lab.mirrored.wait_until("the workload is done", lambda: lab.workload.state == "done", 40)
         violations = await audit(lab, zxid, range(started.first, started.first + 60))
         assert any(message.startswith("tree:") and "written 2 times" in message for message in violations), violations

@@ -20,6 +20,8 @@ from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.process_log import ProcessLogReader
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
+from zkbridge.protocol import calls
+from zkbridge.protocol.lab import HealAll, LinkTarget, PartitionLink, PauseNode, SlowLink, TakeDownServer, Target
 from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
@@ -79,11 +81,17 @@ def now_ms() -> float:
 @pytest.mark.thorough
 def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_lab: RunningLab) -> None:
     since = now_ms()
-    single_lab.run(single_lab.client.cut("node-1", "ensemble", both=True, seconds=60, actor="ann"))
-    shared_lab.run(shared_lab.client.cut(shared_lab.nodes[1], "server-1", both=False, seconds=60, actor="ann"))
+    single_lab.run(
+        single_lab.client.call(calls.LINK_CUT, PartitionLink("node-1", "ensemble", both=True, seconds=60, actor="ann"))
+    )
+    shared_lab.run(
+        shared_lab.client.call(
+            calls.LINK_CUT, PartitionLink(shared_lab.nodes[1], "server-1", both=False, seconds=60, actor="ann")
+        )
+    )
     wait_for("the node is suspended", lambda: single_lab.find_records("node-1", "suspended", since))
-    single_lab.run(single_lab.client.heal("node-1", "ensemble", both=True, actor="ann"))
-    shared_lab.run(shared_lab.client.heal_all("ann"))
+    single_lab.run(single_lab.client.call(calls.LINK_HEAL, LinkTarget("node-1", "ensemble", both=True, actor="ann")))
+    shared_lab.run(shared_lab.client.call(calls.LAB_HEAL, HealAll("ann")))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-1", "connected", since))
     assert not single_lab.find_records("node-2", "suspended", since)
     assert not shared_lab.find_records(shared_lab.nodes[0], "suspended", since)
@@ -93,7 +101,11 @@ def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_la
 def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     partitioned_node, other_node, *_ = shared_lab.nodes
     since = now_ms()
-    shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", both=True, seconds=60, actor="ann"))
+    shared_lab.run(
+        shared_lab.client.call(
+            calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", both=True, seconds=60, actor="ann")
+        )
+    )
     relay = shared_lab.command.running()["relay"]
     os.kill(relay, signal.SIGKILL)
     wait_for("the relay restarts", lambda: shared_lab.command.running().get("relay", relay) != relay)
@@ -101,7 +113,9 @@ def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     wait_for("the other node reconnects", lambda: shared_lab.find_records(other_node, "connected", since))
     time.sleep(SESSION_TIMEOUT_SECONDS / 2)
     assert not shared_lab.find_records(partitioned_node, "connected", since), "the node must remain partitioned"
-    shared_lab.run(shared_lab.client.heal(partitioned_node, "ensemble", both=True, actor="ann"))
+    shared_lab.run(
+        shared_lab.client.call(calls.LINK_HEAL, LinkTarget(partitioned_node, "ensemble", both=True, actor="ann"))
+    )
     wait_for("the partitioned node reconnects", lambda: shared_lab.find_records(partitioned_node, "connected", since))
 
 
@@ -111,9 +125,13 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
     since = now_ms()
     paused_pids = [shared_lab.command.running()[name] for name in ("bridge", "web")]
     try:
-        shared_lab.run(shared_lab.client.signal(paused_node, "STOP", seconds=2, actor="ann"))
-        shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", both=True, seconds=2, actor="ann"))
-        shared_lab.run(shared_lab.client.signal("server-1", "KILL", seconds=2, actor="ann"))
+        shared_lab.run(shared_lab.client.call(calls.NODE_PAUSE, PauseNode(paused_node, seconds=2, actor="ann")))
+        shared_lab.run(
+            shared_lab.client.call(
+                calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", both=True, seconds=2, actor="ann")
+            )
+        )
+        shared_lab.run(shared_lab.client.call(calls.SERVER_KILL, TakeDownServer("1", seconds=2, actor="ann")))
         for pid in paused_pids:
             os.kill(pid, signal.SIGSTOP)
         for process_name in (paused_node, partitioned_node, "server-1"):
@@ -136,9 +154,11 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
 @pytest.mark.parametrize("endpoints", [("node-2", "ensemble"), ("ensemble", "node-2")])
 def test_one_way_partition_expires_the_session(single_lab: RunningLab, endpoints: tuple[str, str]) -> None:
     since = now_ms()
-    single_lab.run(single_lab.client.cut(*endpoints, both=False, seconds=60, actor="ann"))
+    single_lab.run(
+        single_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, both=False, seconds=60, actor="ann"))
+    )
     wait_for("the leader sees node-2 leave", lambda: single_lab.find_records("node-1", "members", since), 20)
-    single_lab.run(single_lab.client.heal(*endpoints, both=False, actor="ann"))
+    single_lab.run(single_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, both=False, actor="ann")))
     wait_for("the node reports the session loss", lambda: single_lab.find_records("node-2", "lost", since))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-2", "connected", since))
     reconnection = single_lab.find_records("node-2", "connected", since)[0]
@@ -154,14 +174,16 @@ def test_session_survives_a_slow_link(shared_lab: RunningLab) -> None:
     since = now_ms()
     link_settings = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
     shared_lab.run(
-        shared_lab.client.slow(node, "ensemble", both=True, seconds=60, actor="ann", link_settings=link_settings)
+        shared_lab.client.call(
+            calls.LINK_SLOW, SlowLink(node, "ensemble", both=True, seconds=60, actor="ann", **link_settings)
+        )
     )
     wait_for("the fault is recorded", lambda: shared_lab.find_records(node, "fault", since))
     fault = shared_lab.find_records(node, "fault", since)
     assert [(record.latency, record.jitter, record.rate, record.loss) for record in fault] == [(150, 50, 64, 5)]
     time.sleep(SESSION_TIMEOUT_SECONDS)
     assert not shared_lab.find_records(node, "lost", since), "the session must survive the slow link"
-    shared_lab.run(shared_lab.client.heal_all("ann"))
+    shared_lab.run(shared_lab.client.call(calls.LAB_HEAL, HealAll("ann")))
 
 
 @pytest.mark.thorough
@@ -177,13 +199,15 @@ def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, 
     leader = modes.index("leader")
     name = f"server-{leader + 1}"
     endpoints = (name, "ensemble") if is_outbound else ("ensemble", name)
-    shared_lab.run(shared_lab.client.cut(*endpoints, both=False, seconds=60, actor="ann"))
+    shared_lab.run(
+        shared_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, both=False, seconds=60, actor="ann"))
+    )
     wait_for(
         "there is a new leader",
         lambda: "leader" in [mode for index, mode in enumerate(shared_lab.modes()) if index != leader],
     )
     wait_for("the old leader steps down", lambda: shared_lab.modes()[leader] != "leader")
-    shared_lab.run(shared_lab.client.heal(*endpoints, both=False, actor="ann"))
+    shared_lab.run(shared_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, both=False, actor="ann")))
     wait_for("all servers are serving", lambda: sorted(shared_lab.modes()) == ["follower", "follower", "leader"])
 
 
@@ -192,16 +216,16 @@ def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, 
 def test_each_server_rejoins_after_a_restart(shared_lab: RunningLab, number: int) -> None:
     """A server asks each peer with a higher ID to connect back to it. This must also work through the relay."""
     wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)
-    shared_lab.run(shared_lab.client.signal(f"server-{number}", "KILL"))
+    shared_lab.run(shared_lab.client.call(calls.SERVER_KILL, TakeDownServer(str(number))))
     wait_for("the server is down", lambda: not shared_lab.modes()[number - 1])
     wait_for("the other servers are serving", lambda: sum(map(bool, shared_lab.modes())) == 2, 20)
-    shared_lab.run(shared_lab.client.start_server(f"server-{number}"))
+    shared_lab.run(shared_lab.client.call(calls.SERVER_START, Target(str(number))))
     wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)
 
 
 @pytest.mark.thorough
 def test_start_waits_for_a_killed_server_to_exit(shared_lab: RunningLab) -> None:
     for _ in range(3):
-        shared_lab.run(shared_lab.client.signal("server-1", "KILL"))
-        shared_lab.run(shared_lab.client.start_server("server-1"))
+        shared_lab.run(shared_lab.client.call(calls.SERVER_KILL, TakeDownServer("1")))
+        shared_lab.run(shared_lab.client.call(calls.SERVER_START, Target("1")))
     wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)

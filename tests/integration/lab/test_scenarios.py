@@ -43,6 +43,8 @@ from zkbridge.lab.workload.model import (
 )
 from zkbridge.launcher import run_dir
 from zkbridge.model.znode import next_sequence_number
+from zkbridge.protocol import calls
+from zkbridge.protocol.lab import PauseNode, Target
 from zkbridge.protocol.narrative import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
@@ -311,7 +313,7 @@ async def _kill_next(lab: LabClient, demo: Command, leader: str) -> None:
         if (match := re.search(r'"process_id":"([^"]+)".*"path":"([^"]+)"', line))
     }
     alive = [name for name in demo.running() if name.startswith("node-") and joined[name] > joined[leader]]
-    await lab.signal(min(alive, key=joined.__getitem__), "KILL")
+    await lab.call(calls.NODE_KILL, Target(min(alive, key=joined.__getitem__)))
 
 
 @pytest.mark.thorough
@@ -422,14 +424,14 @@ async def test_run_is_refused_during_another_run_or_a_fault(demo: Command, scena
         assert "'Joining the election' is running" in str(refusals[0])
     lab = LabClient(description.read(demo.path).supervisor_socket)
     node = next(name for name in demo.running() if name.startswith("node-"))
-    await lab.signal(node, "STOP")
+    await lab.call(calls.NODE_PAUSE, PauseNode(node))
     try:
         async with asyncio.timeout(10 * TIMEOUT_SCALE):
             await scenario_client.wait_for_topic(lambda value: bool(value.available["kinds"].blocked_reason))
         with pytest.raises(ScenarioUnavailableError, match=f"active faults on {node}"):
             await scenario_client.run_scenario("kinds", lambda run: None)
     finally:
-        await lab.signal(node, "CONT")
+        await lab.call(calls.NODE_RESUME, Target(node))
     with pytest.raises(ScenarioUnavailableError, match="Unknown scenario 'nothing'"):
         await scenario_client.run_scenario("nothing", lambda run: None)
 

@@ -26,7 +26,7 @@ import os
 import random
 import re
 import time
-from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
+from collections.abc import Collection, Coroutine, Sequence
 from pathlib import Path
 from typing import Any, Literal, NoReturn
 
@@ -39,7 +39,8 @@ from zkbridge.lab.classroom.poll import Poll
 from zkbridge.model.connect_string import ConnectString, parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join, name_of, unpack
-from zkbridge.protocol.base import CommandError, Message, Ms
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Message, Ms, Request
 from zkbridge.protocol.classroom import (
     CLASSROOM_PATH,
     MAX_PARTICIPANTS,
@@ -739,33 +740,27 @@ class RequestHandler:
 
     def __init__(self, election: ClassroomElection) -> None:
         self._election = election
-        self._handlers: dict[str, Callable[[dict[str, Any]], Awaitable[Message]]] = {
-            "participant.join": self._join,
-            "participant.leave": self._leave,
-            "participant.crash": self._crash,
-            "participant.heartbeat": self._heartbeat,
-            "participant.answer": self._answer,
-            "participant.read": self._read,
-            "classroom.open": self._open,
-            "classroom.close": self._close,
-            "classroom.end": self._end,
-            "classroom.show": self._show,
-            "classroom.question": self._open_question,
-            "classroom.question.close": self._close_question,
-            "classroom.question.skip": self._skip,
-        }
+        self._responder = rpc.Responder("classroom")
+        self._responder.register(calls.PARTICIPANT_JOIN, self._join)
+        self._responder.register(calls.PARTICIPANT_LEAVE, self._leave)
+        self._responder.register(calls.PARTICIPANT_CRASH, self._crash)
+        self._responder.register(calls.PARTICIPANT_HEARTBEAT, self._heartbeat)
+        self._responder.register(calls.PARTICIPANT_ANSWER, self._answer)
+        self._responder.register(calls.PARTICIPANT_READ, self._read)
+        self._responder.register(calls.CLASSROOM_OPEN, self._open)
+        self._responder.register(calls.CLASSROOM_CLOSE, self._close)
+        self._responder.register(calls.CLASSROOM_END, self._end)
+        self._responder.register(calls.CLASSROOM_SHOW, self._show)
+        self._responder.register(calls.CLASSROOM_QUESTION, self._open_question)
+        self._responder.register(calls.CLASSROOM_QUESTION_CLOSE, self._close_question)
+        self._responder.register(calls.CLASSROOM_QUESTION_SKIP, self._skip)
 
     async def handle_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = await ipc.receive(reader, rpc.request_decoder)
         if request.method == "follow":
             await self._follow(writer)
         else:
-            await rpc.respond(writer, request, self._execute, "classroom")
-
-    async def _execute(self, method: str, params: dict[str, Any]) -> Message:
-        if method not in self._handlers:
-            raise CommandError("no-such-method", f"Unknown classroom method {method[:40]!r}.")
-        return await self._handlers[method](params)
+            await self._responder.respond(writer, request)
 
     async def _follow(self, writer: asyncio.StreamWriter) -> NoReturn:
         """Send the topic's value after each change, until the client disconnects."""
@@ -786,63 +781,61 @@ class RequestHandler:
         finally:
             self._election.subscribers.discard(changed)
 
-    async def _join(self, params: dict[str, Any]) -> Message:
-        login = msgspec.convert(params, ParticipantRequest).actor
-        self._election.join(login)
-        return self._election.get_identity(login)
+    async def _join(self, request: ParticipantRequest) -> ParticipantIdentity:
+        self._election.join(request.actor)
+        return self._election.get_identity(request.actor)
 
-    async def _leave(self, params: dict[str, Any]) -> Message:
-        candidate = self._election.get_participant(msgspec.convert(params, ParticipantRequest).actor)
+    async def _leave(self, request: ParticipantRequest) -> ParticipantIdentity:
+        candidate = self._election.get_participant(request.actor)
         await candidate.leave("left")
         return ParticipantIdentity(candidate.name)
 
-    async def _crash(self, params: dict[str, Any]) -> Message:
-        candidate = self._election.get_participant(msgspec.convert(params, ParticipantRequest).actor)
+    async def _crash(self, request: ParticipantRequest) -> ParticipantIdentity:
+        candidate = self._election.get_participant(request.actor)
         candidate.fall_silent("crashed")
         return ParticipantIdentity(candidate.name)
 
-    async def _heartbeat(self, params: dict[str, Any]) -> Message:
-        self._election.record_heartbeats(msgspec.convert(params, ParticipantHeartbeat).logins)
+    async def _heartbeat(self, request: ParticipantHeartbeat) -> Message:
+        self._election.record_heartbeats(request.logins)
         return Message()
 
-    async def _open(self, params: dict[str, Any]) -> Message:
+    async def _open(self, request: Request) -> Message:
         return self._set_open(is_open=True)
 
-    async def _close(self, params: dict[str, Any]) -> Message:
+    async def _close(self, request: Request) -> Message:
         return self._set_open(is_open=False)
 
-    async def _end(self, params: dict[str, Any]) -> Message:
+    async def _end(self, request: Request) -> Message:
         await self._election.end()
         self._election.save()
         return Message()
 
-    async def _answer(self, params: dict[str, Any]) -> Message:
-        answer = msgspec.convert(params, AnswerQuestion)
-        self._election.vote(answer)
-        return self._election.get_identity(answer.actor)
+    async def _answer(self, request: AnswerQuestion) -> ParticipantIdentity:
+        self._election.vote(request)
+        return self._election.get_identity(request.actor)
 
-    async def _read(self, params: dict[str, Any]) -> Message:
-        return self._election.get_identity(msgspec.convert(params, ParticipantRequest).actor)
+    async def _read(self, request: ParticipantRequest) -> ParticipantIdentity:
+        return self._election.get_identity(request.actor)
 
-    async def _show(self, params: dict[str, Any]) -> Message:
-        url = msgspec.convert(params, ShowPage).url
+    async def _show(self, request: ShowPage) -> Message:
+        url = request.url
         if url and not LOCAL_URL.fullmatch(url):
             raise CommandError("bad-request", "The URL must be a path that starts with a single '/'.")
         self._election.shown_url = url
         self._election.notify_subscribers()
         return Message()
 
-    async def _open_question(self, params: dict[str, Any]) -> Message:
-        question_id = self._election.poll.ask(msgspec.convert(params, AskQuestion))
+    async def _open_question(self, request: AskQuestion) -> QuestionOpened:
+        question_id = self._election.poll.ask(request)
         self._election.notify_subscribers()
         return QuestionOpened(question_id)
 
-    async def _close_question(self, params: dict[str, Any]) -> Message:
-        self._election.poll.close(msgspec.convert(params, CloseVoting))
+    async def _close_question(self, request: CloseVoting) -> Message:
+        self._election.poll.close(request)
         self._election.notify_subscribers()
         return Message()
 
-    async def _skip(self, params: dict[str, Any]) -> Message:
+    async def _skip(self, request: Request) -> Message:
         self._election.poll.skip()
         self._election.notify_subscribers()
         return Message()
