@@ -23,7 +23,7 @@ from typing import Any
 import msgspec
 
 from dashboard.core.assets import NotBuiltError
-from zkbridge.protocol.recording import Overview
+from zkbridge.protocol.recording import Overview, RecordedMarker
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.protocol.tree_playback import ExportScope
 
@@ -34,6 +34,8 @@ VERSION = metadata.version("zooscope")
 DATA_PLACEHOLDER = "@recording@"
 
 END_MARKER = "end"
+
+OMITTED_TEXT = "The details are not part of this recording."
 
 
 class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
@@ -75,8 +77,12 @@ def encode_header(header: Header) -> str:
 
 
 def export_overview(overview: Overview, scope: ExportScope) -> Overview:
-    """Return the overview without the timeline marks that refer to znodes outside ``scope``."""
-    marks = [msgspec.structs.replace(mark, sources=None) for mark in overview.marks if scope.allows(mark.sources)]
+    """Remove the markers of groups outside ``scope``, and any text that may be derived from znodes outside it."""
+    marks = [
+        mark if scope.shows_subtree(mark.derived_from) else RecordedMarker(mark.at, mark.kind, OMITTED_TEXT, mark.group)
+        for mark in overview.marks
+        if not mark.group or scope.shows_path(mark.group)
+    ]
     return Overview(overview.first, overview.last, overview.parts, overview.gaps, marks)
 
 

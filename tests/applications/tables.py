@@ -18,14 +18,11 @@ class TableReader:
 
     Attributes:
         full_data: The complete data, by path, of znodes whose data is truncated in the in-memory tree.
-        protected: The paths of znodes that have become unreadable. The tree reflects this only after the command
-            has reread such a znode or one of its descendants.
         outage_start: The time at which the ensemble became unavailable, or None if the ensemble is available.
     """
 
     def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self.full_data: dict[str, bytes] = {}
-        self.protected: set[str] = set()
         self.outage_start: float | None = None
         self._tree = context.tree
         last_known = LastKnownState(context.tree, context.hidden, lambda: self.outage_start)
@@ -40,10 +37,10 @@ class TableReader:
         znode = self._tree.get(path)
         return None if znode is None else (znode, self.full_data[path])
 
-    async def _catch_up(self, *paths: str) -> None:
+    async def _catch_up(self) -> None:
         if self.outage_start is not None:
             raise CommandError("not-live", "The ensemble is unavailable.")
-        for protected in self.protected:
-            if any(f"{path}/".startswith(f"{protected}/") for path in paths):
-                children = {f"{protected}/{name}": None for name in self._tree.names(protected)}
-                self._tree.apply({protected: Znode(is_unreadable=True), **children})
+
+    def protect(self, path: str) -> None:
+        children = {f"{path}/{name}": None for name in self._tree.names(path)}
+        self._tree.apply({path: Znode(is_unreadable=True), **children})

@@ -6,7 +6,6 @@ import sys
 from collections.abc import Callable
 from types import FrameType
 
-import msgspec
 import pytest
 
 from tests.applications.cases import CASES, A, B, C, Case
@@ -15,7 +14,6 @@ from tests.events.support import read_events
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster
 from zkbridge.applications import detector
 from zkbridge.mirror.change_log import ChangeEntry
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.text import capitalize_name
 from zkbridge.model.znode import Znode
@@ -222,11 +220,7 @@ def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     cluster.advance(20_000)
     topics = ("events", "groups", "diagram", "sessions")
     assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:3])
-    assert candidates[1] in cluster.features.applications.detector.data_sources
-    znode = cluster.tree.get(candidates[1])
-    assert znode is not None
-    cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
-    cluster.inputs.revocation.send(Revocation([candidates[1]], []), cluster.now)
+    cluster.protect(candidates[1])
     cluster.notify_changes([ChangeEntry("acl", candidates[1], cluster.now)])
     assert not [topic for topic in topics if "secret-8" in str(cluster.value(topic))]
     assert cluster.value("groups").leader_history["/jobs"][-1].leader == "session 0x8"
@@ -238,7 +232,6 @@ def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
     config = f"{patroni.path}/config"
     cluster.put(config, b'{"pause": true}')
     assert ["paused" in problem for problem in get_group(cluster, patroni).problems] == [True]
-    assert config in cluster.features.applications.detector.data_sources
     cluster.tree.apply({config: Znode(is_unreadable=True)})
     cluster.notify_changes([ChangeEntry("acl", config, cluster.now)])
     assert get_group(cluster, patroni).problems == []

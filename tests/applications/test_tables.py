@@ -199,17 +199,17 @@ async def test_hidden_partition_is_omitted_even_if_the_replica_assignment_lists_
     assert await cluster.list_partitions(filter="t10") == ["t10-0", "t10-10"]
 
 
-async def test_rows_are_withheld_when_an_acl_changes_without_an_event() -> None:
+async def test_rows_are_withheld_when_their_znode_becomes_unreadable() -> None:
     cluster = Application("/k", KAFKA)
     assert len(await cluster.list_rows(filter="t10")) == 3
-    cluster.reader.protected.add(f"{TOPICS}/t10")
+    cluster.reader.protect(f"{TOPICS}/t10")
     assert await cluster.list_rows(filter="t10") == [("Unknown", "t10", None, None, None, None, None)]
 
 
 async def test_lag_is_withheld_when_the_status_znode_becomes_unreadable() -> None:
     patroni = Application("/db", PATRONI)
     assert [lag for *_, lag in await patroni.list_rows()] == [4_000_000, None, 1_000]
-    patroni.reader.protected.add("/db/status")
+    patroni.reader.protect("/db/status")
     assert [lag for *_, lag in await patroni.list_rows()] == [None, None, None]
 
 

@@ -176,8 +176,9 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert find_accessibility_violations(page) == []
 
-    # A Kafka topic's details are withheld as soon as its znode becomes unreadable, although ACL changes fire no watch.
+    # A Kafka topic's details are withheld once Zooscope has noticed that its znode is unreadable.
     client.set_acls("/kafka/brokers/topics/audit", [make_acl("world", "anyone", admin=True)])
+    page.request("GET", "/api/subtree?path=/kafka/brokers/topics/audit")
     response = page.request("GET", "/api/applications/table?path=/kafka&filter=audit").value
     assert [(row["state"], row["cells"]) for row in response["rows"]] == [("unknown", {"topic": "audit"})]
     expect(rows.locator(".row-status")).to_have_text(["Unknown"])

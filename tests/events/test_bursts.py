@@ -12,7 +12,6 @@ from tests.events.support import read_events
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.events.bursts import IDLE_TIMEOUT_MS, MAX_ONGOING_BURSTS
 from zkbridge.mirror.change_log import ChangeEntry
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.protocol.events import BURST_KINDS
 from zkbridge.protocol.topics import parse_topic
 
@@ -99,6 +98,5 @@ def test_writes_to_very_many_top_level_znodes_are_merged(cluster: SimulatedClust
 
 def test_unpublished_burst_under_a_protected_znode_never_appears(cluster: SimulatedCluster) -> None:
     cluster.put("/app/queue/secret")
-    cluster.delete("/app/queue/secret", "/app/queue", notify=False)
-    cluster.inputs.revocation.send(Revocation(["/app/queue"], []), cluster.now)
+    cluster.protect("/app/queue")
     assert list_bursts(cluster) == []

@@ -13,12 +13,10 @@ from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.support.stored_state import read_files
 from zkbridge.events.log import FIRST_ROWS, MAX_EVENTS_PER_CATEGORY, RECENT_MS
 from zkbridge.events.templates import format_event
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
 from zkbridge.protocol.recording_export import TopicExporter
-from zkbridge.protocol.topics import parse_topic
+from zkbridge.protocol.tree_playback import ExportScope
 
 FAILOVER: list[EventKind] = ["server-unreachable", "quorum-lost", "leader-elected", "quorum-restored", "server-serving"]
 
@@ -106,31 +104,24 @@ def test_event_with_the_same_id_replaces_the_earlier_one() -> None:
     assert len(cluster.features.history.markers.collect(cluster.now)) == 1
 
 
-@pytest.mark.parametrize("field", ["application", "sources", "detail"])
+@pytest.mark.parametrize("field", ["application", "derived_from", "detail"])
 def test_event_with_huge_text_stays_small(field: str) -> None:
     cluster = SimulatedCluster(lab=False)
     path = "/" + "x" * 400_000
-    fields = {"name": "secret", field: Sources(data=[path]) if field == "sources" else path}
-    report(cluster, "problem-started", **fields)
+    report(cluster, "problem-started", **{field: path})
     (event,) = read_events(cluster, "problem-started")
     assert len(msgspec.json.encode(event)) < 2_000
-    assert ("secret" in repr(event)) == (field == "detail"), "a name must not outlive the sources that protect it"
 
 
 def test_recording_file_omits_events_about_excluded_znodes() -> None:
-    class PublicScope:
-        def allows(self, sources: Sources | None) -> bool:
-            return sources is not None and "/private" not in (*sources.paths, *sources.data)
-
-        def excludes_descendant_of(self, path: str) -> bool:
-            return False
-
     cluster = SimulatedCluster(lab=False)
     report(cluster, "member-left", application="/private")
-    report(cluster, "member-joined", application="/public", name="secret", sources=Sources(data=["/private"]))
+    report(cluster, "member-joined", application="/public", name="secret")
     report(cluster, "zooscope-disconnected", detail="Cannot read /etc/secret.pem")
     report(cluster, "znodes-changed", path="/public")
-    exported = TopicExporter(PublicScope()).export("events", msgspec.to_builtins(cluster.value("events")))
+    exported = TopicExporter(ExportScope(paths=frozenset({"/", "/public"}))).export(
+        "events", msgspec.to_builtins(cluster.value("events"))
+    )
     events = msgspec.convert(exported, Events).events
     assert [event.kind for event in events] == ["znodes-changed", "zooscope-disconnected", "zooscope-started"]
     assert all(event.message for event in events) and "secret" not in repr(events)
@@ -163,12 +154,9 @@ async def test_records_are_erased_when_their_znodes_become_unreadable(tmp_path: 
     first.advance(2_000)
     assert [event.name for event in read_events(first, "member-left")] == ["pg2"]
     second = await first.restart()
-    assert not read_events(second, "member-left"), "restored events must wait until the ACLs are known"
     if is_running:
         assert read_events(second.go_live(1), "member-left")
-        pruned = [*second.tree.owners[1], f"{DB}/initialize", f"{DB}/members", DB]
-        second.tree.apply({**dict.fromkeys(pruned), "/service": Znode(is_unreadable=True)})
-        second.inputs.revocation.send(Revocation(["/service"], pruned), second.now)
+        second.protect("/service")
     else:
         second.tree.apply({"/service": Znode(is_unreadable=True)})
         second.go_live()
@@ -179,15 +167,15 @@ async def test_records_are_erased_when_their_znodes_become_unreadable(tmp_path: 
     assert b"pg2" not in stored and DB.encode() not in stored
 
 
-def test_acls_are_rechecked_for_routine_events_that_displace_old_ones() -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.put("/app/member")
-    for kind in FAILOVER * 2:
-        report(cluster, kind)
-    cluster.now += 2 * RECENT_MS
-    report(cluster, "member-left", sources=Sources(["/app/member"]))
-    assert "member-left" in list_first_rows(cluster)
-    assert "/app" in cluster.topics.get_revealed_paths(parse_topic("events"))
+async def test_restart_keeps_records_if_a_znode_was_already_unreadable(tmp_path: Path) -> None:
+    first = (await Run.start(tmp_path)).go_live(1, 2)
+    first.protect(f"{DB}/config")
+    first.delete(f"{DB}/members/pg2")
+    first.advance(2_000)
+    second = await first.restart()
+    second.tree.apply({"/service": Znode(), DB: Znode(), f"{DB}/config": Znode(is_unreadable=True)})
+    assert [event.name for event in read_events(second.go_live(1), "member-left")] == ["pg2"]
+    second.stop()
 
 
 def test_continuing_burst_stays_below_a_later_failover() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from zkbridge.bridge import Features
 from zkbridge.health.check import Check, CheckResult
 from zkbridge.health.report import GuardedMonitor
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem, Severity
 
 SIZE = Check("size", "Size", "znode", "Writes fail.", "Split the `data`.")
@@ -23,7 +23,7 @@ def make_problem(path: str = "/app/big", severity: Severity = "critical", value:
 
 def make_session_problem(path: str) -> Problem:
     """Return a problem whose subject is a session and whose message mentions ``path``."""
-    return OWNER.build_problem("critical", "0x1", f"It owns {path}.", sources=Sources([path]))
+    return OWNER.build_problem("critical", "0x1", f"It owns {path}.")
 
 
 class FakeMonitor:

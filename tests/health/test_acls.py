@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from zkbridge.health.acls import MAX_LISTED_SUBTREES, AclSummary, find_credential_store, get_public_permissions
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.problems import Problem
+
+
+def list_roots(problem: Problem) -> list[str]:
+    return sorted(re.findall("`(.+?)`", problem.evidence))
 
 
 def test_only_acl_entries_that_match_everyone_count_as_public() -> None:
@@ -21,7 +28,7 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
         summary.add_permissions(path, permissions)
     writable, credentials = summary.build_results([])
     (problem,) = writable.problems
-    assert (problem.severity, problem.sources.paths) == ("advice", ["/", "/a/b", "/ab"])
+    assert (problem.severity, list_roots(problem)) == ("advice", ["/", "/a/b", "/ab"])
     assert not credentials.problems and not credentials.skip_reason
 
 
@@ -56,7 +63,7 @@ def test_any_number_of_writable_subtrees_is_one_piece_of_advice() -> None:
     for number in range(100):
         summary.add_permissions(f"/app{number}", "w")
     (problem,) = summary.build_results([])[0].problems
-    assert len(problem.sources.paths) == MAX_LISTED_SUBTREES and "100 znodes" in problem.message
+    assert len(list_roots(problem)) == MAX_LISTED_SUBTREES and "100 znodes" in problem.message
 
 
 def test_unreadable_subtree_makes_both_checks_incomplete() -> None:

@@ -12,7 +12,6 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.health.check import CheckResult
 from zkbridge.health.quotas import QuotaCheck
 from zkbridge.health.report import INTERNAL_ERROR_REASON, MAX_TREND_SAMPLES, TREND_INTERVAL_MS, ProblemTrends
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, ErrorInfo
@@ -142,15 +141,12 @@ def test_problem_and_incident_about_unreadable_znode_stay_hidden_after_its_delet
     def is_revealed() -> bool:
         return any("secret" in repr(cluster.value(topic)) for topic in ("health", "incidents"))
 
-    cluster.tree.apply({"/app/secret": None})
-    cluster.tree.apply({"/app": Znode(is_unreadable=True)})
-    cluster.inputs.revocation.send(Revocation(["/app"], ["/app/secret"]), cluster.now)
-    assert not is_revealed() and "size" not in [name.check for name in cluster.value("health").passed]
+    monitor.report()
+    cluster.protect("/app")
+    assert not is_revealed()
     cluster.tree.apply({"/app": None})
     cluster.advance(5_000)
     assert not is_revealed()
-    cluster.tree.apply({"/app": Znode(), "/app/secret": Znode()})
-    assert len(cluster.advance(1_000).value("health").problems) == 1
 
 
 def test_silence_requires_an_existing_problem_and_lasts_until_expiry_or_removal(cluster: SimulatedCluster) -> None:

@@ -222,7 +222,7 @@ async def test_incident_is_deleted_if_its_znode_became_unreadable_during_a_resta
         first.observe(1)
     second = SimulatedCluster(lab=False, live=False, now=first.now)
     async with persist_health(second, tmp_path):
-        assert first.incidents and not second.value("incidents").incidents
+        assert second.value("incidents").incidents
         second.tree.apply({"/app": Znode(is_unreadable=True)})
         second.inputs.session.send(first.context.session, second.now)
         second.tree.apply({"/app": None})

@@ -18,7 +18,6 @@ from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, pack
-from zkbridge.protocol.base import Sources
 from zkbridge.protocol.problems import Measurement, Problem
 from zkbridge.runtime.context import Context
 
@@ -31,7 +30,7 @@ class Cluster:
         self.now_ms = 0
         self.context = Context("test", 0, **options)
         self.tree = self.context.tree
-        self.monitor = TreeMonitor(self.context, lambda session: "gateway", lambda session: Sources())
+        self.monitor = TreeMonitor(self.context, lambda session: "gateway")
         self.tree.apply({"/": Znode()})
         self.context.session = SessionStatus("live", 0)
 
@@ -124,7 +123,7 @@ def test_very_long_path_is_reported_under_an_ancestor() -> None:
     cluster.put("/app/" + "a" * 100_000, "/app/" + "b" * 100_000, data_length=900_000)
     first, second = cluster.find("znode-data-size")
     assert first.id != second.id
-    assert (first.subject, first.sources) == ("/app", Sources(["/app"]))
+    assert (first.subject, first.derived_from) == ("/app", "/app")
     assert first.message.startswith("`/app/…` holds") and len(repr(first)) < 2_000
 
 

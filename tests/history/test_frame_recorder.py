@@ -18,10 +18,8 @@ from zkbridge.history import frame_recorder
 from zkbridge.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
 from zkbridge.lab.faults_topic import ResourceUsage
 from zkbridge.lab.frame_recorder import DEFERRABLE_FIELDS, LabFrameRecorder
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import SessionStatus
-from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.recording import ReadOverview
 from zkbridge.runtime.subscriptions import TopicCache
@@ -45,14 +43,15 @@ class Harness:
             lambda: cluster.now,
             self.problems.append,
             cluster.features.history.markers.collect,
-            list_sources=cluster.features.history.list_sources,
+            list_names=cluster.features.history.list_client_names,
         )
         cluster.topics.changed.connect(self.recorder.wake)
+        cluster.inputs.revocation.connect(lambda revocation, now_ms: self.recorder.restrict(revocation.protected))
 
     async def advance(self, ms: float) -> None:
         """Advance the clock, then record and flush."""
         self.cluster.advance(ms)
-        await self.recorder._poll()
+        await self.recorder._record_topics()
         await self.recorder._flush()
 
     async def wait_for_status(self, has_problem: bool) -> None:
@@ -175,15 +174,15 @@ async def test_deferred_frames_are_flushed_by_a_query(tmp_path: Path) -> None:
         for _ in range(5):
             await harness.advance(frame_recorder.METRICS_INTERVAL_MS / 4)
         cluster.lab.usage_measured.send(ResourceUsage({}, 4_000, free_bytes, 1))
-        await harness.recorder._poll()
+        await harness.recorder._record_topics()
     assert not harness.recorder._has_urgent_data()
     cluster.advance(1_000)
-    await harness.recorder._poll()
+    await harness.recorder._record_topics()
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "lab"]
     assert last["patch"] == {"machine": {"free": 1_000}}
 
     cluster.report("node-1", "exited", signal=9)
-    await harness.recorder._poll()
+    await harness.recorder._record_topics()
     assert harness.recorder._has_urgent_data()
 
 
@@ -225,9 +224,7 @@ async def test_recorded_event_is_withheld_after_the_parent_znode_becomes_unreada
     before = cluster.now
     assert "secret-name" in repr(await harness.frames(before))
 
-    cluster.tree.apply({"/private": Znode(is_unreadable=True), "/private/secret-name": None})
-    cluster.inputs.revocation.send(Revocation(["/private"], ["/private/secret-name"]), cluster.now)
-    harness.recorder.on_protected(["/private"])
+    cluster.protect("/private")
     await harness.advance(1_000)
     assert "secret-name" not in repr(await harness.frames(before))
 
@@ -236,16 +233,16 @@ async def test_recorded_problems_are_withheld_after_the_parent_znode_becomes_unr
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private/secret-name", notify=False)
     open_acl = OPEN_ACL.build_problem("advice", "/", "It is open.")
-    FakeMonitor(cluster.features, make_session_problem("/private/secret-name"), make_problem("/public"), open_acl)
+    problems = [make_problem("/public"), open_acl]
+    monitor = FakeMonitor(cluster.features, make_session_problem("/private/secret-name"), *problems)
     harness = Harness(tmp_path, cluster)
     await harness.advance(5_000)
     before = cluster.now
     recorded = repr(await harness.frames(before))
     assert "secret-name" in recorded and OPEN_ACL.id not in recorded
 
-    cluster.tree.apply({"/private": Znode(is_unreadable=True), "/private/secret-name": None})
-    cluster.inputs.revocation.send(Revocation(["/private"], ["/private/secret-name"]), cluster.now)
-    harness.recorder.on_protected(["/private"])
+    monitor.report(*problems)
+    cluster.protect("/private")
     await harness.advance(1_000)
     recorded = repr(await harness.frames(before))
     assert "secret-name" not in recorded and "size:/public" in recorded
@@ -256,18 +253,15 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     cluster = SimulatedCluster(lab=False)
     harness = Harness(tmp_path, cluster)
     cluster.put("/locks")
-    member = cluster.create_sequential("/locks", "lock-", b"secret-label", 0x77)
+    cluster.create_sequential("/locks", "lock-", b"secret-label", 0x77)
     cluster.put("/other")
     cluster.create_sequential("/other", "c_", b"public-label", 0x78)
     await harness.advance(5_000)
     before = cluster.now
-    harness.recorder.on_protected(["/unrelated"])
+    cluster.protect("/unrelated")
     assert "secret-label" in repr(await harness.frames(before))
 
-    cluster.tree.apply({"/locks": Znode(is_unreadable=True), member: None})
-    cluster.advance(1_000)
-    cluster.inputs.revocation.send(Revocation(["/locks"], [member]), cluster.now)
-    harness.recorder.on_protected(["/locks"])
+    cluster.protect("/locks")
     await harness.advance(1_000)
     frames = await harness.frames(before)
     assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
@@ -279,18 +273,6 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
-
-
-async def test_restart_withholds_no_frames_if_a_member_was_always_unreadable(tmp_path: Path) -> None:
-    cluster = SimulatedCluster(lab=False)
-    harness = Harness(tmp_path, cluster)
-    cluster.put("/locks")
-    member = cluster.create_sequential("/locks", "lock-", b"", 0x77)
-    cluster.tree.apply({member: Znode(owner=0x77, is_unreadable=True)})
-    await harness.advance(5_000)
-    frames = await harness.frames(cluster.now)
-    harness.recorder.on_protected(cluster.tree.unreadable)  # A bridge makes this call when it starts.
-    assert await harness.frames(cluster.now) == frames
 
 
 @pytest.mark.parametrize("has_ended", [False, True])
@@ -316,9 +298,7 @@ async def test_application_problem_does_not_reveal_a_path_that_was_protected_lat
             await harness.advance(2_000)
         assert "secret-name" in repr(read_events(cluster, "problem-resolved"))
 
-    pruned = [change.path for change in cluster.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
-    cluster.inputs.revocation.send(Revocation(["/apps"], pruned), cluster.now)
-    harness.recorder.on_protected(["/apps"])
+    cluster.protect("/apps")
     await harness.advance(1_000)
     await harness.advance(1_000)
     overview = await harness.recorder.overview(ReadOverview())
@@ -354,10 +334,7 @@ async def test_abbreviated_application_is_withheld_after_it_becomes_unreadable(t
     before = cluster.now
     assert "secret-label" in repr(await harness.frames(before))
 
-    removed = [member, member.rpartition("/")[0]]
-    cluster.tree.apply({protected: Znode(is_unreadable=True), **dict.fromkeys(removed)})
-    cluster.inputs.revocation.send(Revocation([protected], removed), cluster.now)
-    harness.recorder.on_protected([protected])
+    cluster.protect(protected)
     await harness.advance(1_000)
     assert "secret-label" not in repr(await harness.frames(before))
 
@@ -366,7 +343,7 @@ async def test_failing_recorder_reports_a_problem_and_a_gap(tmp_path: Path, monk
     harness = Harness(tmp_path, SimulatedCluster(lab=False))
     await harness.advance(0)
     stopped_at = int(harness.cluster.now)
-    monkeypatch.setattr(harness.recorder, "_list_sources", lambda: 1 / 0)
+    monkeypatch.setattr(harness.recorder, "_advance_time", lambda now_ms: 1 / 0)
     task = asyncio.create_task(harness.recorder.run())
     await harness.wait_for_status(has_problem=True)
     harness.cluster.advance(5_000)

@@ -17,15 +17,16 @@ import pytest
 from tests.history.past_topics import PastTopics, row
 from tests.support.fake_session import FakeSession
 from zkbridge.applications.detector import OrderedGroupDetector
+from zkbridge.applications.names import ClientNames
 from zkbridge.history.messages import GAP_NUMBER, ReadTreeAndChanges, Reconcile, Row, SnapshotChunk, TreeAndChanges
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, join, pack
-from zkbridge.protocol.base import Sources
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import format_topic
 from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.zookeeper.command_client import Reply
 from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -76,7 +77,11 @@ class Exporter(PastTopics):
                 ]
 
         command = TreePlaybackCommands(
-            FakeRecorder(), FakeClient(), NO_FILTER, OrderedGroupDetector, lambda _: "", lambda _: Sources()
+            FakeRecorder(),
+            FakeClient(),
+            NO_FILTER,
+            OrderedGroupDetector,
+            ClientNames(lambda session: (), DerivedState()),
         )  # type: ignore[arg-type]
         self.tree = command.read
 
@@ -84,6 +89,10 @@ class Exporter(PastTopics):
         result = await self.tree(ReadTree(since=since, until=until))
         assert isinstance(result, RecordedTree)
         return result
+
+
+def list_paths_with_data(tree: RecordedTree) -> set[str]:
+    return {change.path for change in tree.log if change.kind != "gap" and change.missing_reason != "not-in-file"}
 
 
 def replay_frames(frames: list[Any], time_ms: int) -> dict[str, Any]:
@@ -181,6 +190,7 @@ async def test_export_omits_znodes_that_are_not_world_readable(tmp_path: Path) -
         "/now",
         "/then",
     ]
+    assert not result.scope.public_subtrees, "each included znode has a descendant that is not known to be public"
     reasons = {change.path: change.missing_reason for change in result.log if change.kind == "created"}
     assert reasons == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}
 
@@ -203,7 +213,7 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
     ]
     exporter.store.append(rows, 80)
     tree = await exporter.export(25, 60)
-    assert tree.scope.readable_paths == {"/", "/observed"}
+    assert list_paths_with_data(tree) == {"/", "/observed"}
     assert [change.path for change in tree.log if change.data] == ["/observed"]
 
 
@@ -230,7 +240,7 @@ async def test_watch_mode_exports_subtree_only_if_acl_is_unchanged_since_baselin
         exporter.store.reconcile(Reconcile(zxid=number, time_ms=100 * number))
     exporter.acl_versions = {"/app": current_aversion}
     tree = await exporter.export(since_ms, 400)
-    assert tree.scope.readable_paths == ({"/", "/app", "/app/config"} if is_exported else {"/"})
+    assert list_paths_with_data(tree) == ({"/", "/app", "/app/config"} if is_exported else {"/"})
     assert [change.path for change in tree.log if change.data] == (["/app/config"] if is_exported else [])
 
 
@@ -243,4 +253,4 @@ async def test_backward_clock_step_does_not_replace_the_baseline_acl_versions(tm
         exporter.store.reconcile(Reconcile(zxid=zxid, time_ms=time_ms))
     exporter.acl_versions = {"/app": 2}
     tree = await exporter.export(300, 400)
-    assert tree.scope.readable_paths == {"/"}
+    assert list_paths_with_data(tree) == {"/"}

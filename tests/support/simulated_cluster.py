@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+import msgspec
+
 from zkbridge.bridge import Features
 from zkbridge.lab.description import LabInfo
 from zkbridge.lab.feature import LabFeature
@@ -17,6 +19,7 @@ from zkbridge.lab.scenarios.script import compile_result
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
+from zkbridge.model.visibility import Revocation
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
@@ -92,6 +95,13 @@ class SimulatedCluster:
         if notify:
             self.notify_changes([entry])
         return entry
+
+    def protect(self, path: str) -> None:
+        """Make a znode unreadable, as the mirror does when it notices a new ACL."""
+        znode = msgspec.structs.replace(self.tree.get(path) or Znode(), data=b"", is_unreadable=True)
+        self.tree.apply({path: znode})
+        pruned = self.tree.apply({join(path, name): None for name in self.tree.names(path)})
+        self.inputs.revocation.send(Revocation([path], [difference.path for difference in pruned]), self.now)
 
     def delete(
         self, *paths: str, at: float | None = None, notify: bool = True, inferred: bool = False

@@ -15,7 +15,7 @@ from dashboard import recording_file
 from dashboard.audit.models import AuditEntry
 from tests.health.fake_monitor import make_problem, make_session_problem
 from tests.web.support import FakeHub, SignedInUser, problem
-from zkbridge.protocol.base import Sources
+from zkbridge.protocol.events import Event, Events
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
 from zkbridge.protocol.narrative import Part, Summary, SummaryEntry
 from zkbridge.protocol.problems import Health, Silence
@@ -25,18 +25,14 @@ from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
 SCOPE = ExportScope(
     paths=frozenset({"/", "/app", "/app/1", "/app/deleted"}),
-    readable_paths=frozenset({"/", "/app", "/app/1"}),
-    sessions=frozenset({"0x1"}),
+    public_subtrees=frozenset({"/app/1"}),
+    names=frozenset({"a"}),
     excluded_roots=frozenset({"/secret"}),
 )
 
 
 def make_node(session: str, path: str, name: str) -> Node:
-    return Node(session, name, 0, "", "alive", 0, znode=path, sources=Sources([path], [path], [session]))
-
-
-def make_summary_entry(key: str, sources: Sources | None) -> SummaryEntry:
-    return SummaryEntry(key, 0, [Part(key)], sources=sources)
+    return Node(session, name, 0, "", "alive", 0, znode=path)
 
 
 NODES = {"0x1": make_node("0x1", "/app/1", "a"), "0x2": make_node("0x2", "/secret/2", "b")}
@@ -63,7 +59,7 @@ def recording_hub(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     settings.STATIC_ROOT = tmp_path
     (tmp_path / "recording.html").write_text(PAGE)
     segment = {"begin": 10, "end": 20, "complete": False, "frames": FRAMES}
-    marks = [RecordedMarker(11, "leader", "a leads", path, Sources([path])) for path in ("/secret", "/app")]
+    marks = [RecordedMarker(11, "leader", "a leads", path, path) for path in ("/secret", "/app")]
     hub.outcomes = {
         "recording.read": msgspec.to_builtins(EncodedSegment(10, 20, False, compress(segment))),
         "recording.overview": msgspec.to_builtins(Overview(-1_000, 20, [1], [], marks, 1_000)),
@@ -82,7 +78,9 @@ async def test_file_contains_only_allowed_topics_fields_and_records(
     assert response["Zooscope-Omitted-Count"] == "1"
     assert end == recording_file.END_MARKER
     assert decode_line(tree) == {"frames": []}
-    assert [mark["group"] for mark in decode_line(header_line)["overview"]["marks"]] == ["/app"]
+    assert [(mark["group"], mark["message"]) for mark in decode_line(header_line)["overview"]["marks"]] == [
+        ("/app", recording_file.OMITTED_TEXT)
+    ]
     snapshot, patch = decode_line(segment_line)["frames"]
     assert segment_line.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "diagram")
     assert snapshot["data"].keys() == {"nodes", "leader"} and snapshot["data"]["nodes"].keys() == {"0x1"}
@@ -108,20 +106,30 @@ def export(topic: str, value: object) -> Any:
     return TopicExporter(SCOPE).export(topic, msgspec.to_builtins(value))
 
 
-def test_summary_entry_is_exported_only_if_all_its_sources_are_public() -> None:
-    entries = [
-        make_summary_entry("public", Sources(["/app/deleted"], ["/app/1"], ["0x1"])),
-        make_summary_entry("undeclared", None),
-        make_summary_entry("protected path", Sources(["/secret"])),
-        make_summary_entry("unknown ACL", Sources(data=["/app/deleted"])),
-        make_summary_entry("earlier znode at the same path", Sources(data=["/app/1"], sessions=["0x9"])),
-    ]
-    summary = export("summary", Summary({entry.id: entry for entry in entries}, [entry.id for entry in entries]))
-    assert summary["order"] == list(summary["entries"]) == ["public"]
+def test_summary_entry_is_exported_only_if_its_parts_and_the_whole_tree_are_public() -> None:
+    parts = {
+        "path": Part("1", "znode", "/app/1"),
+        "name": Part("A", "node", "0x1"),
+        "lab node": Part("node-1", "node", "node-1"),
+        "unknown path": Part("earlier", "znode", "/earlier"),
+        "unknown name": Part("b", "node", "0x2"),
+    }
+    summary = Summary({key: SummaryEntry(key, 0, [part]) for key, part in parts.items()}, list(parts))
+    exporter = TopicExporter(msgspec.structs.replace(SCOPE, excluded_roots=frozenset()))
+    exported: Any = exporter.export("summary", msgspec.to_builtins(summary))
+    assert exported["order"] == list(exported["entries"]) == ["path", "name", "lab node"]
+    assert not export("summary", summary)["entries"]
+
+
+def test_text_from_before_the_time_range_is_omitted_although_its_subtree_is_public() -> None:
+    events = [Event("member-left", at, "tree", name="b", derived_from="/app/1") for at in (5, 15)]
+    exported: Any = TopicExporter(msgspec.structs.replace(SCOPE, since=10)).export(
+        "events", msgspec.to_builtins(Events(events))
+    )
+    assert [event["at"] for event in exported["events"]] == [15]
 
 
 def test_names_are_removed_if_their_source_znode_has_an_unknown_acl() -> None:
-    sources = Sources(data=["/app/deleted"])
     member = Member("/app/deleted", "0x3", label="secret", note="secret")
     group = Group(
         "/app",
@@ -133,9 +141,8 @@ def test_names_are_removed_if_their_source_znode_has_an_unknown_acl() -> None:
         subject="secret",
         description="secret",
         problems=["secret"],
-        sources=sources,
     )
-    groups = export("groups", Groups({"/app": group}, {"/app": [Leadership("secret", 0, None, "0x3", False, sources)]}))
+    groups = export("groups", Groups({"/app": group}, {"/app": [Leadership("secret", 0, None, "0x3", False)]}))
     diagram = export("diagram", Diagram({"0x3": make_node("0x3", "/app/deleted", "secret")}))
     assert groups["groups"]["/app"]["members"] == [{"path": "/app/deleted", "session": "0x3"}]
     assert diagram["nodes"]["0x3"]["name"] == "session 0x3"
@@ -163,7 +170,7 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         f"{record_type.__name__}.{field.encode_name}"
         for record_type, allowed in FIELDS.items()
         for field in msgspec.structs.fields(record_type)
-        if field.encode_name not in (*allowed.split(), "sources")
+        if field.encode_name not in allowed.split()
     }
     assert omitted == {
         "Status.chroot",

@@ -24,10 +24,6 @@ def topic_for(path: str, name: str = "znode") -> Topic:
     return parse_topic(format_topic(name, path=path))
 
 
-def displayed_paths(topic: Topic) -> list[str]:
-    return [topic.parameters["path"]] if "path" in topic.parameters else []
-
-
 def published_data(recheck: AclRecheck, topic: Topic) -> str:
     value = recheck.value(topic, 0)
     assert isinstance(value, Znode)
@@ -36,7 +32,7 @@ def published_data(recheck: AclRecheck, topic: Topic) -> str:
 
 def test_new_topic_waits_until_its_paths_are_checked() -> None:
     wakeups: list[int] = []
-    recheck = AclRecheck(FakeSource(), displayed_paths, lambda: wakeups.append(1))
+    recheck = AclRecheck(FakeSource(), lambda: wakeups.append(1))
     topic_a = topic_for("/a")
     topic_b = topic_for("/b")
     assert recheck.ready(parse_topic("status"))
@@ -50,18 +46,8 @@ def test_new_topic_waits_until_its_paths_are_checked() -> None:
     assert recheck.due_paths(1) == {"/b"}
 
 
-def test_topic_stops_waiting_if_its_znodes_are_deleted() -> None:
-    paths = ["/a"]
-    recheck = AclRecheck(FakeSource(), lambda topic: paths)
-    recheck.due_paths(0)
-    assert not recheck.ready(parse_topic("summary"))
-    paths.clear()
-    assert recheck.due_paths(1) == set()
-    assert recheck.ready(parse_topic("summary"))
-
-
 def test_path_is_rechecked_once_per_interval_while_it_has_subscribers() -> None:
-    recheck = AclRecheck(FakeSource(), displayed_paths)
+    recheck = AclRecheck(FakeSource())
     znode_topic = topic_for("/a")
     children_topic = topic_for("/a", "children")
     recheck.ready(znode_topic)
@@ -77,7 +63,7 @@ def test_path_is_rechecked_once_per_interval_while_it_has_subscribers() -> None:
 
 
 def test_failed_check_withholds_data_only_from_new_topics() -> None:
-    recheck = AclRecheck(FakeSource(), displayed_paths)
+    recheck = AclRecheck(FakeSource())
     existing = topic_for("/a")
     new = topic_for("/b")
     recheck.ready(existing)

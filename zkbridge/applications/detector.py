@@ -17,7 +17,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from functools import lru_cache
 from typing import Any
 
@@ -47,9 +47,10 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
+from zkbridge.model.visibility import Revocation
 from zkbridge.model.znode import join, name_of, parent_of
-from zkbridge.protocol.base import Ms, Sources
-from zkbridge.protocol.groups import Group, Groups, Member, MissingMember
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.groups import Group, Groups, Member, MissingMember, get_application_root
 from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
@@ -197,6 +198,15 @@ class ApplicationDetector:
             if change.kind not in ("gap", "children"):
                 self._on_change(change.path, is_data_change=change.kind == "data")
 
+    def on_revocation(self, revocation: Revocation) -> None:
+        """Forget the affected groups at once. `refresh` reports those that are still visible as new."""
+        for path in (*revocation.pruned, *revocation.protected):
+            self._on_change(path, is_data_change=False)
+        for path in [path for path in self._groups if revocation.affects(get_application_root(path))]:
+            for table in (self._groups, self._empty_since, self._evaluated_at):
+                table.pop(path, None)
+            self._dirty.add(path)
+
     def on_full_data(self, path: str, mzxid: int, data: bytes) -> None:
         """Store the full data of a znode, which the caller fetched because `next_fetches` asked for it."""
         self._dependencies.store_data(path, mzxid, data)
@@ -229,16 +239,6 @@ class ApplicationDetector:
     def get_data_sources(self, path: str) -> set[str]:
         """Return the znodes whose data appears in the names and messages of the group at ``path``."""
         return self._data_sources.get(path, set())
-
-    @property
-    def data_sources(self) -> set[str]:
-        """The znodes whose data appears in names and messages. This excludes znodes that only contribute to a tally."""
-        return set().union(*(sources for path, sources in self._data_sources.items() if path in self._groups))
-
-    @property
-    def member_parents(self) -> Collection[str]:
-        """The parents of all ephemerals and services."""
-        return self._ephemerals.keys()
 
     def _on_change(self, path: str, *, is_data_change: bool) -> None:
         # Many members rewrite their data every few seconds, so a data change invalidates as little as possible.
@@ -574,10 +574,7 @@ class ApplicationDetector:
             del self._tallies[path]
             self._uncounted.pop(path, None)
             self._dependencies.forget_counted_znodes(path)
-        # A declaration may have tried to read znodes that do not exist. Omit them from the sources. A missing znode has
-        # no ACL to check, so listing it would prevent the group from being exported.
-        sources = Sources.of(data=(source for source in context.data_sources if self._tree.get(source) is not None))
-        return msgspec.structs.replace(group, sources=sources) if group is not None else None
+        return group
 
     def _find_unnamed_sessions(self, group: Group) -> set[int]:
         """Return the sessions of the members that have no label, or are only named after their host."""

@@ -12,11 +12,10 @@ from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDete
 from zkbridge.applications.history import GroupHistory
 from zkbridge.applications.names import ClientNames, find_changed_members
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.model.observations import SessionStatus, parse_hex
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.model.visibility import Revocation
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.data_fetcher import DataFetcher
@@ -35,7 +34,7 @@ class ApplicationsFeature:
     Attributes:
         is_loaded: Whether the tree has been read. It is still false while the groups of that first read are reported.
         groups_changed: Sent after the names have been updated. A ``failed`` group's members are unknown, not gone.
-        tree_reloaded: Sent after the whole tree has been reread. Individual changes may have been missed.
+        tree_reloaded: Sent after the tree has been reread or pruned. The change log does not explain the difference.
     """
 
     def __init__(self, context: Context) -> None:
@@ -47,7 +46,7 @@ class ApplicationsFeature:
         self.detector = ApplicationDetector(
             context.tree, self._layouts, cpu_clock=context.cpu_clock, hidden=context.hidden
         )
-        self.names = ClientNames(self.get_ephemerals)
+        self.names = ClientNames(self.get_ephemerals, context.derived)
         self.history = GroupHistory(context, self.detector, self.names)
         self.is_loaded = False
         self.groups_changed: Signal[[GroupChanges, Ms]] = Signal()
@@ -56,7 +55,7 @@ class ApplicationsFeature:
 
         inputs = context.inputs
         inputs.changes.connect(self._on_changes)
-        inputs.revocation.connect(self._on_read_access_lost)
+        inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
         inputs.tick.connect(self._detect_groups)  # Detection may have been postponed.
 
@@ -79,20 +78,9 @@ class ApplicationsFeature:
     def add_missing_members(self, group: Group, now_ms: Ms) -> Group:
         return self.history.add_missing_members(group, now_ms)
 
-    def get_data_sources(self, topic: Topic) -> Collection[Path]:
-        """Return the paths of the znodes whose data is used for client names and application details.
-
-        A topic that shows those names or details reveals the data of these znodes.
-        """
-        return self.detector.data_sources
-
     def get_session_name(self, session: Hex) -> str:
         """Return a session's display name, or '' if it has none."""
         return self.names.get(session)
-
-    def get_name_sources(self, session: Hex) -> Sources:
-        """Return the znodes that a session's display name is derived from."""
-        return self.names.sources(session)
 
     def get_ephemerals(self, session: Hex) -> Collection[Path]:
         return self._context.tree.owners.get(parse_hex(session), ())
@@ -108,11 +96,11 @@ class ApplicationsFeature:
         else:
             self._detect_groups(now_ms)
 
-    def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
-        self.detector.on_changes(Change(0, now_ms, "deleted", path) for path in revocation.pruned)
-        self.detector.on_changes(Change(0, now_ms, "acl", path) for path in revocation.protected)
+    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+        self.detector.on_revocation(revocation)
         self._detect_groups(now_ms)
-        self.names.retain(RevocationFilter(self._context.tree, revocation).allows)
+        self.groups_changed.send({}, now_ms)  # The detector does not report the groups that it has forgotten.
+        self.tree_reloaded.send()
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         previous = self._previous_session
@@ -130,7 +118,8 @@ class ApplicationsFeature:
         changes = self.detector.refresh(now_ms)
         for old, new in changes.values():
             if new is not None and not new.failed:
-                self.names.update(new, find_changed_members(old, new))
+                sources = (path for path in self.detector.get_data_sources(new.path) if path in self._context.tree)
+                self.names.update(new, find_changed_members(old, new), sources)
         for path, (_, new) in changes.items():
             self.history.update(path, new, now_ms)
         if changes:

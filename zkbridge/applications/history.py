@@ -7,7 +7,8 @@ handled like any other, and only has a longer interval.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -16,16 +17,15 @@ from zkbridge.applications.detector import MAX_MEMBERS, ApplicationDetector
 from zkbridge.applications.names import ClientNames
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.model.observations import SessionStatus
-from zkbridge.model.text import capitalize_name, format_count, format_list
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.events import Event, EventKind
-from zkbridge.protocol.groups import FailoverTiming, Group, Leadership, Member, MissingMember
+from zkbridge.protocol.groups import FailoverTiming, Group, Leadership, Member, MissingMember, get_application_root
 from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.storage.records import Collection, Record, RecordStore
-from zkbridge.storage.visibility import RecordVisibility
 
 RETENTION_MS = 24 * 3_600_000
 MAX_TERMS_PER_GROUP = 50
@@ -41,21 +41,14 @@ _MAX_CLOCK_SKEW_MS = 5_000
 _MAX_LISTED_NAMES = 3
 
 
-class _MemberEntry(msgspec.Struct, frozen=True):
-    member: Member
-    # The znodes that the member's name is derived from.
-    sources: Sources
-
-
 class _Absence(msgspec.Struct, frozen=True):
     member: MissingMember
     noticed_at: Ms
-    sources: Sources
 
 
 class _History(msgspec.Struct, frozen=True):
     # By session, or by path for a persistent znode. None if the group has too many members to list them all.
-    members: dict[str, _MemberEntry] | None = None
+    members: dict[str, Member] | None = None
     # By `stable_name`.
     missing: dict[str, _Absence] = {}
     # Oldest first.
@@ -80,11 +73,6 @@ def stable_name(name: str) -> str:
     return name.partition(" (")[0]
 
 
-def _has_huge_path(sources: Sources | None) -> bool:
-    """Return whether a record is too large to outlive its znodes. Its sources cannot be abbreviated."""
-    return sources is not None and any(len(path) > MAX_PATH_BYTES for path in (*sources.paths, *sources.data))
-
-
 class GroupHistory:
     """Keep the history of each existing group. It is deleted with the group, because a later group is unrelated.
 
@@ -97,7 +85,8 @@ class GroupHistory:
         self._context = context
         self._detector = detector
         self._names = names
-        self._histories: dict[Path, _History] = {}
+        self._histories: Final[dict[Path, _History]] = {}
+        context.derived.track(self._histories, lambda path, history: get_application_root(path))
         # The earliest time of the changes that the detector is processing, and when the last of them was received.
         self._changed_since: Ms | None = context.started_at
         self._changed_at: Ms | None = None
@@ -106,8 +95,6 @@ class GroupHistory:
         # When the last period ended in which changes could be missed.
         self._observed_since = context.started_at
         self._has_read_tree = False
-        self._visibility = RecordVisibility(context)
-        self._visibility.restricted.connect(self._retain)
 
         inputs = context.inputs
         inputs.changes.connect(self._on_changes, Phase.EARLY)
@@ -134,11 +121,9 @@ class GroupHistory:
         if group.failed or not (absences or group.missing):
             return group
         missing = {stable_name(member.name): member for member in group.missing}
-        sources = group.sources or Sources()
         for name, absence in absences.items():
             if absence.noticed_at > now_ms - RETENTION_MS:
                 missing[name] = absence.member
-                sources |= absence.sources
         if not missing:
             return group
         if len(missing) <= _MAX_LISTED_NAMES:
@@ -150,7 +135,6 @@ class GroupHistory:
         return replace(
             group,
             missing=list(missing.values()),
-            sources=sources,
             state="warning" if group.state in ("healthy", "unknown") else group.state,
             message=f"{group.message} {message}".strip(),
             problems=[*group.problems, message],
@@ -169,17 +153,16 @@ class GroupHistory:
         old = self._histories.get(path) or self._build_initial_history(group, interval)
         new = replace(old, is_lock=group.kind == "lock", role=group.role) if group.kind else old
 
-        members = self._list_members(group, old)
-        left: list[_MemberEntry] = []
-        joined: list[_MemberEntry] = []
+        members = self._list_members(group)
+        left: list[Member] = []
+        joined: list[Member] = []
         if members is not None and old.members is not None:
-            left = [entry for key, entry in old.members.items() if key not in members]
-            joined = [entry for key, entry in members.items() if key not in old.members]
-        for entry in left:
-            self._report("member-left", group, interval, entry.member.display_name, entry.member.session, entry.sources)
-        for entry in joined:
-            member = entry.member
-            self._report("member-joined", group, interval, member.display_name, member.session, entry.sources)
+            left = [member for key, member in old.members.items() if key not in members]
+            joined = [member for key, member in members.items() if key not in old.members]
+        for member in left:
+            self._report("member-left", group, interval, member.display_name, member.session)
+        for member in joined:
+            self._report("member-joined", group, interval, member.display_name, member.session)
         terms = self._update_terms(group, new, interval)
         new = replace(new, members=members, missing=self._update_missing(group, old, left, interval), terms=terms)
 
@@ -233,33 +216,29 @@ class GroupHistory:
         if established.leader_name:
             term = self._build_term(group, min(group.since or interval.at, interval.at))
             terms.append(replace(term, since_or_earlier=group.since is None))
-        return _History(self._list_members(established, _History()), terms=terms)
+        return _History(self._list_members(established), terms=terms)
 
-    def _list_members(self, group: Group, history: _History) -> dict[str, _MemberEntry] | None:
+    def _list_members(self, group: Group) -> dict[str, Member] | None:
         if group.kind == "lock" or len(group.members) >= MAX_MEMBERS:
             return None
-        members: dict[str, _MemberEntry] = {}
-        get_sources = _prepare_name_sources(group)
+        members: dict[str, Member] = {}
         for member in group.members:
-            key = member.session or member.path
-            entry = history.members.get(key) if history.members else None
-            if entry is None or (entry.member.path, entry.member.label) != (member.path, member.label):
-                entry = _MemberEntry(Member(member.path, member.session, label=member.label), get_sources(member))
-            if not _has_huge_path(entry.sources):
-                members.setdefault(key, entry)
+            if len(member.path) <= MAX_PATH_BYTES:  # The history outlives the znode.
+                key = member.session or member.path
+                members.setdefault(key, Member(member.path, member.session, label=member.label))
         return members
 
     def _update_missing(
-        self, group: Group, old: _History, left: Sequence[_MemberEntry], interval: _Interval
+        self, group: Group, old: _History, left: Sequence[Member], interval: _Interval
     ) -> dict[str, _Absence]:
         """Members are matched by name, because they return with a new session."""
         if not group.stable_names or not (left or old.missing):
             return {}
         missing = dict(old.missing)
-        for entry in left:
-            if entry.member.label and self._visibility.allows(entry.sources):
-                member = MissingMember(entry.member.label, interval.at if interval.is_observed else None)
-                missing[stable_name(member.name)] = _Absence(member, interval.at, entry.sources)
+        for member in left:
+            if member.label:
+                absent = MissingMember(member.label, interval.at if interval.is_observed else None)
+                missing[stable_name(member.label)] = _Absence(absent, interval.at)
         for present in group.members:
             missing.pop(stable_name(present.label), None)
         return dict(list(missing.items())[-MAX_MEMBERS:])
@@ -275,20 +254,18 @@ class GroupHistory:
             # The same session may have lost and regained the role while Zooscope was not looking.
             is_new_znode = not interval.is_observed and (group.since or 0) > max(interval.earliest, current.since)
             if not is_new_znode:
-                return [*terms, replace(current, leader=new.leader, sources=new.sources)]
+                return [*terms, replace(current, leader=new.leader)]
 
         ended_at = interval.at if interval.is_observed else interval.earliest
-        if current and (current.leader or ended_at > current.since) and not _has_huge_path(current.sources):
+        if current and (current.leader or ended_at > current.since):
             terms.append(replace(current, until=max(ended_at, current.since)))
         previous = next((term for term in reversed(terms) if term.leader), None)
         previous_length_ms = (previous.until or 0) - previous.since if previous else 0
         if (group.certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
             if current and current.leader:
-                name, session, sources = current.leader, current.session, current.sources
-                self._report("application-leader-lost", group, interval, name, session, sources, history.role)
+                self._report("application-leader-lost", group, interval, current.leader, current.session, history.role)
             if new.leader:
-                name, session, sources = new.leader, new.session, new.sources
-                self._report("application-leader-elected", group, interval, name, session, sources, history.role)
+                self._report("application-leader-elected", group, interval, new.leader, new.session, history.role)
 
         if not interval.is_observed:
             # The ctime of a dedicated leader znode shows when the term began, but on the server's clock.
@@ -311,25 +288,15 @@ class GroupHistory:
         leader = next((member for member in group.members if member.path == group.leader), None)
         if leader is None:
             return Leadership("", since)
-        if name := self._names.get(leader.session):
-            sources = Sources([leader.path]) | self._names.sources(leader.session)
-            return Leadership(name, since, session=leader.session, sources=sources)
-        sources = _prepare_name_sources(group)(leader)
-        return Leadership(leader.display_name, since, session=leader.session, sources=sources)
+        return Leadership(sanitize_name(leader.display_name), since, session=leader.session)
 
     def _report(
-        self,
-        kind: EventKind,
-        group: Group,
-        interval: _Interval,
-        name: str,
-        session: Hex,
-        sources: Sources | None,
-        role: str = "",
+        self, kind: EventKind, group: Group, interval: _Interval, name: str, session: Hex, role: str = ""
     ) -> None:
-        # A member that Zooscope can no longer see has not left.
-        if group.layout == ZOOSCOPE.title or not self._visibility.allows(sources or Sources()):
+        if group.layout == ZOOSCOPE.title:
             return
+        is_about_leader = kind in ("application-leader-lost", "application-leader-elected")
+        client_name = self._names.get(session) if is_about_leader else self._names.get_managed(session).name
         self._context.event_observed.send(
             Event(
                 kind,
@@ -338,9 +305,9 @@ class GroupHistory:
                 earliest=interval.earliest if interval.earliest < interval.at else None,
                 session=session,
                 application=group.path,
-                name=self._names.get_managed(session).name or name,
+                name=client_name or name,
                 role=role,
-                sources=sources or Sources(),
+                derived_from=get_application_root(group.path) if client_name in ("", name) else "/",
             )
         )
 
@@ -353,50 +320,8 @@ class GroupHistory:
 
     def _restore(self, histories: Mapping[Path, _History], stopped_at: Ms) -> None:
         if not self._has_read_tree:  # If the database was unusable until now, this run has its own histories.
-            self._histories = dict(histories)
+            self._histories.update(histories)
             self._pending_since = dict.fromkeys(histories, stopped_at)
-
-    def _retain(self, allows: Callable[[Sources], bool]) -> None:
-        """Forget everything that is derived from znodes that may no longer be shown."""
-
-        def filter_term(term: Leadership) -> Leadership:
-            is_allowed = term.sources is None or allows(term.sources)
-            return term if is_allowed else replace(term, leader=f"session {term.session}", sources=Sources())
-
-        def filter_member(entry: _MemberEntry) -> _MemberEntry:
-            is_allowed = allows(entry.sources)
-            return entry if is_allowed else _MemberEntry(replace(entry.member, label=""), Sources(entry.sources.paths))
-
-        self._histories = {
-            path: replace(
-                history,
-                members=history.members
-                and {
-                    key: filter_member(entry)
-                    for key, entry in history.members.items()
-                    if allows(Sources([entry.member.path]))
-                },
-                missing={name: absence for name, absence in history.missing.items() if allows(absence.sources)},
-                terms=[filter_term(term) for term in history.terms],
-            )
-            for path, history in self._histories.items()
-            if allows(Sources([path]))
-        }
-        self.changed.send()
-
-
-def _prepare_name_sources(group: Group) -> Callable[[Member], Sources]:
-    """A member's label can come from its own znode or from a shared one, but never from another member's znode."""
-    data = set(group.sources.data if group.sources else ())
-    shared = data.difference(member.path for member in group.members)
-
-    def get_sources(member: Member) -> Sources:
-        if not member.label:
-            return Sources([member.path])
-        own = data & {member.path}
-        return Sources.of([member.path], shared | own, [member.session] if own else [])
-
-    return get_sources
 
 
 def _expects_leader(group: Group) -> bool:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 from itertools import islice
-from typing import NamedTuple, TypeVar, get_args
+from typing import Final, NamedTuple, TypeVar, get_args
 
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.groups import Group, GroupKind, Member
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.groups import Group, GroupKind, Member, get_application_root
 from zkbridge.protocol.sessions import SessionEndCause
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.runtime.signals import Signal
 
 # The number of names to keep. The names of live sessions are never evicted, so the limit can be exceeded.
@@ -44,11 +45,10 @@ class _Name(NamedTuple):
     # If a session has several names, the one with the lowest rank is used.
     rank: tuple[bool, int, Path]
     text: str
+    application: Path
+    # The member's znode, and the other znodes whose data may have supplied the name.
     member_path: Path
-    # The znodes whose data may have supplied the name. `own_data` is the member's own znode, and `group_data` holds the
-    # znodes that the whole group shares.
-    own_data: tuple[Path, ...]
-    group_data: tuple[Path, ...]
+    shared_paths: tuple[Path, ...]
 
 
 class ManagedClient(NamedTuple):
@@ -75,10 +75,11 @@ class ClientNames:
         managed_changed: Sent with a session when its `ManagedClient` has changed.
     """
 
-    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]]) -> None:
+    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]], derived: DerivedState) -> None:
         self._get_ephemerals = get_ephemerals
-        self._names: dict[Hex, _Name] = {}
-        # Incremented when a client is renamed, or loses its name because the source data is no longer readable.
+        self._names: Final[dict[Hex, _Name]] = {}
+        derived.track(self._names, lambda session, name: get_application_root(name.application))
+        # Incremented when a client is renamed, or loses its name.
         self.version = 0
         self._managed: dict[Hex, ManagedClient] = {}
         self.managed_changed: Signal[[Hex]] = Signal()
@@ -92,31 +93,23 @@ class ClientNames:
         """Return what is known about the session's process. The fields are empty for an external client."""
         return self._managed.get(session) or ManagedClient()
 
-    def update(self, group: Group, members: Iterable[Member]) -> None:
-        """Update the names of these members."""
+    def update(self, group: Group, members: Iterable[Member], data_sources: Iterable[Path] = ()) -> None:
+        """Update the names of these members. ``data_sources`` are the znodes that the group's labels come from."""
         rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
-        data_sources = set(group.sources.data if group.sources else ())
         # A name can come from the member's own znode or from a shared znode, but never from another member's znode.
-        group_data = tuple(data_sources.difference(member.path for member in group.members))
+        shared_paths = tuple(set(data_sources).difference(member.path for member in group.members))
         for member in members:
             current = self._names.get(member.session)
             if current is not None and current.rank < rank:
                 continue
             if member.session and member.label:
-                own_data = (member.path,) if member.path in data_sources else ()
-                name = _Name(rank, sanitize_name(member.label), member.path, own_data, group_data)
+                name = _Name(rank, sanitize_name(member.label), group.path, member.path, shared_paths)
                 if current is not None and current.text != name.text:
                     self.version += 1
                 put_bounded(self._names, member.session, name, MAX_NAMES, self._get_ephemerals)
             elif current is not None and current.rank == rank:
                 del self._names[member.session]
                 self.version += 1
-
-    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Forget the names whose sources may no longer be shown."""
-        for session in [session for session in self._names if not is_allowed(self.sources(session))]:
-            del self._names[session]
-            self.version += 1
 
     def get(self, session: Hex) -> str:
         """Return the session's name, or '' if it has none."""
@@ -126,12 +119,10 @@ class ClientNames:
     def get_by_id(self, session: int) -> str:
         return self.get(format_hex(session))
 
-    def sources(self, session: Hex) -> Sources:
-        """Return the znodes that the session's name is derived from."""
-        name = self._names.get(session)
-        if name is None or session in self._managed:
-            return Sources()
-        return Sources.of([name.member_path], name.own_data + name.group_data, [session] if name.own_data else [])
+    def list_all(self) -> dict[Hex, tuple[str, tuple[Path, ...]]]:
+        """Return each session's name, with the znodes that it may come from. A managed client's name has none."""
+        names = {key: (name.text, (name.member_path, *name.shared_paths)) for key, name in self._names.items()}
+        return names | {session: (client.name, ()) for session, client in self._managed.items() if client.name}
 
 
 def find_changed_members(old: Group | None, new: Group) -> list[Member]:

@@ -44,8 +44,6 @@ class _Section(msgspec.Struct, frozen=True, gc=False):
     rows: tuple[Row, ...]
     # The paths outside the section's subtree that were read to build it, in the format of `ReadContext.accessed_paths`.
     dependencies: tuple[str, ...]
-    # The znodes whose data the rows may reveal. This excludes the znode at each row's own path.
-    data_sources: tuple[Path, ...]
     size_bytes: int
     warning: str
 
@@ -183,16 +181,6 @@ class RowCache:
         selections[query, member_rows] = selection
         return selection
 
-    def list_sources(self, rows: Iterable[Row]) -> list[Path]:
-        """Return the existing znodes that must be readable for ``rows`` to be shown."""
-        paths = {row.path for row in rows}
-        for section_path in {self._find_section(path) for path in paths} & self._sections.keys():
-            paths.update(self._sections[section_path].data_sources)
-        return [path for path in paths if self._tree.get(path) is not None]
-
-    def _find_section(self, path: Path) -> Path:
-        return next((candidate for candidate in (path, *ancestors(path)) if candidate in self._sections), "")
-
     def _read_section(self, path: Path, context: ReadContext, max_bytes: int) -> Steps[_Section]:
         list_rows = next(value for root_path, value in self._patterns.match(path) if root_path == self._root_path)
         rows = []
@@ -217,10 +205,9 @@ class RowCache:
         for chunk in split_into_steps([*context.accessed_paths - {path}]):
             dependencies += [accessed for accessed in chunk if not accessed.startswith(subtree_prefix)]
             yield
-        data_sources = tuple(context.data_sources.difference(row.path for row in rows))
-        size_bytes += sum(_BYTES_PER_PATH + len(retained) for retained in (*dependencies, *data_sources))
+        size_bytes += sum(_BYTES_PER_PATH + len(retained) for retained in dependencies)
         if size_bytes > max_bytes:
-            return _Section("", (), (), (), 0, _TRUNCATED_WARNING)
+            return _Section("", (), (), 0, _TRUNCATED_WARNING)
         warning = _TRUNCATED_WARNING if context.is_truncated else warning
         sort_key = make_sort_key(path.removeprefix(self._root_path))
-        return _Section(sort_key, tuple(rows), tuple(dependencies), data_sources, size_bytes, warning)
+        return _Section(sort_key, tuple(rows), tuple(dependencies), size_bytes, warning)

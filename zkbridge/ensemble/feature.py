@@ -106,7 +106,7 @@ class EnsembleFeature:
         context.topics.register(
             "status",
             self._build_status,
-            depends_on=[inputs.changes, inputs.revocation, inputs.session, self.changed, self._status_changed],
+            depends_on=[inputs.changes, inputs.session, self.changed, self._status_changed],
         )
 
     def attach(self, services: Services, records: RecordStore) -> None:

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.events.log import EventLog
 from zkbridge.model.znode import common_ancestor, parent_of
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.derived_state import DerivedState
 
 _KINDS: dict[str, EventKind] = {
     "created": "znodes-created",
@@ -77,11 +79,12 @@ class _Tally:
 class BurstTracker:
     """Group changes of one kind by subtree and time. Each burst is one event, which is updated while it lasts."""
 
-    def __init__(self, log: EventLog, applications: ApplicationsFeature) -> None:
+    def __init__(self, log: EventLog, applications: ApplicationsFeature, derived: DerivedState) -> None:
         self._log = log
         self._applications = applications
         # Maps (kind of change, top-level znode) to the tally of each subtree.
-        self._tallies: dict[tuple[EventKind, Path], dict[Path, _Tally]] = {}
+        self._tallies: Final[dict[tuple[EventKind, Path], dict[Path, _Tally]]] = {}
+        derived.track(self._tallies, lambda key, tallies: key[1])
 
     def add(self, changes: Sequence[Change]) -> None:
         """Count a batch of changes. They appear in the log after the next `update`."""
@@ -113,13 +116,6 @@ class BurstTracker:
                     del tallies[subtree]
             if not tallies:
                 del self._tallies[key]
-
-    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Keep only the bursts whose znodes pass ``is_allowed``."""
-        for key, tallies in self._tallies.items():
-            self._tallies[key] = {
-                subtree: tally for subtree, tally in tallies.items() if is_allowed(Sources([tally.path]))
-            }
 
     def _find_tally(self, change: Change, kind: EventKind) -> _Tally | None:
         """Find or start the burst for a change. Return None for ZooKeeper's own znodes."""
@@ -154,8 +150,7 @@ class BurstTracker:
         is_own_election = group is not None and group.layout == ZOOSCOPE.title
         if tally.ephemeral_count == tally.count < MIN_EPHEMERAL_CHANGES or is_own_election:
             return
-        names = self._applications.names
-        name = names.get(tally.owner) if tally.kind == "znodes-created" else ""
+        name = self._applications.names.get(tally.owner) if tally.kind == "znodes-created" else ""
         self._log.add(
             Event(
                 tally.kind,
@@ -168,7 +163,6 @@ class BurstTracker:
                 count=tally.count,
                 incomplete=tally.is_incomplete,
                 recursive=not tally.is_single_znode,
-                sources=names.sources(tally.owner) if name else Sources(),
             )
         )
 

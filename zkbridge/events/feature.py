@@ -9,37 +9,28 @@ from msgspec.structs import replace
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.events.bursts import BurstTracker
 from zkbridge.events.log import EventLog
-from zkbridge.model.znode import parent_of
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.events import Event, Events, ReadEvents
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.storage.records import Collection, RecordStore
-from zkbridge.storage.visibility import RecordVisibility
 
 
 class EventsFeature:
     def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
-        self._context = context
-        self._visibility = RecordVisibility(context)
-        self.log = EventLog(context.started_at, self._visibility.allows)
-        self._feed_built_at = context.started_at
+        self.log = EventLog(context.started_at, context.derived)
         self._start = Event("zooscope-started", context.started_at, "zooscope", id=self.log.generate_id())
         if not context.profile.is_data_directory:
             self.log.add(self._start)
 
         context.event_observed.connect(self.log.add)
-        self._visibility.restricted.connect(lambda allows: self.log.retain(lambda event: allows(event.sources)))
         if context.profile.reports_bursts:
-            bursts = BurstTracker(self.log, applications)
+            bursts = BurstTracker(self.log, applications, context.derived)
             context.inputs.changes.connect(lambda changes, now_ms: bursts.add(changes))
             context.inputs.tick.connect(bursts.update)
-            self._visibility.restricted.connect(bursts.retain)
-        context.topics.register(
-            "events", self._build_feed, depends_on=[self.log.changed], reveals=self._list_revealed_paths
-        )
+        context.topics.register("events", self._build_feed, depends_on=[self.log.changed])
 
     def attach(self, services: Services, records: RecordStore) -> None:
         self.persist(records)
@@ -56,14 +47,7 @@ class EventsFeature:
             self.log.add(replace(self._start, earliest=stopped_at, duration_ms=self._start.at - stopped_at))
 
     def _build_feed(self, topic: Topic, now_ms: Ms) -> Events:
-        self._feed_built_at = now_ms
         return self.log.build_feed(topic.parameters.get("path", ""), now_ms)
-
-    def _list_revealed_paths(self, topic: Topic) -> set[Path]:
-        # Which events are in the feed depends on their age.
-        sources = [event.sources for event in self._build_feed(topic, self._feed_built_at).events]
-        paths = {path for source in sources for path in (*source.data, *map(parent_of, source.paths))}
-        return {path for path in paths if path in self._context.tree}
 
     async def _read(self, query: ReadEvents) -> Events:
         return self.log.read(query)

@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum, auto
-from itertools import count, islice
+from itertools import count
+from typing import Final
 
 from msgspec.structs import replace
 
 from zkbridge.events.templates import format_event
 from zkbridge.model.text import sanitize_name
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.abbreviation import find_short_ancestor
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
+from zkbridge.protocol.groups import get_application_root
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
 
 MAX_EVENTS_PER_CATEGORY = 2_000
 MAX_TEXT_LENGTH = 500
+MAX_PATH_LENGTH = 10_000
 
 FEED_ROWS = 30
 # Overview shows this many rows of the feed until the user asks for more.
@@ -61,30 +66,30 @@ class EventLog:
 
     Args:
         started_at: When this run started. It is part of each generated ID, to keep IDs unique across restarts.
-        is_visible: Returns whether a record that is derived from these znodes may be shown now.
 
     Attributes:
         added: Sent with each new event, but not when an event is replaced or restored.
         changed: Sent when the events have changed in any way.
     """
 
-    def __init__(self, started_at: Ms, is_visible: Callable[[Sources], bool]) -> None:
+    def __init__(self, started_at: Ms, derived: DerivedState) -> None:
         self.added: Signal[[Event]] = Signal()
         self.changed: Signal[[]] = Signal()
-        self._is_visible = is_visible
         self._ids = (f"{started_at:.0f}-{number:06d}" for number in count(1))
         # Each dict is keyed by ID, and starts with the event that was reported longest ago.
-        self._events: dict[Category, dict[str, Event]] = {category: {} for category in Category}
+        self._events: Final[dict[Category, dict[str, Event]]] = {category: {} for category in Category}
+        for events in self._events.values():
+            derived.track(events, lambda key, event: event.derived_from)
 
     def generate_id(self) -> str:
         return next(self._ids)
 
     def add(self, event: Event) -> None:
-        event = _limit_size(replace(event, id=event.id or self.generate_id()))
+        event = _limit_size(replace(event, id=event.id or self.generate_id(), derived_from=_get_subtree(event)))
         is_new = event.id not in self._events[get_category(event)]
         self._store(event)
         self.changed.send()
-        if is_new and self._is_visible(event.sources):
+        if is_new:
             self.added.send(event)
 
     def discard(self, event_id: str) -> None:
@@ -92,14 +97,8 @@ class EventLog:
             events.pop(event_id, None)
         self.changed.send()
 
-    def retain(self, predicate: Callable[[Event], bool]) -> None:
-        for category, events in self._events.items():
-            self._events[category] = {event.id: event for event in events.values() if predicate(event)}
-        self.changed.send()
-
     def restore(self, stored: Mapping[str, Event]) -> None:
         current = list(self._list_all())
-        self._events = {category: {} for category in Category}
         for event in (*sorted(stored.values(), key=_get_order), *current):
             self._store(event)
         self.changed.send()
@@ -110,8 +109,7 @@ class EventLog:
     def read(self, query: ReadEvents) -> Events:
         categories = {_CATEGORIES.get(kind, Category.ENSEMBLE) for kind in query.kind}
         candidates = self._events[Category.ENSEMBLE].values() if categories == {Category.ENSEMBLE} else self._list_all()
-        matching = self._list_visible(event for event in candidates if _matches(event, query))
-        events = list(islice(matching, query.limit + 1))
+        events = _list_newest((event for event in candidates if _matches(event, query)), query.limit + 1)
         return Events([_render(event) for event in events[: query.limit]], has_more=len(events) > query.limit)
 
     def build_feed(self, path: Path, now_ms: Ms) -> Events:
@@ -127,7 +125,7 @@ class EventLog:
         total = 0
         for category, events in self._events.items():
             matching = [event for event in events.values() if _is_under(event, path)] if path else events.values()
-            newest = list(islice(self._list_visible(matching), FEED_ROWS + 1))
+            newest = _list_newest(matching, FEED_ROWS + 1)
             total += len(newest)
             rows = routine if category in routine_categories else notable
             rows.extend(newest[:MAX_PROBLEM_ROWS] if category is Category.PROBLEMS and not path else newest)
@@ -151,9 +149,9 @@ class EventLog:
     def _list_all(self) -> Iterator[Event]:
         return (event for events in self._events.values() for event in events.values())
 
-    def _list_visible(self, events: Iterable[Event]) -> Iterator[Event]:
-        """Yield the events that may be shown, newest first."""
-        return (event for event in sorted(events, key=_get_order, reverse=True) if self._is_visible(event.sources))
+
+def _list_newest(events: Iterable[Event], limit: int) -> list[Event]:
+    return sorted(events, key=_get_order, reverse=True)[:limit]
 
 
 def _get_order(event: Event) -> tuple[Ms, str]:
@@ -186,20 +184,21 @@ def _is_under(event: Event, root: Path) -> bool:
     return path.startswith(root) and (root == "/" or path[len(root) : len(root) + 1] in ("", "/"))
 
 
+def _get_subtree(event: Event) -> Path:
+    """Return the subtree that an event is derived from. Unless the sender knows better, a name can be from anywhere."""
+    if event.derived_from or event.source == "check":
+        return event.derived_from
+    return "/" if event.name else event.path or get_application_root(event.application)
+
+
 def _limit_size(event: Event) -> Event:
-    # Visibility cannot be checked with shortened paths. If they are too long, drop what is derived from them instead.
-    subjects = Sources.of([event.path, event.application])
-    if not subjects.is_small:
+    if len(event.path) + len(event.application) > MAX_PATH_LENGTH:
         event = replace(event, path="", application="")
-    sources = event.sources | subjects
-    if not sources.is_small:
-        sources = Sources.of([event.path, event.application])
-        event = replace(event, name="", detail="", problem="")
     return replace(
         event,
         server=sanitize_name(event.server),
         name=sanitize_name(event.name),
         user=sanitize_name(event.user),
         detail=sanitize_name(event.detail, MAX_TEXT_LENGTH),
-        sources=sources,
+        derived_from=find_short_ancestor(event.derived_from),
     )

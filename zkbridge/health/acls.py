@@ -21,8 +21,8 @@ from zkbridge.health.check import (
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count, format_list
 from zkbridge.model.znode import parent_of
-from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS, find_short_ancestor
-from zkbridge.protocol.base import Path, Sources
+from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.problems import Problem
@@ -212,7 +212,7 @@ def _build_writable_problem(subtrees: Sequence[_WritableSubtree], chroot: Path) 
         ENSEMBLE,
         f"Anyone can modify {format_count(sum(subtree.count for subtree in subtrees), 'znode')}.",
         evidence=f"The ACL scan found {format_list(entries)}.",
-        sources=Sources.of([find_short_ancestor(root) for root in roots]),
+        derived_from="/",
     )
     return replace(problem, snippet="\n".join(filter(None, (_restrict_writable(root, chroot) for root in roots))))
 

@@ -11,10 +11,8 @@ from zkbridge.applications.zooscope import ZOOSCOPE
 from zkbridge.health.check import Check, CheckResult, format_path
 from zkbridge.health.tree_monitor import explain_unusable_tree
 from zkbridge.model.text import format_count
-from zkbridge.model.visibility import Visibility
-from zkbridge.model.znode import parent_of
 from zkbridge.protocol.abbreviation import find_short_ancestor
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.problems import Problem, Severity
 from zkbridge.runtime.context import Context
@@ -42,11 +40,8 @@ class ApplicationMonitor:
     def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self._context = context
         self._applications = applications
-        self._visibility = Visibility(context.hidden, context.tree)
-        # By path, the latest problem of each application, with the group and the data sources that it was built from.
-        self._built: dict[Path, tuple[Group, set[Path], Problem]] = {}
-        # A problem's sources depend on what is visible.
-        context.inputs.revocation.connect(lambda revocation, now_ms: self._built.clear())
+        # By path, the latest problem of each application, with the group that it was built from.
+        self._built: dict[Path, tuple[Group, Problem]] = {}
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         tree = self._context.tree
@@ -75,45 +70,24 @@ class ApplicationMonitor:
         self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
         yield CheckResult(
             APPLICATION,
-            [problem for *_, problem in self._built.values()],
+            [problem for _, problem in self._built.values()],
             reason,
             is_partial=True,
             unchecked_subjects=incomplete,
             is_unknown_subject=is_unrecognized,
         )
 
-    def _build_if_changed(self, group: Group) -> tuple[Group, set[Path], Problem]:
-        data_sources = self._applications.detector.get_data_sources(group.path)
+    def _build_if_changed(self, group: Group) -> tuple[Group, Problem]:
         built = self._built.get(group.path)
-        if built is not None and built[:2] == (group, data_sources):
-            return built
-        return group, set(data_sources), self._build_problem(group)
+        return built if built is not None and built[0] == group else (group, self._build_problem(group))
 
     def _build_problem(self, group: Group) -> Problem:
         severity: Severity = "critical" if group.state == "critical" else "warning"
-        sources = self._list_sources(group)
-        if sources is None:
-            name = group.layout
-            details = "It is unavailable." if severity == "critical" else "It is degraded."
-        else:
-            name = group.name
-            details = " ".join(group.problems)
         problem = APPLICATION.build_problem(
             severity,
             group.path,
-            f"{group.layout} at {format_path(group.path)}: {details}",
+            f"{group.layout} at {format_path(group.path)}: {' '.join(group.problems)}",
             evidence=f"The application's znodes list {format_count(len(group.members), 'live member')}.",
-            subject_name=name,
-            sources=sources,
+            subject_name=group.name,
         )
         return replace(problem, impact=_CRITICAL_IMPACT, remedy=_CRITICAL_REMEDY) if severity == "critical" else problem
-
-    def _list_sources(self, group: Group) -> Sources | None:
-        """Return the znodes that the group's name and problems may reveal, or None if that list would be too large."""
-        read_paths = self._applications.detector.sources(group)
-        # The names of siblings are revealed together, so one of them stands for all.
-        names = {parent_of(path): path for path in sorted(read_paths) if self._visibility.access(path).shows_name}
-        data = self._applications.detector.get_data_sources(group.path)
-        data = {path for path in data if self._visibility.access(path).shows_data}
-        sources = Sources.of([group.path, *names.values()], data) | (group.sources or Sources())
-        return sources if sources.is_small else None

@@ -10,7 +10,8 @@ from typing import Protocol
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import join
 from zkbridge.protocol.abbreviation import find_short_ancestor, format_hash
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.groups import get_application_root
 from zkbridge.protocol.problems import Measurement, Problem, ScanName, Severity, SubjectKind
 
 DOCS_PAGE = "/health/reference"
@@ -100,17 +101,18 @@ class Check:
         subject_name: str = "",
         measurement: Measurement | None = None,
         limit_reached_at: Ms | None = None,
-        sources: Sources | None = None,
+        derived_from: Path | None = None,
     ) -> Problem:
         """Build a problem of this check.
 
-        ``sources`` lists the znodes that the problem reveals. They determine who is allowed to see the problem. If the
-        subject is a path, ``sources`` defaults to that path. ``since`` is the start of the condition, if that was
-        earlier than this evaluation.
+        ``derived_from`` is the subtree that the text comes from. It defaults to the subject if that is a path, and to
+        '/' for a session. Set it if the text names anything else in the tree, or a client. ``since`` is the start of
+        the condition, if that was earlier than this evaluation.
         """
         shortened = find_short_ancestor(subject)
-        if sources is None:
-            sources = Sources.of([shortened]) if subject.startswith("/") else Sources()
+        if derived_from is None:
+            subtrees = {"znode": shortened, "application": get_application_root(shortened), "session": "/"}
+            derived_from = subtrees.get(self.subject_kind, "")
         return Problem(
             id=self.get_problem_id(subject),
             check=self.id,
@@ -130,7 +132,7 @@ class Check:
             snippet=self.snippet,
             measurement=measurement,
             limit_reached_at=limit_reached_at,
-            sources=sources,
+            derived_from=derived_from,
         )
 
 

@@ -19,7 +19,6 @@ from zkbridge.health.report import (
     GuardedMonitor,
     ProblemTrends,
     build_report,
-    filter_problems,
     rank_problems,
 )
 from zkbridge.health.rules import RuleMonitor
@@ -29,11 +28,9 @@ from zkbridge.health.servers import ServerChecks
 from zkbridge.health.silences import Silences
 from zkbridge.health.tracker import ProblemTracker
 from zkbridge.health.tree_monitor import TreeMonitor
-from zkbridge.health.visibility import ProblemVisibility
 from zkbridge.health.zooscope import ZooscopeMonitor
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Message, Ms, Path
+from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.problems import (
     Health,
     Incidents,
@@ -46,7 +43,7 @@ from zkbridge.protocol.problems import (
 )
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
-from zkbridge.runtime.signals import Phase, Signal
+from zkbridge.runtime.signals import Signal
 from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.storage.records import RecordStore
 
@@ -63,7 +60,7 @@ class HealthFeature:
     Attributes:
         evaluated: Sent after each evaluation with all active problems, ranked, followed by those that it has resolved.
         scans: The latest run of each scan, by name. Changes are published at the next evaluation.
-        results: The results of the last evaluation, without the problems that users are not allowed to see.
+        results: The results of the last evaluation.
         report: The value of the ``health`` topic.
         security_report: The value of the ``security`` topic.
     """
@@ -79,9 +76,8 @@ class HealthFeature:
     ) -> None:
         self._context = context
         self._ensemble = ensemble
-        self._visibility = ProblemVisibility(context.hidden, context.tree)
         self._incidents = IncidentLog(context)
-        self.tracker = ProblemTracker(self._incidents, is_one_shot=is_one_shot)
+        self.tracker = ProblemTracker(self._incidents, context.derived, self.evaluate, is_one_shot=is_one_shot)
         self._trends = ProblemTrends()
         self._silences = Silences()
         self._indexing_lock = asyncio.Lock()
@@ -94,7 +90,7 @@ class HealthFeature:
         self.report = Health("unknown", "The checks have not run yet.")
         self.security_report = Health("unknown", "The checks have not run yet.")
 
-        self.tree_monitor = TreeMonitor(context, applications.get_session_name, applications.get_name_sources)
+        self.tree_monitor = TreeMonitor(context, applications.get_session_name)
         servers = ServerChecks(context, ensemble.state, sessions)
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
@@ -115,15 +111,12 @@ class HealthFeature:
         second_passed.connect(self.evaluate)
         if not is_one_shot:
             ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
-        # When Zooscope loses read access to znodes, the monitors must be updated before the problems are filtered.
-        context.inputs.revocation.connect(self._on_read_access_lost, Phase.LATE)
 
         topics = context.topics
         topics.register(
             "health",
             lambda topic, now_ms: self.report,
             depends_on=[self.report_changed],
-            reveals=lambda topic: _list_data_sources(self.report),
         )
         topics.register("security", lambda topic, now_ms: self.security_report, depends_on=[self._security_changed])
         topics.register(
@@ -192,21 +185,10 @@ class HealthFeature:
         self._silences.remove(request.problem)
         self.evaluate(now_ms)
 
-    def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
-        self._visibility.revoke(revocation.protected)
-        # ACLs can change many times per second, so evaluate right away only if a published problem must be hidden.
-        if not all(self._visibility.allows(problem.sources) for problem in self.tracker.active):
-            self.evaluate(now_ms)
-
     def evaluate(self, now_ms: Ms) -> None:
         """Evaluate all monitors, and publish what has changed."""
-        self._visibility.forget_readable()
-        is_visible = self._visibility.allows
-        self.results = [
-            filter_problems(result, is_visible) for monitor in self.monitors for result in monitor.evaluate(now_ms)
-        ]
+        self.results = [result for monitor in self.monitors for result in monitor.evaluate(now_ms)]
         has_all_checks = all(result.skip_reason != INTERNAL_ERROR_REASON for result in self.results)
-        self.tracker.retain(is_visible)
         resolved = self.tracker.update(self.results, now_ms, has_all_checks=has_all_checks)
         self._incidents.prune(self.tracker.get_active)
         self._silences.expire(now_ms)
@@ -245,8 +227,3 @@ class HealthFeature:
             if result.check.id == _QUORUM_CHECK and not self._context.profile.is_data_directory:
                 return result.problems[0].message if result.problems else result.skip_reason
         return ""
-
-
-def _list_data_sources(report: Health) -> set[Path]:
-    """Return the paths of the znodes whose data appears in the problems, for example as a session name."""
-    return {path for problem in (*report.problems, *report.advice) for path in problem.sources.data}

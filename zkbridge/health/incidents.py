@@ -5,17 +5,19 @@ from __future__ import annotations
 import uuid
 from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import reduce
 from heapq import nsmallest
+from typing import Final
 
 from msgspec.structs import replace
 
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.model.znode import common_ancestor
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.problems import SEVERITIES, Incident, Incidents, Problem, ReadIncidents
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Collection, Record, RecordStore
-from zkbridge.storage.visibility import RecordVisibility
 
 # These two limits apply to each severity separately, so that warnings never displace a critical incident.
 MAX_ENDED_INCIDENTS = 500
@@ -34,12 +36,12 @@ class IncidentLog:
     def __init__(self, context: Context) -> None:
         self.changed: Signal[[]] = Signal()
         self._opened_or_ended: Signal[[]] = Signal()
-        self._visibility = RecordVisibility(context)
-        self._visibility.restricted.connect(self._retain)
         self._event_observed = context.event_observed
-        self._incidents: dict[str, Incident] = {}
+        self._incidents: Final[dict[str, Incident]] = {}
         # Maps the ID of each problem that owns an open incident to the ID of that incident.
-        self._open: dict[str, str] = {}
+        self._open: Final[dict[str, str]] = {}
+        context.derived.track(self._open, lambda problem_id, key: _get_subtree(self._incidents[key]))
+        context.derived.track(self._incidents, lambda key, incident: _get_subtree(incident))
 
     def persist(self, records: RecordStore) -> None:
         def list_records() -> dict[str, Record[Incident]]:
@@ -89,7 +91,7 @@ class IncidentLog:
             self._opened_or_ended.send()
 
     def prune(self, is_active: Callable[[str], object]) -> None:
-        """Delete the oldest incidents, and those whose problem was forgotten because it may no longer be shown."""
+        """Delete the oldest incidents, and those whose problem was forgotten."""
         obsolete = [self._open.pop(problem_id) for problem_id in list(self._open) if not is_active(problem_id)]
         for severity in SEVERITIES:
             ended = [item for item in self._incidents.values() if item.until and item.problem.severity == severity]
@@ -99,13 +101,8 @@ class IncidentLog:
             del self._incidents[key]
             self.changed.send()
 
-    def _retain(self, is_visible: Callable[[Sources], bool]) -> None:
-        self._incidents = {incident.id: incident for incident in _filter(self._incidents.values(), is_visible)}
-        self._open = {problem_id: key for problem_id, key in self._open.items() if key in self._incidents}
-        self.changed.send()
-
     def read(self, request: ReadIncidents) -> Incidents:
-        """Return the matching incidents that may be shown, newest first."""
+        """Return the matching incidents, newest first."""
         matching = (
             incident
             for incident in self._incidents.values()
@@ -113,22 +110,19 @@ class IncidentLog:
             and (request.until is None or incident.since <= request.until)
             and (request.since is None or incident.until is None or incident.until >= request.since)
         )
-        visible = self._list_visible(matching)
-        return Incidents(visible[: request.limit], has_more=len(visible) > request.limit)
+        incidents = _sort_newest_first(matching)
+        return Incidents(incidents[: request.limit], has_more=len(incidents) > request.limit)
 
     def list_latest(self) -> Incidents:
         """Return the latest incidents of each severity, newest first."""
-        visible = self._list_visible(self._incidents.values())
+        incidents = _sort_newest_first(self._incidents.values())
         counts: Counter[str] = Counter()
         latest = []
-        for incident in visible:
+        for incident in incidents:
             counts[incident.problem.severity] += 1
             if counts[incident.problem.severity] <= MAX_LATEST_INCIDENTS:
                 latest.append(incident)
-        return Incidents(latest, has_more=len(latest) < len(visible))
-
-    def _list_visible(self, incidents: Iterable[Incident]) -> list[Incident]:
-        return sorted(_filter(incidents, self._visibility.allows), key=lambda incident: incident.since, reverse=True)
+        return Incidents(latest, has_more=len(latest) < len(incidents))
 
     def _store(self, incident: Incident) -> None:
         self._incidents[incident.id] = incident
@@ -149,14 +143,15 @@ class IncidentLog:
             detail=problem.message,
             problem=problem.id,
             incident=problem.incident,
-            sources=problem.sources,
+            derived_from=problem.derived_from,
         )
         self._event_observed.send_robust(event)
 
 
-def _filter(incidents: Iterable[Incident], is_visible: Callable[[Sources], bool]) -> list[Incident]:
-    return [
-        replace(incident, related=[problem for problem in incident.related if is_visible(problem.sources)])
-        for incident in incidents
-        if is_visible(incident.problem.sources)
-    ]
+def _sort_newest_first(incidents: Iterable[Incident]) -> list[Incident]:
+    return sorted(incidents, key=lambda incident: incident.since, reverse=True)
+
+
+def _get_subtree(incident: Incident) -> Path:
+    subtrees = [problem.derived_from for problem in (incident.problem, *incident.related) if problem.derived_from]
+    return reduce(common_ancestor, subtrees) if subtrees else ""

@@ -126,5 +126,6 @@ class OversizedSessionMonitor:
             f"Session {session_id} appears to have ended while it was too large to close. The transaction log now "
             f"holds a record of up to {session.size_bytes:,} bytes, which the servers cannot read at startup.",
             measurement=Measurement(session.size_bytes, "bytes", *self._context.limits.transaction_bytes),
+            derived_from="",
         )
         return msgspec.structs.replace(problem, snippet=f"-Djute.maxbuffer={session.size_bytes}")

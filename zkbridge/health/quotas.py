@@ -13,7 +13,7 @@ from zkbridge.health.tree_index import QUOTA_LIMITS_NAME, QuotaUsage
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import QUOTA_ROOT
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.problems import Measurement, Problem, Unit
 
 # The keys of ZooKeeper's StatsTrack, which looks like "count=4,bytes=-1=;byteHardLimit=-1;countHardLimit=10".
@@ -60,18 +60,14 @@ class QuotaCheck:
             for root, rating in thresholds.rate({root: used.fraction for root, used in usages.items()}, now_ms).items():
                 value, limit, unit = usages[root]
                 amount = format_count(value, "znode") if unit == "count" else f"{format_count(value, 'byte')} of data"
-                sources = Sources.of([root], data=[_get_limits_path(root)])
-                if sources.is_small:
-                    problem = QUOTA.build_problem(
-                        rating.severity,
-                        root,
-                        f"{format_path(root)} holds {amount}. Its {kind} quota is {limit:,}.",
-                        measurement=Measurement(value, unit, limit, "server"),
-                        limit_reached_at=rating.limit_reached_at,
-                        sources=sources,
-                    )
-                else:
-                    problem = QUOTA.build_problem(rating.severity, root, f"{format_path(root)} is near its quota.")
+                problem = QUOTA.build_problem(
+                    rating.severity,
+                    root,
+                    f"{format_path(root)} holds {amount}. Its {kind} quota is {limit:,}.",
+                    measurement=Measurement(value, unit, limit, "server"),
+                    limit_reached_at=rating.limit_reached_at,
+                    derived_from="/",  # The limit is stored under /zookeeper.
+                )
                 problems.setdefault(root, problem)
         unreadable = {root for root, limits in limits_by_root.items() if limits is None}
         skip_reason = UNREADABLE_REASON if unreadable else ""

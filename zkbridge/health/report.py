@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import dataclasses
 import logging
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
 from zkbridge.health.check import NEEDS_BOTH_WORDS, NEEDS_CONF, NEEDS_MNTR, WHITELIST_LINE, Check, CheckResult, Monitor
 from zkbridge.model.text import format_count
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import (
     SEVERITIES,
     CheckName,
@@ -87,18 +86,6 @@ class ProblemTrends:
     def get(self, problem_id: str) -> ProblemTrend:
         samples = self._samples.get(problem_id, ())
         return ProblemTrend([at_ms for at_ms, _ in samples], [value for _, value in samples])
-
-
-def filter_problems(result: CheckResult, is_visible: Callable[[Sources], bool]) -> CheckResult:
-    """Remove the problems that must not be shown.
-
-    If any are removed, the result gets a skip reason so that the check is not reported as passed.
-    """
-    problems = [problem for problem in result.problems if is_visible(problem.sources)]
-    if len(problems) == len(result.problems):
-        return result
-    reason = result.skip_reason or "Zooscope's credentials cannot read some of the znodes."
-    return dataclasses.replace(result, problems=problems, skip_reason=reason, is_partial=result.is_current)
 
 
 def rank_problems(problems: Sequence[Problem]) -> list[Problem]:
@@ -181,7 +168,7 @@ def _describe_pending(active: Sequence[Problem], results: Sequence[CheckResult])
         return ""
     first = pending[0]
     # Only the listed problems declare which znodes they reveal, so the summary must not name any others.
-    finding = first.message if first.sources == Sources() else f"The check `{first.check}` has found something."
+    finding = f"The check `{first.check}` has found something." if first.derived_from else first.message
     return f"{finding} This becomes a problem if it lasts."
 
 

@@ -163,7 +163,7 @@ class RuleMonitor:
         return _Reading(latency_ms, text)
 
     def _count_members(self, path: Path) -> _Reading | None:
-        if not self._context.session.is_serving:
+        if not self._context.session.is_serving or self._context.hidden.hides(path):
             return None
         tree = self._context.tree
         # If the path is not in the tree, an unreadable ancestor may be the reason.

@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from zkbridge.health.acls import WORLD_READABLE_CREDENTIALS, WORLD_WRITABLE, AclSummary
 from zkbridge.health.check import CheckResult
 from zkbridge.health.replicas import REPLICA_DIVERGENCE, Comparison
 from zkbridge.protocol.base import Ms
+from zkbridge.protocol.problems import ScanName
 from zkbridge.runtime.context import Context
 
 NO_ACL_SCAN_REASON = "The ACL scan runs only on request."
 NO_COMPARISON_REASON = "The comparison runs only on request."
+
+_NO_RESULTS: dict[ScanName, list[CheckResult]] = {
+    "acls": [
+        CheckResult(check, skip_reason=NO_ACL_SCAN_REASON, scan="acls")
+        for check in (WORLD_WRITABLE, WORLD_READABLE_CREDENTIALS)
+    ],
+    "replicas": [CheckResult(REPLICA_DIVERGENCE, skip_reason=NO_COMPARISON_REASON, scan="replicas")],
+}
 
 
 class ScanMonitor:
@@ -21,17 +32,14 @@ class ScanMonitor:
             self._scope_reasons.append("Znodes outside the chroot were not read. Remove it from the connect string.")
         if context.hidden.hidden:
             self._scope_reasons.append("The subtrees in the `hidden` setting were not read.")
-        self._acl_results = [
-            CheckResult(check, skip_reason=NO_ACL_SCAN_REASON, scan="acls")
-            for check in (WORLD_WRITABLE, WORLD_READABLE_CREDENTIALS)
-        ]
-        self._replica_result = CheckResult(REPLICA_DIVERGENCE, skip_reason=NO_COMPARISON_REASON, scan="replicas")
+        self._results: Final[dict[ScanName, list[CheckResult]]] = {}
+        context.derived.track(self._results, lambda name, results: "/")
 
     def set_acls(self, summary: AclSummary) -> None:
-        self._acl_results = summary.build_results(self._scope_reasons)
+        self._results["acls"] = summary.build_results(self._scope_reasons)
 
     def set_comparison(self, comparison: Comparison) -> None:
-        self._replica_result = comparison.build_result(self._scope_reasons)
+        self._results["replicas"] = [comparison.build_result(self._scope_reasons)]
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
-        return [*self._acl_results, self._replica_result]
+        return [result for results in (_NO_RESULTS | self._results).values() for result in results]

@@ -12,15 +12,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
 from zkbridge.health.check import Check, CheckResult
 from zkbridge.health.incidents import IncidentLog
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.storage.records import Collection, Record, RecordStore
 
 # In pending periods: a condition is flapping if its unreported occurrences add up to 2 within the last 10. It has then
@@ -57,13 +58,22 @@ class ProblemTracker:
     """Hold the pending and active problems, and open and close their incidents.
 
     Args:
+        on_discard: Called when problems have been forgotten, without being resolved, because of an ACL.
         is_one_shot: Whether to ignore the pending periods, because there will be no later evaluation.
     """
 
-    def __init__(self, incidents: IncidentLog, *, is_one_shot: bool = False) -> None:
+    def __init__(
+        self,
+        incidents: IncidentLog,
+        derived: DerivedState,
+        on_discard: Callable[[Ms], None],
+        *,
+        is_one_shot: bool = False,
+    ) -> None:
         self._incidents = incidents
         self._is_one_shot = is_one_shot
-        self._entries: dict[str, _Entry] = {}
+        self._entries: Final[dict[str, _Entry]] = {}
+        derived.track(self._entries, lambda key, entry: entry.problem.derived_from, on_discard)
         self._occurrences: list[_Occurrence] = []
 
     @property
@@ -87,10 +97,6 @@ class ProblemTracker:
                 self._entries.setdefault(problem.id, entry)
 
         records.register(Collection("problems", Problem, list_records, restore, lambda: self.active))
-
-    def retain(self, is_visible: Callable[[Sources], bool]) -> None:
-        """Forget the problems that may no longer be shown, without claiming that they are resolved."""
-        self._entries = {key: entry for key, entry in self._entries.items() if is_visible(entry.problem.sources)}
 
     def update(self, results: Sequence[CheckResult], now_ms: Ms, *, has_all_checks: bool = True) -> list[Problem]:
         """Apply one evaluation, and return the problems that it has resolved.

@@ -34,8 +34,7 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import STAT, parent_of
-from zkbridge.protocol.abbreviation import find_short_ancestor
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.problems import Measurement, Problem, Unit
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
 from zkbridge.runtime.context import Context
@@ -98,16 +97,12 @@ class TreeMonitor:
 
     Args:
         get_session_name: Returns the name of a session's client, or ''.
-        get_name_sources: Returns the znodes from which the name of a session's client is derived.
     """
 
-    def __init__(
-        self, context: Context, get_session_name: Callable[[Hex], str], get_name_sources: Callable[[Hex], Sources]
-    ) -> None:
+    def __init__(self, context: Context, get_session_name: Callable[[Hex], str]) -> None:
         self._context = context
         self._tree = context.tree
         self._get_session_name = get_session_name
-        self._get_name_sources = get_name_sources
         self._index = self._create_index()
         self._growth = GrowthTracker(context.tree)
         self._quotas = QuotaCheck(context.tree)
@@ -257,7 +252,7 @@ class TreeMonitor:
         sizes = {session: close_session_bytes([]) + size for session, size in list_sizes.items()}
         for session, rating in self._session_thresholds.rate(_to_fractions(sizes, limit), now_ms).items():
             session_id = format_hex(session)
-            name, name_sources = self._find_name(session_id)
+            name = self._get_session_name(session_id)
             paths = self._tree.owners[session]
             example_parent = parent_of(next(iter(paths)))
             yield SESSION_CLOSE_SIZE.build_problem(
@@ -269,12 +264,7 @@ class TreeMonitor:
                 subject_name=name,
                 measurement=Measurement(sizes[session], "bytes", *limit),
                 limit_reached_at=rating.limit_reached_at,
-                sources=Sources.of([find_short_ancestor(example_parent)]) | name_sources,
             )
-
-    def _find_name(self, session_id: Hex) -> tuple[str, Sources]:
-        sources = self._get_name_sources(session_id)
-        return (self._get_session_name(session_id), sources) if sources.is_small else ("", Sources())
 
     def _check_growth(self, now_ms: Ms) -> CheckResult:
         self._growth.sample(now_ms)
@@ -286,15 +276,13 @@ class TreeMonitor:
         for path, znodes, duration_ms, writer in nlargest(MAX_PROBLEMS_PER_CHECK, existing, key=lambda row: row.znodes):
             duration = format_duration(round(duration_ms / 60_000) * 60_000)
             message = f"{format_path(path)} has grown steadily, by {znodes:,} znodes in {duration}."
-            sources = Sources.of([find_short_ancestor(path)])
             if writer:
                 session_id = format_hex(writer)
-                name, name_sources = self._find_name(session_id)
+                name = self._get_session_name(session_id)
                 client = f"{name} (session {session_id})" if name else f"session {session_id}"
                 message += f" Most of the recent ones were created by {client}."
-                sources |= name_sources
             yield SUBTREE_GROWTH.build_problem(
-                "warning", path, message, measurement=Measurement(znodes, "count"), sources=sources
+                "warning", path, message, measurement=Measurement(znodes, "count"), derived_from="/" if writer else None
             )
 
 

@@ -18,13 +18,11 @@ from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.markers import MarkerCollector
 from zkbridge.history.playback_queries import PlaybackCommands
 from zkbridge.history.point_in_time import PointInTimeCommands
-from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, HistoryCommands, ValueAccess
+from zkbridge.history.queries import HistoryCommands, ValueAccess
 from zkbridge.history.session_activity import SessionActivityCommands
 from zkbridge.history.tree_playback import TreePlaybackCommands
 from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.mirror.unlisted import Revocation, RevocationFilter
-from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
@@ -47,7 +45,6 @@ class Recorders:
 
 class HistoryFeature:
     change_recorder: ChangeRecorder
-    _frame_recorder: FrameRecorder
 
     def __init__(
         self,
@@ -63,10 +60,8 @@ class HistoryFeature:
         self._znodes = znodes
         self._ensemble = ensemble
         self._sessions = sessions
-        self._has_read_tree = False
         self.markers = MarkerCollector()
         events.added.connect(self.markers.add_event)
-        context.inputs.revocation.connect(self._on_revocation)
 
     def attach(
         self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder] | None
@@ -74,16 +69,11 @@ class HistoryFeature:
         """Start recording the topic values in ``values``, and register the commands. Call `record_changes` first."""
         access = ValueAccess(self._context.tree, self._context.hidden, partial(self._recheck_acls, services.connection))
         if recorder_class is not None:
-            self._attach_frame_recorder(services, database, values, access, recorder_class)
+            self._attach_frame_recorder(services, database, values, recorder_class)
         self._register_commands(services, access)
 
-    def list_sources(self) -> set[Path]:
-        """Return the znodes whose data or child names currently appear in the ``groups`` and ``sessions`` topics."""
-        detector = self._applications.detector
-        paths = {*detector.data_sources, *detector.member_parents, *(group.path for group in detector.groups())}
-        # Omit unreadable znodes, because the topics show nothing from them. After a restart, the recorder withholds
-        # every frame that has an unreadable source, so listing these znodes would hide frames unnecessarily.
-        return {path for path in paths if path not in self._context.tree.unreadable}
+    def list_client_names(self) -> set[str]:
+        return {name for name, _ in self._applications.names.list_all().values()}
 
     def record_changes(
         self, services: Services, config: HistoryConfig, recorder_class: Callable[..., ChangeRecorder]
@@ -118,30 +108,22 @@ class HistoryFeature:
         services.tasks += [recorder.run, self._report_end_of_previous_run, partial(self._resume_stream, connection)]
 
     def _attach_frame_recorder(
-        self,
-        services: Services,
-        database: Database,
-        values: TopicCache,
-        access: ValueAccess,
-        recorder_class: type[FrameRecorder],
+        self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder]
     ) -> None:
-        recorder = self._frame_recorder = recorder_class(
+        recorder = recorder_class(
             database,
             values,
             services.clock,
             partial(self._context.inputs.storage_error.send, "frames"),
             self.markers.collect,
-            list_sources=self.list_sources,
+            list_names=self.list_client_names,
         )
         inputs = self._context.inputs
         inputs.changes.connect(lambda changes, now_ms: recorder.on_changes(changes))
-        inputs.revocation.connect(lambda revocation, now_ms: recorder.on_protected(revocation.protected))
-        inputs.session.connect(self._withhold_unreadable)
+        inputs.revocation.connect(lambda revocation, now_ms: recorder.restrict(revocation.protected))
         self._context.topics.changed.connect(recorder.wake)
         services.tasks.append(recorder.run)
-        detector = self._applications.detector
-        commands = PlaybackCommands(recorder, lambda: access.refresh(detector.data_sources, ACL_CHECK_TIMEOUT_SECONDS))
-        commands.register(services.dispatcher)
+        PlaybackCommands(recorder).register(services.dispatcher)
 
     def _register_commands(self, services: Services, access: ValueAccess) -> None:
         connection = services.connection
@@ -166,8 +148,7 @@ class HistoryFeature:
                 connection.client,
                 hidden,
                 applications.create_detector,
-                applications.get_session_name,
-                applications.get_name_sources,
+                applications.names,
             ),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),
             SessionActivityCommands(history, sessions, hidden),
@@ -180,19 +161,6 @@ class HistoryFeature:
     async def _report_end_of_previous_run(self) -> None:
         if end := await self.change_recorder.wait_for_previous_end():
             self._ensemble.set_history_end(*end)
-
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
-        visible = RevocationFilter(self._context.tree, revocation)
-        self.markers.retain(visible.allows)
-
-    def _withhold_unreadable(self, status: SessionStatus, now_ms: Ms) -> None:
-        """Withhold the recorded frames that were derived from znodes that are now unreadable.
-
-        This is done once, after the tree has first been read, because ACLs may have changed while the bridge was down.
-        """
-        if self._context.tree.generation and not self._has_read_tree:
-            self._has_read_tree = True
-            self._frame_recorder.on_protected(self._context.tree.unreadable)
 
     def _describe_client(self, session: int) -> tuple[str, str]:
         """Return a session's client address, and the user who forced the session to expire. Each is '' if unknown."""

@@ -4,9 +4,6 @@ A segment is written to disk in pieces called *chunks*.
 
 Each topic gets at most one frame per second. Metrics change constantly, so a change that affects only metrics is
 recorded at most once per `METRICS_INTERVAL_MS`.
-
-The *sources* of a segment are the znodes whose data or child names appear in it. If Zooscope loses read access to a
-source, the frames derived from that source are *withheld*: they are no longer served to users.
 """
 
 from __future__ import annotations
@@ -15,7 +12,7 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import TypeVar
 from urllib.parse import quote
 
@@ -23,8 +20,6 @@ import msgspec
 
 from zkbridge.history.change_recorder import NOT_RECORDED_CODE, NOT_RECORDED_HINT
 from zkbridge.history.frame_store import Chunk, FrameStore
-from zkbridge.model.znode import parent_of
-from zkbridge.protocol.abbreviation import abbreviate_branch, abbreviate_path
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMarker
@@ -38,13 +33,6 @@ from zkbridge.storage.directory import StorageError
 
 # Every viewer can read the recording, so it must not include the ``security`` topic.
 RECORDED_TOPICS = ("status", "ensemble", "servers", "diagram", "groups", "health", "events", SESSIONS_FIRST_PAGE)
-
-# The topics that display session names. Session names are derived from znodes. When a session gets its name from a
-# different znode, at least one of these topics changes.
-NAMING_TOPICS = frozenset({"groups", "sessions"})
-
-# Maps each topic that lists events to the field that holds them.
-EVENT_FIELDS = {"summary": "entries", "timeline": "events"}
 
 # Each group (such as an election or a lock) has its own diagram. If the number of groups other than the main group
 # exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that
@@ -106,7 +94,7 @@ class FrameRecorder:
     Args:
         report_problem: Called with the problem when recording fails, and with None when it recovers.
         collect_markers: Returns the markers for the time bar that were added since the previous call.
-        list_sources: Returns the znodes whose data or child names currently appear in the topics.
+        list_names: Returns the names that clients have now.
     """
 
     # A subclass can override these to record in more detail.
@@ -124,7 +112,7 @@ class FrameRecorder:
         report_problem: Callable[[ErrorInfo | None], None],
         collect_markers: Callable[[Ms], Sequence[RecordedMarker]] = lambda now: (),
         *,
-        list_sources: Callable[[], Collection[str]] = tuple,
+        list_names: Callable[[], Collection[str]] = tuple,
     ) -> None:
         self._database = database
         self._config = database.config
@@ -132,13 +120,7 @@ class FrameRecorder:
         self._clock = clock
         self._report_problem = report_problem
         self._collect_markers = collect_markers
-        self._list_sources = list_sources
-        # The sources of the open segment that are already included in a chunk.
-        self._sources: set[str] = set()
-        self._new_sources: set[str] = set()
-        # Znodes that have become unreadable, and whose frames have not been withheld yet.
-        self._protected: set[str] = set()
-        self._withhold_lock = asyncio.Lock()
+        self._list_names = list_names
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
         self._topics = {key: parse_topic(key) for key in self.fixed_keys}
@@ -168,35 +150,24 @@ class FrameRecorder:
         self._has_changes.set()
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """Count changes for the activity histogram, and add each changed znode's parent to the segment's sources."""
-        if self._config:
-            self._new_sources.update(abbreviate_path(parent_of(change.path)) for change in changes)
+        """Count changes for the activity histogram."""
         for change in changes:
             if self._recorded_until_ms and not change.inferred and change.kind not in ("gap", "children"):
                 second_ms = int(change.at) // SECOND_MS * SECOND_MS
                 self._change_counts[second_ms] = self._change_counts.get(second_ms, 0) + change.writes
 
-    def on_protected(self, paths: Collection[str]) -> None:
-        """Note that these znodes have become unreadable, so that the frames derived from them will be withheld."""
-        if self._config:
-            self._protected.update(_list_recorded_forms(paths))
-
-    async def _withhold(self) -> None:
-        """Stop serving the frames derived from znodes that have become unreadable. Raise `StorageError` on failure."""
-        async with self._withhold_lock:
-            if not self._protected:
-                return
-            paths = set(self._protected)
-            await self._flush()
-            was_recorded = await self._database.call(self._store.withhold, paths)
-            self._protected -= paths
-            if was_recorded and self._segment_start_ms:
-                # The last recorded values may contain data from the unreadable znodes, so start a new segment with
-                # freshly computed values.
-                self._latest.clear()
-                self._revisions.clear()
-                self._segment_limit_bytes = -1
-                await self._record_topics()
+    def restrict(self, protected: Collection[str]) -> None:
+        """Remove the subtrees of these unreadable znodes from the playback of everything that was recorded so far."""
+        if not self._config:
+            return
+        # The database's thread runs calls in order, so every later query sees the restriction.
+        self._database.call_in_background(self._store.append, self._drain_chunks())
+        self._database.call_in_background(self._store.restrict, protected)
+        self._collect_markers(self._clock())  # Markers remain if no segment is open.
+        # Continue in a new segment, with freshly computed values.
+        self._latest.clear()
+        self._revisions.clear()
+        self._segment_limit_bytes = -1
 
     async def read(self, at: Ms) -> EncodedSegment:
         """Return the segment that contains the time ``at``.
@@ -210,7 +181,7 @@ class FrameRecorder:
         if self._recorded_until_ms and (is_recent or self._frames):
             with contextlib.suppress(StorageError):
                 await self._flush()
-        segment = await self._query(self._store.read, at)
+        segment = await self._query(self._store.read, at, self._list_names())
         if segment is None:
             raise CommandError(NOT_RECORDED_CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
         return segment
@@ -231,7 +202,6 @@ class FrameRecorder:
                 "no-recording", "Recording is disabled.", "An administrator can enable it with 'history_size_mb'."
             )
         try:
-            await self._withhold()
             return await self._database.call(function, *arguments)
         except StorageError as error:
             raise CommandError(
@@ -266,7 +236,7 @@ class FrameRecorder:
                     continue
                 polled_at = time.monotonic()
                 self._has_changes.clear()
-                await self._poll()
+                await self._record_topics()
                 needs_flush = self._has_urgent_data() or self._clock() - flushed_at_ms > HEARTBEAT_INTERVAL_MS
                 has_flushed_recently = 0 <= self._clock() - flushed_at_ms < FLUSH_INTERVAL_SECONDS * 1000
                 if needs_flush and not has_flushed_recently:
@@ -281,7 +251,7 @@ class FrameRecorder:
         await asyncio.sleep(polled_at + self.poll_interval_ms / 1000 - time.monotonic())
 
     def _has_urgent_data(self) -> bool:
-        return bool(self._has_urgent_frames or self._change_counts or self._protected)
+        return bool(self._has_urgent_frames or self._change_counts)
 
     def _is_connecting(self) -> bool:
         status: Json = self._values.latest(self._topics["status"], self._clock()).json
@@ -309,10 +279,6 @@ class FrameRecorder:
             self._report_problem(self._problem)
 
     # Building frames
-
-    async def _poll(self) -> None:
-        await self._withhold()
-        await self._record_topics()
 
     async def _record_topics(self) -> None:
         """Record the topics whose inputs have changed."""
@@ -368,9 +334,6 @@ class FrameRecorder:
         self._advance_time(int(now))
         self._latest[topic.key] = value
         self._recorded_at_ms[topic.key] = now
-        if topic.name in NAMING_TOPICS:
-            self._new_sources.update(self._list_sources())
-        self._new_sources.update(_list_event_sources(topic.key, value))
         self._append_frame(topic.key, "patch" if previous is not None else "data", patch)
         if previous is None or self._is_urgent(previous, patch):
             self._has_urgent_frames = True
@@ -396,10 +359,7 @@ class FrameRecorder:
             self._has_urgent_frames = True
             self._is_contiguous = not has_gap
             self._segment_bytes = 0
-            self._sources.clear()
-            self._new_sources.update(self._list_sources())
             for key, value in self._latest.items():
-                self._new_sources.update(_list_event_sources(key, value))
                 self._append_frame(key, "data", value)
             self._segment_limit_bytes = max(MAX_SEGMENT_BYTES, 3 * self._segment_bytes)
         self._recorded_until_ms = max(self._recorded_until_ms, now_ms)
@@ -426,9 +386,6 @@ class FrameRecorder:
         self._change_counts = {}
         is_first = self._is_segment_new
         self._is_segment_new = False
-        sources = _list_recorded_forms(self._new_sources) - self._sources
-        self._sources |= sources
-        self._new_sources = set()
         return Chunk(
             segment_start_ms=self._segment_start_ms,
             until_ms=self._recorded_until_ms,
@@ -437,33 +394,7 @@ class FrameRecorder:
             is_contiguous=self._is_contiguous,
             change_counts=change_counts,
             markers=self._collect_markers(self._clock()),
-            sources=sources,
         )
-
-
-def _list_recorded_forms(paths: Iterable[str]) -> set[str]:
-    """Return each path as frames show it, and the branch under which its abbreviated descendants appear.
-
-    Withholding that branch can withhold too much, but never too little.
-    """
-    return {form for path in paths for form in (abbreviate_path(path), abbreviate_branch(path))}
-
-
-def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:
-    """Yield the znodes from which the events or problems in a topic's value are derived.
-
-    An event remains in the topic's value after the segment in which it happened has ended, and even after a restart.
-    Its znodes must therefore be listed again for every new segment.
-    """
-    records = [*value.get("problems", ()), *value.get("advice", ())] if topic_key == "health" else []
-    if topic_key == "events":
-        records = value.get("events", [])
-    if topic_key in EVENT_FIELDS:
-        records += value.get(EVENT_FIELDS[topic_key], {}).values()
-    for event in records:
-        sources = event.get("sources") or {}
-        yield from map(parent_of, sources.get("paths", ()))
-        yield from sources.get("data", ())
 
 
 def _omit_fields(value: Json, collection: str, fields: Collection[str]) -> Json:

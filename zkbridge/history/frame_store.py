@@ -8,15 +8,17 @@ DuckDB is unsuitable for such large rows. It takes 300 ms to find one, and does 
 
 from __future__ import annotations
 
+import contextlib
 import gzip
 import sqlite3
 from collections.abc import Collection, Iterable, Sequence
-from typing import get_args
+from typing import NamedTuple, get_args
 
 import msgspec
 
-from zkbridge.model.visibility import ancestors
-from zkbridge.protocol.base import Sources
+from zkbridge.model.visibility import Revocation
+from zkbridge.protocol.abbreviation import find_short_ancestor
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.recording import (
     MAX_OVERVIEW_GAPS,
     MAX_OVERVIEW_MARKERS,
@@ -38,10 +40,6 @@ BUCKET_SIZES_MS = (1_000, 30_000, 900_000)
 RETENTION_FILL_RATIO = 0.95
 
 MARKER_KINDS_BY_SEVERITY = get_args(MarkerKind)
-
-# Matches a path and its descendants. '0' follows '/' in ASCII, so the range from '/a/' to '/a0' contains exactly the
-# descendants of '/a'.
-_IN_SUBTREE = "path = :path OR (path >= rtrim(:path, '/') || '/' AND path < rtrim(:path, '/') || '0')"
 
 # Estimates the compressed size of a time range. The open segment is assumed to compress to a tenth of its size.
 _ESTIMATE_SIZE = """
@@ -67,8 +65,6 @@ class Chunk(msgspec.Struct, frozen=True):
     # Maps the start of each second, in milliseconds, to the number of znode changes in that second.
     change_counts: dict[int, int] = {}
     markers: Sequence[RecordedMarker] = ()
-    # Znodes whose data or child names the frames may show.
-    sources: Collection[str] = ()
 
 
 class FrameStore:
@@ -83,11 +79,14 @@ class FrameStore:
         self._transaction = database.transaction
         # The number of the open segment; 0 if there is none.
         self._open_segment = 0
+        # The unreadable znodes that could not be stored yet. Nothing is read or appended until they are.
+        self._unsaved_revocations: set[Path] = set()
 
     def append(self, chunks: Sequence[Chunk]) -> None:
         """Store the chunks in one transaction."""
         previous_segment = self._open_segment
         try:
+            self._save_revocations()
             with self._transaction() as database:
                 for chunk in chunks:
                     self._append_chunk(database, chunk)
@@ -125,45 +124,31 @@ class FrameStore:
             for marker in chunk.markers
         ]
         database.executemany("INSERT INTO marks VALUES (?, ?, ?)", marker_rows)
-        statement = "INSERT INTO sources VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last"
-        database.executemany(statement, [(path, chunk.segment_start_ms, chunk.until_ms) for path in chunk.sources])
 
-    def withhold(self, paths: Iterable[str]) -> bool:
-        """Stop serving recorded content that is derived from these znodes or their descendants.
+    def restrict(self, protected: Iterable[Path]) -> None:
+        """Remove the subtrees of these znodes from the playback of all segments. The caller must start a new one."""
+        self._unsaved_revocations.update(map(find_short_ancestor, protected))
+        with contextlib.suppress(StorageError):
+            self._save_revocations()
 
-        This affects every segment from the one in which a znode first appeared up to and including the open segment.
-        The caller must therefore start a new segment.
-
-        Returns:
-            Whether the recording contains any such content.
-        """
+    def _save_revocations(self) -> None:
+        if not self._unsaved_revocations:
+            return
+        revocation = Revocation(self._unsaved_revocations)
         with self._transaction() as database:
-            first_uses: dict[str, int] = {}
-            for path in paths:
-                query = f"SELECT min(first) FROM sources WHERE {_IN_SUBTREE}"
-                (first,) = database.execute(query, {"path": path}).fetchone()
-                if first is not None:
-                    first_uses[path] = first
-            if not first_uses:
-                return False
-            database.executemany(f"DELETE FROM sources WHERE {_IN_SUBTREE}", [{"path": path} for path in first_uses])
-            statement = "INSERT INTO protected VALUES (?, ?, (SELECT max(number) FROM segments))"
-            database.executemany(statement, first_uses.items())
-            scope = _PlaybackScope(first_uses)
-            marks = database.execute("SELECT rowid, mark FROM marks WHERE at >= ?", [min(first_uses.values())])
-            withheld_marks = [
-                (rowid,)
-                for rowid, mark in marks.fetchall()
-                if not scope.allows(msgspec.json.decode(mark, type=RecordedMarker).sources)
-            ]
-            database.executemany("DELETE FROM marks WHERE rowid = ?", withheld_marks)
-            return True
+            statement = "REPLACE INTO revocations VALUES (?, (SELECT coalesce(max(number), 0) FROM segments))"
+            database.executemany(statement, [(path,) for path in revocation.protected])
+            database.create_function("affects", 1, revocation.affects)
+            database.execute("DELETE FROM marks WHERE affects(json_extract(mark, '$.derived_from'))")
+        self._unsaved_revocations = set()
 
-    def read(self, at: float) -> EncodedSegment | None:
+    def read(self, at: float, names: Collection[str] = ()) -> EncodedSegment | None:
         """Return the segment that contains the time ``at``.
 
         If no segment contains that time, return the next segment. If there is no next segment, return the last one.
+        If a znode has become unreadable since the segment was recorded, it keeps only the client ``names``.
         """
+        self._save_revocations()
         with self._transaction() as database:
             # If the clock was set back, two segments can contain this time. Prefer the newer one.
             for where, order in (
@@ -178,14 +163,15 @@ class FrameStore:
                     number, begin, until, gap, body = record
                     complete = number != self._open_segment
                     body = body or _compress_chunks(database, begin, until, gap=gap is not None, complete=complete)
-                    query = "SELECT path FROM protected WHERE since <= ? AND last_number >= ?"
-                    if protected := [path for (path,) in database.execute(query, [begin, number])]:
-                        body = _remove_protected_znodes(body, protected)
+                    query = "SELECT path FROM revocations WHERE last_number >= ?"
+                    if protected := [path for (path,) in database.execute(query, [number])]:
+                        body = _filter_segment(body, _PlaybackScope(Revocation(protected), names))
                     return EncodedSegment(begin, until, complete, body)
         return None
 
     def overview(self, request: ReadOverview, now: float, has_stopped: bool = False) -> Overview:
         """Summarize the recording. If it ``has_stopped``, the time since its end is a gap."""
+        self._save_revocations()
         with self._transaction() as database:
             (first,) = database.execute("SELECT coalesce(min(begin), ?) FROM segments", [now]).fetchone()
             since = first if request.since is None else request.since
@@ -245,8 +231,7 @@ class FrameStore:
             database.execute(query, values)
             (cutoff_ms,) = database.execute("SELECT min(begin) FROM segments").fetchone()
             database.execute("DELETE FROM marks WHERE at < ?", [cutoff_ms])
-            database.execute("DELETE FROM sources WHERE last < ?", [cutoff_ms])
-            database.execute("DELETE FROM protected WHERE last_number < (SELECT min(number) FROM segments)")
+            database.execute("DELETE FROM revocations WHERE last_number < (SELECT min(number) FROM segments)")
             for step in BUCKET_SIZES_MS:
                 database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, cutoff_ms // step])
         with self._transaction() as database:
@@ -260,25 +245,29 @@ def _used_bytes(database: sqlite3.Connection) -> int:
     return int((total_pages - free_pages) * page_bytes)
 
 
-class _PlaybackScope:
-    """A filter for recorded content that rejects anything derived from the subtrees of the ``protected`` znodes."""
+class _PlaybackScope(NamedTuple):
+    """Allow everything that ``revocation`` does not affect."""
 
-    def __init__(self, protected: Iterable[str]) -> None:
-        self._protected = frozenset(protected)
-        self._ancestors = {ancestor for path in self._protected for ancestor in ancestors(path)}
+    revocation: Revocation
+    names: Collection[str]
 
-    def allows(self, sources: Sources | None) -> bool:
-        return sources is not None and all(
-            self._protected.isdisjoint((path, *ancestors(path))) for path in (*sources.paths, *sources.data)
-        )
+    @property
+    def has_exclusions(self) -> bool:
+        return True
 
-    def excludes_descendant_of(self, path: str) -> bool:
-        return path in self._ancestors
+    def shows_path(self, path: Path) -> bool:
+        return not self.revocation.conceals(path)
+
+    def shows_subtree(self, path: Path, since: Ms | None = None) -> bool:
+        return not self.revocation.affects(path)
+
+    def shows_name(self, name: str) -> bool:
+        return name in self.names
 
 
-def _remove_protected_znodes(body: bytes, protected: Iterable[str]) -> bytes:
+def _filter_segment(body: bytes, scope: _PlaybackScope) -> bytes:
     segment = msgspec.json.decode(gzip.decompress(body))
-    exporter = TopicExporter(_PlaybackScope(protected), keep_sources=True)
+    exporter = TopicExporter(scope)
     segment["frames"] = list(export_frames(segment["frames"], segment["begin"], segment["end"], exporter))
     return gzip.compress(msgspec.json.encode(segment), compresslevel=1, mtime=0)
 

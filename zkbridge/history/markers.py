@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
 
 from zkbridge.events.templates import format_event
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.recording import MarkerKind, RecordedMarker
 
@@ -41,12 +40,7 @@ class MarkerCollector:
         if event.kind in MARKER_KINDS:
             kind = MARKER_KINDS[event.kind]
             text = format_event(event).replace("`", "")  # A marker is plain text.
-            self.add(RecordedMarker(event.at, kind, text, event.application, event.sources))
-
-    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Keep only the markers that viewers are still allowed to see."""
-        allowed = [marker for marker in self._markers if is_allowed(marker.sources or Sources())]
-        self._markers = deque(allowed, MAX_PENDING_MARKERS)
+            self.add(RecordedMarker(event.at, kind, text, event.application, event.derived_from))
 
     def collect(self, now: Ms) -> list[RecordedMarker]:
         """Return the markers that were added since the last call."""

@@ -18,6 +18,7 @@ from typing import Literal
 import msgspec
 
 from zkbridge.applications.detector import OrderedGroupDetector
+from zkbridge.applications.names import ClientNames
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.messages import Counters, LogEntry, ReadTreeAndChanges, Row, TreeAndChanges
 from zkbridge.history.point_in_time import build_partial_tree, to_change_entry, to_transaction
@@ -26,11 +27,11 @@ from zkbridge.history.tree_at import build_znode, get_kinds_known_zxid, get_last
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.observations import format_hex
-from zkbridge.model.visibility import ancestors, is_world_readable
+from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.visibility import ancestors, is_world_readable, with_ancestors
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Hex, Path, Sources
+from zkbridge.protocol.base import CommandError, Hex, Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.patch import Json, create_patch
@@ -73,8 +74,6 @@ class TreePlaybackCommands:
 
     Args:
         create_detector: Creates the detector that finds groups, such as elections and locks, in the given tree.
-        session_name: Returns the current name of a session, or ''.
-        name_sources: Returns the znodes that a session's name is derived from.
     """
 
     def __init__(
@@ -83,15 +82,13 @@ class TreePlaybackCommands:
         client: CommandClient,
         hidden: PathFilter,
         create_detector: Callable[[TreeReader], OrderedGroupDetector],
-        session_name: Callable[[Hex], str],
-        name_sources: Callable[[Hex], Sources],
+        names: ClientNames,
     ) -> None:
         self._recorder = recorder
         self._client = client
         self._hidden = hidden
         self._create_detector = create_detector
-        self._session_name = session_name
-        self._name_sources = name_sources
+        self._names = names
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.RECORDING_TREE, self.read)
@@ -112,10 +109,8 @@ class TreePlaybackCommands:
                 message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
                 raise CommandError("too-large", message, "Choose a shorter time range." if noun != "znodes" else "")
         verdicts = await self._classify_paths(recording, last_ms)
-        sessions = {row.session: format_hex(row.session) for row in (*recording.tree, *recording.rows) if row.session}
-        names = {session: (self._session_name(key), self._name_sources(key)) for session, key in sessions.items()}
         # Replaying is CPU-bound, and would block the event loop.
-        return await asyncio.to_thread(self._replay, recording, verdicts, names, first_ms)
+        return await asyncio.to_thread(self._replay, recording, verdicts, self._names.list_all(), first_ms)
 
     async def _classify_paths(self, recording: TreeAndChanges, until_ms: int) -> dict[Path, Verdict]:
         """Decide for each znode whether it has been world-readable from the start of the time range until now."""
@@ -141,7 +136,7 @@ class TreePlaybackCommands:
         self,
         recording: TreeAndChanges,
         verdicts: Mapping[Path, Verdict],
-        names: Mapping[int, tuple[str, Sources]],
+        names: Mapping[Hex, tuple[str, Sequence[Path]]],
         at_ms: int,
     ) -> RecordedTree:
         excluded = _find_excluded_paths(recording, verdicts, self._create_detector)
@@ -157,21 +152,30 @@ class TreePlaybackCommands:
             if is_included(entry.row) and verdicts.get(entry.row.parent or "/") == PUBLIC
         ]
         readable = [row for row in (*tree, *rows) if row.kind != "gap" and verdicts[_path_of(row)] == PUBLIC]
+        readable_paths = frozenset(map(_path_of, readable))
+        # The session shows that a name came from a znode in the time range, not from an earlier one at the same path.
+        owners = {format_hex(row.session) for row in readable if row.znode_kind == "ephemeral"}
+        public_names = {
+            parse_hex(session): name
+            for session, (name, sources) in names.items()
+            if not sources or (session in owners and readable_paths.issuperset(sources))
+        }
+        paths = frozenset(
+            _path_of(row) for row in (*tree, *rows, *(entry.row for entry in preceding_log)) if row.kind != "gap"
+        )
         scope = ExportScope(
-            paths=frozenset(
-                _path_of(row) for row in (*tree, *rows, *(entry.row for entry in preceding_log)) if row.kind != "gap"
-            ),
-            readable_paths=frozenset(map(_path_of, readable)),
-            sessions=frozenset(format_hex(row.session) for row in readable if row.znode_kind == "ephemeral"),
+            at_ms,
+            paths,
+            public_subtrees=readable_paths - with_ancestors(excluded | (verdicts.keys() - readable_paths)),
+            names=frozenset((*public_names.values(), *map(name_of, paths))),
             excluded_roots=frozenset(path for path in excluded if excluded.isdisjoint(ancestors(path))),
         )
-        public_names = {session: name for session, (name, sources) in names.items() if scope.allows(sources)}
 
         def export(row: Row) -> Row:
             # The recorded author may be a session name derived from a restricted znode, so use the session's public
             # name instead. Keep the author of a change made through Zooscope, because that author is a username.
             name = row.author if self._recorder.is_own_session(row.session) else public_names.get(row.session, "")
-            if row.kind == "gap" or _path_of(row) in scope.readable_paths:
+            if row.kind == "gap" or _path_of(row) in readable_paths:
                 return msgspec.structs.replace(row, author=name)
             return msgspec.structs.replace(row, author=name, data=None, missing="not-in-file", acl="")
 

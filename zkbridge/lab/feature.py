@@ -14,7 +14,7 @@ from zkbridge.lab.narrative.feature import NarrativeFeature
 from zkbridge.lab.narrative.log import EventLog
 from zkbridge.lab.records import ProcessRecord, server_id_of
 from zkbridge.lab.workload.topic import WorkloadView
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import RecordedMarker
 from zkbridge.protocol.scenarios import Scenarios
@@ -112,7 +112,7 @@ class LabFeature:
             elected_at = participant.since if participant.fired_at is None else participant.fired_at
             if elected_at >= self._features.context.started_at:
                 text = f"{classroom.leader} leads {CLASSROOM_PATH}"
-                marker = RecordedMarker(elected_at, "leader", text, CLASSROOM_PATH, Sources([CLASSROOM_PATH]))
+                marker = RecordedMarker(elected_at, "leader", text, CLASSROOM_PATH, CLASSROOM_PATH)
                 self._features.history.markers.add(marker)
         self._classroom = classroom
         if self.narrative.diagram.on_classroom(classroom):

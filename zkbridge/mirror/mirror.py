@@ -45,12 +45,13 @@ from zkbridge.mirror.source import ChangeSource
 from zkbridge.mirror.stream_source import LAG_CHECKS_PER_SECOND, StreamLag, StreamSource
 from zkbridge.mirror.transactions import TreeUpdate
 from zkbridge.mirror.tree import Difference, FreshTree, Tree
-from zkbridge.mirror.unlisted import Revocation, UnlistedNames
+from zkbridge.mirror.unlisted import UnlistedNames
 from zkbridge.mirror.walk import Walk
 from zkbridge.mirror.watch_source import MAX_EVENTS_PER_BATCH, WatchSource
 from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import Member, MirrorOverhead, SessionStatus, WatchEvent, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
+from zkbridge.model.visibility import Revocation
 from zkbridge.model.znode import PackedZnode, Znode, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES

@@ -11,48 +11,21 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import NamedTuple
 
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.reconcile import EventQueue
-from zkbridge.mirror.tree import Difference, Tree, TreeReader
+from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Write
-from zkbridge.model.visibility import CURRENT_ZXID, Visibility, ancestors, with_ancestors
+from zkbridge.model.visibility import Revocation, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import join, parent_of
-from zkbridge.protocol.base import Path, Sources
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
 
 MAX_CONFIRMED_ACLS = 1_000
 
 Acl = tuple[AclEntry, ...]
-
-
-class Revocation(NamedTuple):
-    """A notification that Zooscope has lost read access to some znodes."""
-
-    # The znodes that have become unreadable. Some of them may already have been deleted.
-    protected: Collection[Path]
-    # The descendants of those znodes. They were removed from the tree without being recorded in the change log.
-    pruned: Collection[Path]
-
-    @property
-    def protected_until(self) -> dict[Path, int]:
-        """The unreadable znodes, in the form that `Visibility.access` expects for its ``protected_until`` argument."""
-        return dict.fromkeys(self.protected, CURRENT_ZXID)
-
-
-class RevocationFilter:
-    """Decide what may still be shown after znodes have become unreadable."""
-
-    def __init__(self, tree: TreeReader, revocation: Revocation) -> None:
-        # Hidden and redacted znodes never reach the features, so only ACLs matter here.
-        self._visibility = Visibility(NO_FILTER, tree)
-        self._protected_until = revocation.protected_until
-
-    def allows(self, sources: Sources) -> bool:
-        return self._visibility.allows(sources, self._protected_until)
 
 
 class UnlistedNames:

@@ -13,7 +13,7 @@ import msgspec
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import Path, Sources
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import MissingMetrics
 
 
@@ -38,10 +38,6 @@ class PathFilter:
 
     def redacts(self, path: Path) -> bool:
         return prefixes.is_covered(self.redacted, path)
-
-    def conceals(self, sources: Sources) -> bool:
-        """Return whether a record derived from ``sources`` would reveal a hidden znode or redacted data."""
-        return any(map(self.hides, (*sources.paths, *sources.data))) or any(map(self.redacts, sources.data))
 
     def filter_probes(self, probes: tuple[Probe, ...]) -> tuple[Probe, ...]:
         """If any znodes are hidden, remove the servers' znode counts, because the counts include those znodes."""

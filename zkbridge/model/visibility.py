@@ -18,7 +18,8 @@ from typing import Protocol
 
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.protocol.base import Path, Sources
+from zkbridge.protocol.abbreviation import find_short_ancestor
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
 
 # A zxid that is higher than any real one. Pass it to ask about the znode that currently exists at a path.
@@ -92,14 +93,6 @@ class Visibility:
             return Access.PROTECTED
         return Access.REDACTED if self.configured.redacts(path) else Access.READABLE
 
-    def allows(self, sources: Sources, protected_until: Mapping[Path, int] = _NO_PATHS) -> bool:
-        """Return whether a record derived from ``sources`` may be shown. The record's zxid is treated as unknown."""
-        if not (self.configured or self._tree.unreadable or protected_until):
-            return True  # This is the usual case, and every active problem is checked every second.
-        if not all(self.access(path, ANY_ZXID, protected_until).shows_name for path in sources.paths):
-            return False
-        return all(self.access(path, ANY_ZXID, protected_until).shows_data for path in sources.data)
-
     def shows_observed(self, path: Path) -> bool:
         """Return whether a path that was reported by the tracing proxy or in a server's watch list may be shown.
 
@@ -129,6 +122,31 @@ class Visibility:
             return False
         znode = self._tree.get(path)
         return znode is None or zxid < znode.czxid
+
+
+class Revocation:
+    """The loss of read access to some znodes.
+
+    Attributes:
+        protected: The znodes that have become unreadable. Some of them may already have been deleted.
+        pruned: Their descendants, which were removed from the tree without being recorded in the change log.
+    """
+
+    def __init__(self, protected: Collection[Path], pruned: Collection[Path] = ()) -> None:
+        self.protected = protected
+        self.pruned = pruned
+        # Records abbreviate long paths. A short ancestor matches too much, but never too little.
+        self._roots = set(map(find_short_ancestor, protected))
+        self._roots_with_ancestors = with_ancestors(self._roots)
+
+    def conceals(self, path: Path) -> bool:
+        """Return whether Zooscope can no longer list ``path``."""
+        short = find_short_ancestor(path)
+        return not self._roots.isdisjoint(ancestors(short)) or (short != path and short in self._roots)
+
+    def affects(self, subtree: Path) -> bool:
+        """Return whether a protected znode is in or above ``subtree``. The empty string stands for no znode."""
+        return bool(subtree) and (subtree in self._roots_with_ancestors or self.conceals(subtree))
 
 
 def is_world_readable(acl: Iterable[AclEntry]) -> bool:

@@ -18,7 +18,6 @@ import msgspec
 
 from zkbridge.history.frame_store import MARKER_KINDS_BY_SEVERITY
 from zkbridge.model.observations import format_hex
-from zkbridge.protocol.base import Sources
 from zkbridge.protocol.recording import (
     MAX_OVERVIEW_GAPS,
     MAX_OVERVIEW_MARKERS,
@@ -81,7 +80,7 @@ class Timeline:
     def mark(self, kind: MarkerKind, message: str) -> None:
         """Add a marker at the time of the most recent transaction."""
         if kind != "session" or len(self._markers) < MAX_SESSION_MARKERS:
-            self._markers.append(RecordedMarker(self.last_ms, kind, message, "", Sources()))
+            self._markers.append(RecordedMarker(self.last_ms, kind, message, ""))
 
     def read_segment(self, at: float, status: Status) -> EncodedSegment:
         """Return the segment that contains the time ``at``.

@@ -15,7 +15,7 @@ from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import name_of
 from zkbridge.overview.slots import GroupSlots, Slot, SlotTracker
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Diagram, Node, NodeState
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
@@ -118,10 +118,6 @@ class DiagramRenderer:
         """Return the member's name. An unnamed member is labeled with the name of its znode."""
         return "no session" if slot.is_persistent else self._names.get(slot.session) or name_of(slot.path)
 
-    def _get_sources(self, slot: Slot) -> Sources:
-        """Return the znodes that a member's name and membership are derived from."""
-        return Sources.of([slot.path]) | self._names.sources(slot.session)
-
     def _render_node(
         self, member_id: str, slot: Slot, path: Path, queue: list[Path], watches: list[str], now: Ms
     ) -> Node:
@@ -168,7 +164,6 @@ class DiagramRenderer:
             expires_at=expires_at,
             expiry=expiry,
             cause=self._format_cause(member_id, slot, state) if state in ("dead", "unresponsive") else "",
-            sources=self._get_sources(slot),
         )
 
     def _get_join_time(self, slot: Slot) -> Ms | None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
-from zkbridge.mirror.unlisted import Revocation, RevocationFilter
 from zkbridge.overview.diagram import WATCH_LIST_TTL_MS, DiagramRenderer
 from zkbridge.overview.groups_topic import GroupsTopic
 from zkbridge.overview.slots import SlotTracker
@@ -33,14 +32,12 @@ class OverviewFeature:
         sessions: SessionsFeature,
         tracing: TracingFeature,
     ) -> None:
-        self._context = context
-        self.slots = SlotTracker(applications.detector, applications.names, context.profile.election)
+        self.slots = SlotTracker(applications.detector, applications.names, context.profile.election, context.derived)
         self._diagram = DiagramRenderer(context.tree, applications, self.slots, sessions.registry, tracing.topic)
         self.diagram_aged: Signal[[]] = Signal()
 
         inputs = context.inputs
         applications.groups_changed.connect(self.slots.on_groups)
-        inputs.revocation.connect(self._on_revocation)
         inputs.watches.connect(self._diagram.on_listed_watches)
         inputs.tick.connect(self._on_tick)
 
@@ -50,7 +47,6 @@ class OverviewFeature:
             lambda topic, now_ms: self._diagram.value(topic.parameters.get("group", ""), now_ms),
             depends_on=[
                 inputs.changes,
-                inputs.revocation,
                 inputs.watches,
                 applications.groups_changed,
                 ensemble.changed,
@@ -58,11 +54,7 @@ class OverviewFeature:
                 tracing.changed,
                 self.diagram_aged,
             ],
-            reveals=applications.get_data_sources,
         )
-
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
-        self.slots.retain(RevocationFilter(self._context.tree, revocation).allows)
 
     def _on_tick(self, now_ms: Ms) -> None:
         removed_count = sum(group_slots.remove_tombstones(now_ms) for group_slots in self.slots)

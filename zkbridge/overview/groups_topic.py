@@ -48,7 +48,6 @@ class GroupsTopic:
                 names.managed_changed,
                 ended.changed,
             ],
-            reveals=applications.get_data_sources,
         )
 
     def _build(self, topic: Topic, now_ms: Ms) -> Groups:
@@ -62,7 +61,7 @@ class GroupsTopic:
         previous = None
         for term in self._applications.history.list_terms(path, now_ms):
             failover = term.failover and previous and self._add_detection(term.failover, previous)
-            name = self._applications.names.get_managed(term.session).name or term.leader
+            name = self._applications.names.get(term.session) or term.leader
             terms.append(replace(term, leader=name, failover=failover))
             previous = term if term.leader else previous
         return terms

@@ -5,21 +5,22 @@ A member's ID is its session, or its name if Zooscope started its process. A per
 
 from __future__ import annotations
 
-from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterator
+from typing import Final
 
 import msgspec
 
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.applications.names import ClientNames
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
-from zkbridge.protocol.groups import Group, Member
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.groups import Group, Member, get_application_root
+from zkbridge.runtime.derived_state import DerivedState
 
 # Limits on the departed sessions that stay in a diagram. A managed client keeps its slot, because it can be restarted.
 MAX_TOMBSTONES = 24
 TOMBSTONE_RETENTION_MS = 600_000
 
-_MAX_OTHER_GROUPS = 16
+_MAX_GROUPS = 17
 
 
 class Slot(msgspec.Struct):
@@ -133,44 +134,43 @@ class SlotTracker:
     The main group is ``fixed_main_group`` if that is given. Otherwise, `ApplicationDetector.main_group` chooses it.
     """
 
-    def __init__(self, detector: ApplicationDetector, names: ClientNames, fixed_main_group: Path | None) -> None:
+    def __init__(
+        self, detector: ApplicationDetector, names: ClientNames, fixed_main_group: Path | None, derived: DerivedState
+    ) -> None:
         self._detector = detector
         self._names = names
         self._is_main_fixed = fixed_main_group is not None
-        self.main = GroupSlots(fixed_main_group or "")
-        self._others: OrderedDict[Path, GroupSlots] = OrderedDict()
+        self._main_path = fixed_main_group or ""
+        # Least recently used first.
+        self._groups: Final[dict[Path, GroupSlots]] = {}
+        derived.track(self._groups, lambda path, slots: get_application_root(path))
 
     def __iter__(self) -> Iterator[GroupSlots]:
-        return iter((self.main, *self._others.values()))
+        return iter(self._groups.values())
+
+    @property
+    def main(self) -> GroupSlots:
+        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path))
 
     def get_member_id(self, session: Hex) -> str:
         return self._names.get_managed(session).name or session
 
     def get(self, group: Path, now: Ms) -> GroupSlots:
-        if group == self.main.path:
-            return self.main
-        if group not in self._others:
-            self._others[group] = GroupSlots(group)
-            self._others[group].update(self._detector.get(group), self.get_member_id, now)
-            if len(self._others) > _MAX_OTHER_GROUPS:
-                self._others.popitem(last=False)
-        self._others.move_to_end(group)
-        return self._others[group]
+        group_slots = self._groups.pop(group, None)
+        if group_slots is None:
+            group_slots = GroupSlots(group)
+            group_slots.update(self._detector.get(group), self.get_member_id, now)
+        self._groups[group] = group_slots
+        if len(self._groups) > _MAX_GROUPS:
+            del self._groups[next(path for path in self._groups if path != self._main_path)]
+        return group_slots
 
     def on_groups(self, changed_groups: Collection[Path], now: Ms) -> None:
         """Choose the main group, and assign slots to the new members of the changed groups."""
-        changed_paths = set(changed_groups)
-        if not self._is_main_fixed and self._detector.get(self.main.path) is None:
-            self.main = GroupSlots(self._detector.main_group())
-            self._others.pop(self.main.path, None)
-            changed_paths.add(self.main.path)
+        if not self._is_main_fixed and self._detector.get(self._main_path) is None:
+            self._groups.pop(self._main_path, None)
+            self._main_path = self._detector.main_group()
+        self.get(self._main_path, now)
         for group_slots in self:
-            if group_slots.path in changed_paths:
+            if group_slots.path in changed_groups:
                 group_slots.update(self._detector.get(group_slots.path), self.get_member_id, now)
-
-    def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Remove the members whose znodes ``is_allowed`` rejects."""
-        for group_slots in self:
-            for member_id, slot in list(group_slots.slots.items()):
-                if not is_allowed(Sources.of([slot.path])):
-                    group_slots.dismiss(member_id)

@@ -6,7 +6,6 @@ A field that equals its default is omitted from the JSON. ``null`` appears only 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Annotated
 
 import msgspec
@@ -49,37 +48,6 @@ class Message(msgspec.Struct, omit_defaults=True, frozen=True):
 
 class Request(msgspec.Struct, omit_defaults=True, frozen=True, forbid_unknown_fields=True):
     """A value that a client sends. Unknown fields are rejected."""
-
-
-class Sources(Message, frozen=True):
-    """The znodes that a record is derived from.
-
-    Access to these znodes determines who may see the record. The record's text plays no part in that decision.
-    """
-
-    paths: list[Path] = []
-    """Znodes whose path or existence the record reveals."""
-    data: list[Path] = []
-    """Znodes whose data the record reveals, for example by showing a member's name."""
-    sessions: list[Hex] = []
-    """The sessions that own the ephemeral znodes in ``data``. They distinguish successive znodes at the same path."""
-
-    @classmethod
-    def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = (), sessions: Iterable[Hex] = ()) -> Sources:
-        """Build a `Sources`. The values are sorted and deduplicated, and empty strings are dropped."""
-        return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}), sorted(set(sessions) - {""}))
-
-    @property
-    def is_small(self) -> bool:
-        """Whether the paths are short enough to store with each of many records. One path can be a megabyte long.
-
-        If not, the record must omit the text that is derived from them. Shortening the paths instead would let that
-        text pass a visibility check that it should fail.
-        """
-        return sum(map(len, (*self.paths, *self.data))) <= 10_000
-
-    def __or__(self, other: Sources) -> Sources:
-        return Sources.of((*self.paths, *other.paths), (*self.data, *other.data), (*self.sessions, *other.sessions))
 
 
 class ErrorInfo(Message, frozen=True):

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Hex, Message, Ms, OptionalHex, Path, Request, Sources, UnixMs, ZnodePath
+from zkbridge.protocol.base import Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath
 
 EventKind = Literal[
     # Servers and the quorum
@@ -107,7 +107,8 @@ class Event(Message, frozen=True):
     problem: str = ""
     incident: str = ""
     message: str = ""
-    sources: Sources = Sources()
+    derived_from: Path = ""
+    """The subtree that the text is derived from, or an empty string if it says nothing about znodes."""
 
 
 class Events(Message, frozen=True):

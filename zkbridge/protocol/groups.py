@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Message, Ms, Path
 from zkbridge.protocol.ensemble import LinkFault
 from zkbridge.protocol.problems import HealthStatus
 
@@ -111,7 +111,6 @@ class Group(Message, frozen=True):
     """True if some data has not been read, is malformed or is too large. ``problems`` may then be incomplete."""
     has_tables: bool = False
     """Whether the ``application.table`` command has details about this group."""
-    sources: Sources | None = None
 
     @property
     def leader_name(self) -> str:
@@ -150,7 +149,6 @@ class Leadership(Message, frozen=True):
     session: Hex = ""
     since_or_earlier: bool = False
     """True if ``since`` is only the time when Zooscope first observed the period, which may have started earlier."""
-    sources: Sources | None = None
     failover: FailoverTiming | None = None
     """The failover that started this period. Set only if Zooscope observed the entire failover."""
 
@@ -257,7 +255,6 @@ class Node(Message, frozen=True):
     lab: bool = False
     actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
-    sources: Sources | None = None
 
 
 FailureCause = Literal["", "killed", "stopped", "paused", "partitioned", "ended"]
@@ -303,3 +300,8 @@ class Diagram(Message, frozen=True):
     """The group that is shown by default. Each of its members has a lane on the timeline."""
     followed_leader: str = ""
     """The name of the leader of the ``followed`` group."""
+
+
+def get_application_root(group_path: Path) -> Path:
+    """Return the subtree that a group's members and status are read from."""
+    return "/" if group_path == "/live_nodes" else group_path  # Solr without a chroot is shown under that child.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Message, Ms, Path
 
 # The summary entry that describes the cluster as Zooscope found it, rather than an event.
 INITIAL_ENTRY_ID = "c0"
@@ -51,7 +51,6 @@ class SummaryEntry(Message, frozen=True):
     marks: list[Mark] = []
     open: bool = False
     end: Ms | None = None
-    sources: Sources | None = None
 
 
 class Summary(Message, frozen=True):
@@ -111,7 +110,6 @@ class TimelineEvent(Message, frozen=True):
     path: Path = ""
     short_label: str = ""
     """A shorter form of ``label``, if there is one."""
-    sources: Sources | None = None
 
 
 SpanKind = Literal["alive", "leading", "unresponsive", "paused", "gap", "down"]
@@ -133,7 +131,6 @@ class Lane(Message, frozen=True):
     id: str
     """The ID of a node, or ``ensemble`` or ``znodes``."""
     name: str
-    sources: Sources | None = None
 
 
 class Timeline(Message, frozen=True):

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Message, Ms, Path, Request, Sources, UnixMs
+from zkbridge.protocol.base import Message, Ms, Path, Request, UnixMs
 
 MAX_OVERVIEW_BUCKETS = 1_000
 MAX_OVERVIEW_MARKERS = 200
@@ -57,7 +57,8 @@ class RecordedMarker(Message, frozen=True):
     message: str
     group: Path
     """The path of the affected group, such as an election, or an empty string if no group is affected."""
-    sources: Sources | None = None
+    derived_from: Path = ""
+    """The subtree that the text is derived from, or an empty string if it says nothing about znodes."""
 
 
 class Overview(Message, frozen=True):

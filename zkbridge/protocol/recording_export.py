@@ -6,8 +6,7 @@ znode has become unreadable since it was recorded.
 A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
 fields that are added to the protocol later.
 
-A record that is derived from znodes lists those znodes in its ``sources`` field. Such a record is omitted or redacted
-unless the `Scope` allows its sources. Display text is never searched for paths.
+Paths and clients' names must be allowed by the `Scope`. Other text needs the whole subtree that it is derived from.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ from zkbridge.protocol import (
     status,
     workload,
 )
-from zkbridge.protocol.base import Message, Path, Sources
+from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.patch import Json, apply_patch, create_patch
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
@@ -87,7 +86,7 @@ FIELDS: dict[type[Message], str] = {
     problems.Health: "status summary problems advice omitted_count passed skipped",
     problems.Problem: (
         "id check title severity subject_kind subject message impact remedy docs state evidence subject_name snippet"
-        " measurement limit_reached_at since unconfirmed_since resolved_at caused_by silence"
+        " measurement limit_reached_at since unconfirmed_since resolved_at caused_by silence derived_from"
     ),
     problems.Measurement: "value unit limit limit_source",
     problems.Silence: "author expires_at severity",
@@ -134,7 +133,7 @@ FIELDS: dict[type[Message], str] = {
     events.Events: "events has_more",
     events.Event: (
         "kind at source earliest id server session path application name role epoch duration_ms count incomplete"
-        " recursive user message"
+        " recursive user message derived_from"
     ),
     narrative.Timeline: "lanes events spans start omitted_count",
     narrative.Lane: "id name",
@@ -178,36 +177,36 @@ MAX_CACHED_RECORDS = 50_000
 class Scope(Protocol):
     """Decides which znodes the readers of a recording are allowed to know about."""
 
-    def allows(self, sources: Sources | None) -> bool: ...
+    @property
+    def has_exclusions(self) -> bool:
+        """Whether any znode is known to be off limits."""
 
-    def excludes_descendant_of(self, path: Path) -> bool: ...
+    def shows_path(self, path: Path) -> bool: ...
+
+    def shows_subtree(self, path: Path, since: Ms | None = None) -> bool:
+        """Return whether text that was derived from this subtree at the time ``since`` is allowed. '' always is."""
+
+    def shows_name(self, name: str) -> bool:
+        """Return whether a client's name is allowed, wherever a record took it from."""
 
 
 class TopicExporter:
-    """Reduce recorded topic values to what ``scope`` allows.
+    """Reduce recorded topic values to what ``scope`` allows."""
 
-    Args:
-        scope: Decides which znodes the output may reveal.
-        keep_sources: Whether to keep each record's ``sources`` field if the scope allows it. The field is needed to
-            export the output again.
-    """
-
-    def __init__(self, scope: Scope, *, keep_sources: bool = False) -> None:
+    def __init__(self, scope: Scope) -> None:
         self._scope = scope
-        self._keep_sources = keep_sources
         # Maps a record type to a function that returns whether to keep a record. The function may also redact the
         # record in place. It is called after any nested records have been exported.
         self._rules: dict[type, Callable[[Json], bool]] = {
             narrative.Summary: self._export_summary,
-            narrative.SummaryEntry: self._has_allowed_sources,
-            events.Event: self._export_observation,
+            narrative.SummaryEntry: self._export_summary_entry,
+            events.Event: self._export_event,
             narrative.Timeline: self._export_timeline,
-            narrative.TimelineEvent: self._has_allowed_sources,
-            narrative.Lane: self._export_lane,
+            narrative.TimelineEvent: self._export_timeline_event,
+            narrative.Lane: self._export_member_name,
             groups.Groups: self._export_groups,
             groups.Group: self._export_group,
             groups.Member: self._has_allowed_path,
-            groups.Leadership: self._export_leadership,
             groups.Diagram: self._export_diagram,
             groups.Node: self._export_node,
             groups.Fired: self._has_allowed_path,
@@ -215,7 +214,7 @@ class TopicExporter:
             sessions.EndedSession: self._export_session,
             sessions.GroupRole: self._has_allowed_path,
             problems.Health: self._export_health,
-            problems.Problem: self._export_observation,
+            problems.Problem: self._export_problem,
             problems.Silence: self._omit_reason,
             problems.SkippedChecks: self._omit_reason,
             scenarios.ScenarioRun: self._export_scenario_run,
@@ -263,26 +262,43 @@ class TopicExporter:
         for name, field_type in _get_allowed_fields(record_type).items():
             if name in record and (value := self._export_value(field_type, record[name])) is not None:
                 result[name] = value
-        result["sources"] = Sources(**record["sources"]) if "sources" in record else None
         is_allowed = self._rules[record_type](result) if record_type in self._rules else True
-        sources = result.pop("sources", None)
-        if self._scope.allows(sources) and self._keep_sources:
-            result["sources"] = record["sources"]
         exported = result if is_allowed else None
         self._cache[id(record)] = record, exported
         return exported
 
     def _is_allowed_path(self, path: Path) -> bool:
-        return not path or self._scope.allows(Sources([path]))
+        return not path or self._scope.shows_path(path)
 
     def _has_allowed_path(self, record: Json) -> bool:
-        return self._scope.allows(Sources([record["path"]]))
+        return self._is_allowed_path(record.get("path", ""))
 
-    def _has_allowed_sources(self, record: Json) -> bool:
-        return self._scope.allows(record["sources"])
+    def _is_allowed_name(self, name: str, client_id: str) -> bool:
+        """Return whether a client's name is allowed. The ID is its session, or its name if it is a lab node."""
+        forms = (name, name[:1].lower() + name[1:])  # The name may have started a sentence.
+        return any(form in ("", client_id, f"session {client_id}") or self._scope.shows_name(form) for form in forms)
 
-    def _has_allowed_source_paths(self, record: Json) -> bool:
-        return record["sources"] is not None and self._scope.allows(Sources(record["sources"].paths))
+    def _export_member_name(self, member: Json) -> bool:
+        if not self._is_allowed_name(member["name"], member["id"]):
+            member["name"] = f"session {member['id']}"
+        return True
+
+    # The labels of the lab's summary and timeline can name any znode or client, so they need the whole tree.
+
+    def _export_summary_entry(self, entry: Json) -> bool:
+        return (
+            not self._scope.has_exclusions
+            and all(map(self._has_allowed_path, entry.get("marks", ())))
+            and all(map(self._is_allowed_part, entry["parts"]))
+        )
+
+    def _is_allowed_part(self, part: Json) -> bool:
+        if part.get("kind") == "znode":
+            return self._is_allowed_path(part["ref"])
+        return part.get("kind") != "node" or self._is_allowed_name(part["text"], part["ref"])
+
+    def _export_timeline_event(self, event: Json) -> bool:
+        return not self._scope.has_exclusions and self._has_allowed_path(event)
 
     def _export_summary(self, summary: Json) -> bool:
         summary["order"] = [key for key in summary["order"] if key in summary["entries"]]
@@ -294,32 +310,31 @@ class TopicExporter:
             timeline[field] = {key: entry for key, entry in timeline[field].items() if entry["lane"] in lane_ids}
         return True
 
-    def _export_lane(self, lane: Json) -> bool:
-        if not self._has_allowed_sources(lane):
-            lane["name"] = f"session {lane['id']}"
-        return self._has_allowed_source_paths(lane)
-
     def _export_groups(self, topic: Json) -> bool:
         topic["leader_history"] = {
-            path: terms for path, terms in topic.get("leader_history", {}).items() if path in topic["groups"]
+            path: [self._export_term(term) for term in terms]
+            for path, terms in topic.get("leader_history", {}).items()
+            if path in topic["groups"]
         }
         return True
 
+    def _export_term(self, term: Json) -> Json:
+        session = term.get("session", "")
+        return term if self._is_allowed_name(term["leader"], session) else {**term, "leader": f"session {session}"}
+
     def _export_group(self, group: Json) -> bool:
-        # The group's details could name or count any znode below it, so also remove them if such a znode is excluded.
-        if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
+        is_public = self._scope.shows_subtree(groups.get_application_root(group["path"]))
+        if not is_public:
+            group["name"] = group["path"].rpartition("/")[2] or "/"
+            group["members"] = [
+                _remove(dict(member), "note", *(() if self._scope.shows_name(member.get("label", "")) else ["label"]))
+                for member in group["members"]
+            ]
+        # The messages name the missing members, which may have left before the time range.
+        if not is_public or not all(self._scope.shows_name(member["name"]) for member in group.get("missing", ())):
             _remove(group, "message", "subject", "description", "problems")
             _remove(group, "state", "no_failover", "missing", "next")
-            group["name"] = group["path"].rpartition("/")[2] or "/"
-            group["members"] = [_remove(dict(member), "label", "note") for member in group["members"]]
-        if not self._is_allowed_path(group.get("leader", "")):
-            return False
-        return self._has_allowed_path(group)
-
-    def _export_leadership(self, term: Json) -> bool:
-        if term["leader"] and not self._has_allowed_sources(term):
-            term["leader"] = f"session {term.get('session', '')}"
-        return True
+        return self._is_allowed_path(group.get("leader", "")) and self._has_allowed_path(group)
 
     def _export_diagram(self, diagram: Json) -> bool:
         if not self._is_allowed_path(diagram.get("group", "")):
@@ -339,14 +354,15 @@ class TopicExporter:
         return True
 
     def _export_node(self, node: Json) -> bool:
-        if not self._has_allowed_sources(node):
-            node["name"] = f"session {node['id']}"
+        self._export_member_name(node)
         node["ephemerals"] = [path for path in node.get("ephemerals", ()) if self._is_allowed_path(path)]
-        return self._has_allowed_source_paths(node)
+        return self._is_allowed_path(node.get("znode", ""))
 
     def _export_session(self, session: Json) -> bool:
-        if not self._has_allowed_sources(session):
-            _remove(session, "name", "application")
+        if not self._is_allowed_name(session.get("name", ""), session.get("node", "")):
+            _remove(session, "name")
+        if not self._is_allowed_path(session.get("application", "")):
+            _remove(session, "application")
         if "ephemerals" in session:
             session["ephemerals"] = [path for path in session["ephemerals"] if self._is_allowed_path(path)]
         return True
@@ -366,9 +382,23 @@ class TopicExporter:
             health["summary"] = "The most urgent problem is not part of this recording."
         return True
 
-    def _export_observation(self, record: Json) -> bool:
-        # Problems always declare their sources. If the field is missing from the JSON, it was empty.
-        return self._scope.allows(record["sources"] or Sources())
+    def _export_problem(self, problem: Json) -> bool:
+        if problem["subject_kind"] == "znode" and problem.get("derived_from") == problem["subject"]:
+            return self._is_allowed_path(problem["subject"])  # Such a problem reveals only the name and the Stat.
+        # An application's problem can name members that left when it began. Other problems describe the present.
+        since = problem.get("since") if problem["subject_kind"] == "application" else None
+        return self._scope.shows_subtree(problem.get("derived_from", ""), since)
+
+    def _export_event(self, event: Json) -> bool:
+        since = event.get("earliest", event["at"]) - event.get("duration_ms", 0)
+        if self._scope.shows_subtree(event.get("derived_from", ""), since):
+            return True
+        return (
+            event["source"] != "check"
+            and self._has_allowed_path(event)
+            and self._is_allowed_path(event.get("application", ""))
+            and self._is_allowed_name(event.get("name", ""), event.get("session", ""))
+        )
 
     def _omit_reason(self, record: Json) -> bool:
         """Replace the ``reason`` field with a placeholder, because it is free text that could name any znode."""

@@ -17,7 +17,6 @@ from zkbridge.protocol.base import (
     Path,
     Request,
     SessionId,
-    Sources,
     UnixMs,
     full_match,
 )
@@ -94,7 +93,6 @@ class Session(Message, frozen=True):
     """Whether this is Zooscope's own session, which cannot be expired."""
     since: Ms | None = None
     """When Zooscope first saw the session. Absent if the session already existed when the bridge started."""
-    sources: Sources | None = None
 
 
 class EndedSession(Message, frozen=True):
@@ -135,7 +133,6 @@ class EndedSession(Message, frozen=True):
     """The role of ``server``."""
     events: list[Event] = []
     """What happened to the ensemble since the last contact, oldest first. The ``sessions`` topic omits this."""
-    sources: Sources | None = None
 
 
 class ReadEndedSessions(Request, frozen=True):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path, Request, Sources
+from zkbridge.protocol.base import Message, Ms, Path, Request
 from zkbridge.protocol.history import PastChange
 
 
@@ -14,35 +14,34 @@ class ReadTree(Request, frozen=True):
 
 
 class ExportScope(Message, frozen=True):
-    """The znodes that a recording file may reveal. Anyone can read the file, so only `world:anyone` ACLs count."""
+    """What a recording file may reveal. Anyone can read the file, so only `world:anyone` ACLs count."""
 
+    since: Ms = 0
+    """The start of the time range. Nothing is known about the ACLs before it."""
     paths: frozenset[Path] = frozenset()
     """Znodes whose names anyone could list. Znodes that are known to be protected by an ACL are excluded."""
-    readable_paths: frozenset[Path] = frozenset()
-    """The znodes in ``paths`` that are known to have been world-readable ever since the start of the time range.
+    public_subtrees: frozenset[Path] = frozenset()
+    """The znodes that, like all their descendants, are known to have been world-readable from ``since`` until now.
 
-    A deleted znode is included if it was world-readable until its deletion.
+    A deleted znode counts if it was world-readable until its deletion.
     """
-    sessions: frozenset[Hex] = frozenset()
-    """The sessions that own the ephemeral znodes in ``readable_paths``."""
+    names: frozenset[str] = frozenset()
+    """The names of clients that come from world-readable znodes, or from none."""
     excluded_roots: frozenset[Path] = frozenset()
     """The roots of the subtrees that are left out."""
 
-    def allows(self, sources: Sources | None) -> bool:
-        """Return whether a record may be exported, given the znodes that it is derived from (``sources``).
+    @property
+    def has_exclusions(self) -> bool:
+        return bool(self.excluded_roots)
 
-        A record that declares no sources is never exported.
-        """
-        return (
-            sources is not None
-            and self.paths.issuperset(sources.paths)
-            and self.readable_paths.issuperset(sources.data)
-            and self.sessions.issuperset(sources.sessions)
-        )
+    def shows_path(self, path: Path) -> bool:
+        return path in self.paths
 
-    def excludes_descendant_of(self, path: Path) -> bool:
-        prefix = path.rstrip("/") + "/"
-        return any(root.startswith(prefix) for root in self.excluded_roots)
+    def shows_subtree(self, path: Path, since: Ms | None = None) -> bool:
+        return not path or (path in self.public_subtrees and (since is None or since >= self.since))
+
+    def shows_name(self, name: str) -> bool:
+        return name in self.names
 
 
 class RecordedTree(Message, frozen=True):

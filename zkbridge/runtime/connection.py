@@ -11,14 +11,13 @@ from typing import Literal
 import msgspec
 
 from zkbridge.mirror.mirror import Mirror
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import with_admin_port
 from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
-from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import ErrorInfo, Ms, Path, Sources
+from zkbridge.model.visibility import Revocation, Visibility
+from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
@@ -267,8 +266,7 @@ class Connection:
         self._inputs.changes.send_robust(changes, self.clock())
 
     def _on_revocation(self, revocation: Revocation) -> None:
-        protected_until = revocation.protected_until
-        self._context.change_log.retain(lambda path: self.visibility.allows(Sources([path]), protected_until))
+        self._context.change_log.retain(lambda path: not revocation.conceals(path))
         self._inputs.revocation.send_robust(revocation, self.clock())
 
     def _on_session(self, status: SessionStatus) -> None:

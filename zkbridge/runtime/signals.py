@@ -8,7 +8,6 @@ from enum import IntEnum
 from operator import itemgetter
 from typing import Generic, ParamSpec
 
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import (
     CertificateValidity,
     CommitTest,
@@ -19,6 +18,7 @@ from zkbridge.model.observations import (
     SessionStatus,
 )
 from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.model.visibility import Revocation
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.znodes import Change
 
@@ -85,7 +85,7 @@ class Inputs:
     def __init__(self) -> None:
         # Changes to znodes. Sent after the changes have been applied to the tree and added to the change log.
         self.changes: Signal[[Sequence[Change], Ms]] = Signal()
-        # Zooscope has lost read access to some znodes, so everything derived from them must be discarded.
+        # Zooscope has lost read access to some znodes. Features use `Context.derived` instead of this signal.
         self.revocation: Signal[[Revocation, Ms]] = Signal()
         # The state of the bridge's own session.
         self.session: Signal[[SessionStatus, Ms]] = Signal()

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
-from zkbridge.protocol.base import Message, Ms, Path
+from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.lab import Lab
 from zkbridge.protocol.narrative import Summary, Timeline
@@ -44,7 +44,6 @@ class _Declaration:
     compute: Callable[[Topic, Ms], Message]
     depends_on: Sequence[Signal[Any]]
     version: Callable[[Topic], int]
-    reveals: Callable[[Topic], Collection[Path]]
 
 
 class TopicRegistry:
@@ -58,6 +57,7 @@ class TopicRegistry:
         self.changed: Signal[[]] = Signal()
         self._declarations: dict[str, _Declaration] = {}
         self._dependencies: set[Signal[Any]] = set()
+        self._invalidation_count = 0
 
     def register(
         self,
@@ -66,7 +66,6 @@ class TopicRegistry:
         *,
         depends_on: Sequence[Signal[Any]] = (),
         version: Callable[[Topic], int] = lambda topic: 0,
-        reveals: Callable[[Topic], Collection[Path]] = lambda topic: (),
     ) -> None:
         """Declare a topic. It is recomputed only while it has a subscriber, and only after a dependency has changed.
 
@@ -77,12 +76,10 @@ class TopicRegistry:
             version: Returns the change count of a dependency that varies with the topic's parameters, such as one
                 znode, and therefore has no signal for ``depends_on``. The count is added to the topic's `revision`.
                 The caller must send the `changed` signal when the count increases.
-            reveals: Returns the paths of the znodes whose data or children appear in the value. The ACLs of these
-                znodes are rechecked periodically.
         """
         if name in self._declarations:
             raise ValueError(f"The topic {name} is already registered.")
-        self._declarations[name] = _Declaration(compute, depends_on, version, reveals)
+        self._declarations[name] = _Declaration(compute, depends_on, version)
         for signal in set(depends_on) - self._dependencies:
             signal.connect(lambda *args: self.changed.send())
         self._dependencies.update(depends_on)
@@ -92,9 +89,7 @@ class TopicRegistry:
     ) -> None:
         """Let an extension compute a registered topic. ``depends_on`` adds to the topic's dependencies."""
         old = self._declarations.pop(name)
-        self.register(
-            name, compute, depends_on=[*old.depends_on, *depends_on], version=old.version, reveals=old.reveals
-        )
+        self.register(name, compute, depends_on=[*old.depends_on, *depends_on], version=old.version)
 
     def value(self, topic: Topic, now: Ms) -> Message:
         declaration = self._declarations.get(topic.name)
@@ -105,11 +100,12 @@ class TopicRegistry:
         declaration = self._declarations.get(topic.name)
         if declaration is None:
             return 0
-        return declaration.version(topic) + sum(signal.count for signal in declaration.depends_on)
+        signal_count = sum(signal.count for signal in declaration.depends_on)
+        return declaration.version(topic) + signal_count + self._invalidation_count
 
-    def get_revealed_paths(self, topic: Topic) -> Collection[Path]:
-        declaration = self._declarations.get(topic.name)
-        return declaration.reveals(topic) if declaration else ()
+    def invalidate_all(self) -> None:
+        self._invalidation_count += 1
+        self.changed.send()
 
     def read(self, key: str, value_type: type[MessageT], now_ms: Ms) -> MessageT:
         """Compute a topic for use inside the bridge."""

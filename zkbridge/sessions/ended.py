@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from itertools import takewhile
+from collections.abc import Iterator, Mapping
+from itertools import product, takewhile
+from typing import Final
 
 from msgspec.structs import replace
 
 from zkbridge.events.log import EventLog
-from zkbridge.protocol.base import Hex, Ms, Sources
+from zkbridge.protocol.base import Hex, Ms
 from zkbridge.protocol.events import ENSEMBLE_KINDS, MAX_EVENTS_PER_PAGE, Event, ReadEvents
 from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
+from zkbridge.protocol.topics import MAX_PATH_BYTES
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
 
@@ -30,26 +33,26 @@ class EndedSessionLog:
     """Hold the ended sessions of this run and of earlier runs.
 
     Expired sessions and members of applications have their own capacity, so that short-lived sessions evict neither.
-
-    Args:
-        is_visible: Returns whether a name that is derived from these znodes may be shown now.
     """
 
-    def __init__(self, events: EventLog, is_visible: Callable[[Sources], bool]) -> None:
+    def __init__(self, events: EventLog, derived: DerivedState) -> None:
         self.changed: Signal[[]] = Signal()
         self._events = events
-        self._is_visible = is_visible
         # Keyed by (whether the session expired, whether it was a member). Each dict starts with its oldest session.
-        self._categories: dict[tuple[bool, bool], dict[Hex, EndedSession]] = {}
+        self._categories: Final[dict[tuple[bool, ...], dict[Hex, EndedSession]]] = {
+            category: {} for category in product((False, True), repeat=2)
+        }
+        for sessions in self._categories.values():
+            derived.track(sessions, lambda key, ended: "/" if ended.name else ended.application)
 
     def get(self, session: Hex) -> EndedSession | None:
         return next((sessions[session] for sessions in self._categories.values() if session in sessions), None)
 
     def add(self, ended: EndedSession) -> None:
-        if not (ended.sources or Sources()).is_small:
-            ended = _anonymize(ended)
+        if len(ended.application) > MAX_PATH_BYTES:
+            ended = replace(ended, application="")
         self.discard(ended.id)
-        sessions = self._categories.setdefault((ended.cause in ("expired", "ended"), bool(ended.application)), {})
+        sessions = self._categories[ended.cause in ("expired", "ended"), bool(ended.application)]
         sessions[ended.id] = ended
         if len(sessions) > MAX_SESSIONS_PER_CATEGORY:
             del sessions[next(iter(sessions))]
@@ -60,11 +63,6 @@ class EndedSessionLog:
             if sessions.pop(session, None):
                 self.changed.send()
 
-    def restrict(self, allows: Callable[[Sources], bool]) -> None:
-        for sessions in self._categories.values():
-            sessions.update({key: _redact(ended, allows) for key, ended in sessions.items()})
-        self.changed.send()
-
     def list_recent(self, now_ms: Ms) -> list[EndedSession]:
         """Return the sessions that ended in the last few seconds, oldest first."""
         recent = [
@@ -73,7 +71,7 @@ class EndedSessionLog:
             for ended in takewhile(lambda ended: now_ms - ended.at <= RECENT_MS, reversed(sessions.values()))
         ]
         recent.sort(key=lambda ended: ended.at)
-        return [_redact(ended, self._is_visible) for ended in recent[-MAX_RECENT_SESSIONS:]]
+        return recent[-MAX_RECENT_SESSIONS:]
 
     def read(self, query: ReadEndedSessions) -> EndedSessions:
         matching = [
@@ -85,7 +83,7 @@ class EndedSessionLog:
         matching.sort(key=lambda ended: ended.at, reverse=True)
         page = matching[: query.limit]
         events = self.list_events(*page) if page else []
-        sessions = [replace(_redact(ended, self._is_visible), events=_select_events(events, ended)) for ended in page]
+        sessions = [replace(ended, events=_select_events(events, ended)) for ended in page]
         return EndedSessions(sessions, has_more=len(matching) > len(page))
 
     def list_events(self, *sessions: EndedSession) -> list[Event]:
@@ -113,11 +111,3 @@ def _select_events(events: list[Event], ended: EndedSession) -> list[Event]:
     since = _get_lookback_start(ended)
     matching = [event for event in events if event.at >= since and (event.earliest or event.at) <= ended.at]
     return matching[::-1][:MAX_EVENTS_PER_SESSION]
-
-
-def _redact(ended: EndedSession, allows: Callable[[Sources], bool]) -> EndedSession:
-    return ended if allows(ended.sources or Sources()) else _anonymize(ended)
-
-
-def _anonymize(ended: EndedSession) -> EndedSession:
-    return replace(ended, name="", application="", sources=Sources())

@@ -11,7 +11,7 @@ from zkbridge.events.log import EventLog
 from zkbridge.model.observations import Probe, SessionStatus, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
@@ -25,7 +25,6 @@ from zkbridge.sessions.registry import SessionRegistry
 from zkbridge.sessions.topics import SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
 from zkbridge.storage.records import Collection, RecordStore
-from zkbridge.storage.visibility import RecordVisibility
 
 
 class SessionsFeature:
@@ -41,9 +40,8 @@ class SessionsFeature:
     ) -> None:
         self._context = context
         self._applications = applications
-        visibility = RecordVisibility(context)
-        self.ended = EndedSessionLog(events, visibility.allows)
-        self.registry = SessionRegistry(ensemble.state, applications.names, self.ended)
+        self.ended = EndedSessionLog(events, context.derived)
+        self.registry = SessionRegistry(ensemble.state, applications.names, self.ended, context.derived)
         self.topics = SessionTopics(
             context.tree,
             self.registry,
@@ -65,13 +63,11 @@ class SessionsFeature:
         inputs.server_metrics.connect(lambda report, now_ms: self.churn.add_counters(report))
         inputs.transactions.connect(self._on_transactions)
         inputs.probe_session.connect(self.churn.add_probe_session)
-        inputs.revocation.connect(self._mark_dirty)
         applications.names.managed_changed.connect(self._mark_dirty)
         applications.tree_reloaded.connect(self._mark_dirty)
         applications.groups_changed.connect(self._on_groups)
         ensemble.sampled.connect(self._update_churn)
         ensemble.probed.connect(self.registry.note_ensemble)
-        visibility.restricted.connect(self.registry.restrict)
         self.registry.expired.connect(self._report_expiry)
 
         for name in ("sessions", "session"):
@@ -79,7 +75,6 @@ class SessionsFeature:
                 name,
                 lambda topic, now_ms: self.topics.value(topic),
                 depends_on=[self.topics.changed],
-                reveals=applications.get_data_sources,
             )
 
     def attach(self, services: Services, records: RecordStore) -> None:
@@ -119,7 +114,6 @@ class SessionsFeature:
                 session=ended.id,
                 application=ended.application,
                 name=ended.name,
-                sources=ended.sources or Sources(),
             )
         )
 
@@ -132,10 +126,10 @@ class SessionsFeature:
             if new is not None and new.kind not in ("", "lock"):
                 for member in find_changed_members(old, new):
                     if member.session:
-                        tracked = self.registry.track(parse_hex(member.session), now_ms)
-                        tracked.has_ephemerals = True
-                        if new.stable_names or not tracked.application:
-                            tracked.application = new.path
+                        session = parse_hex(member.session)
+                        self.registry.track(session, now_ms).has_ephemerals = True
+                        if new.stable_names or session not in self.registry.applications:
+                            self.registry.applications[session] = new.path
 
     def _mark_dirty(self, *_: object) -> None:
         self.topics.on_change()

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from ipaddress import ip_address
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -14,9 +15,10 @@ from zkbridge.ensemble.state import EnsembleState
 from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
-from zkbridge.protocol.base import Hex, Ms, Path, Sources
+from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.ensemble import Ensemble, Role
 from zkbridge.protocol.sessions import EndedSession, SessionEndCause
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.runtime.signals import Signal
 from zkbridge.sessions.ended import EndedSessionLog
 
@@ -85,7 +87,6 @@ class TrackedSession(msgspec.Struct):
     has_ephemerals: bool = False  # As of the last polling round.
     deleted_at: Ms | None = None  # When one of its ephemeral znodes was last deleted.
     confirmed_at: Ms = 0  # The last polling round in which a server or the live tree showed that it exists.
-    application: Path = ""
     rate: RequestRate | None = None
 
     @property
@@ -116,8 +117,13 @@ class SessionRegistry:
         expired: Sent when the leader reports that it has expired a session.
     """
 
-    def __init__(self, ensemble: EnsembleState, names: ClientNames, ended: EndedSessionLog) -> None:
+    def __init__(
+        self, ensemble: EnsembleState, names: ClientNames, ended: EndedSessionLog, derived: DerivedState
+    ) -> None:
         self.sessions: dict[int, TrackedSession] = {}
+        # The path of the application that each of these sessions is a member of.
+        self.applications: Final[dict[int, Path]] = {}
+        derived.track(self.applications, lambda session, path: path)
         self.ended = ended
         self.expired: Signal[[EndedSession]] = Signal()
         self.lists_connections = True
@@ -198,6 +204,7 @@ class SessionRegistry:
         session = status.session
         if self._own_session and self._own_session != session:
             self.sessions.pop(self._own_session, None)
+            self.applications.pop(self._own_session, None)
         self._own_session = session
         self._is_tree_live = status.is_serving
         if session:
@@ -233,13 +240,6 @@ class SessionRegistry:
             if ended is not None and not _is_final(ended):
                 self.ended.discard(ended.id)
         return self.sessions[session]
-
-    def restrict(self, allows: Callable[[Sources], bool]) -> None:
-        """Forget the names and applications that may no longer be shown."""
-        self.ended.restrict(allows)
-        for tracked in self.sessions.values():
-            if tracked.application and not allows(Sources([tracked.application])):
-                tracked.application = ""
 
     def add_owners(self, owners: Iterable[int], now: Ms) -> None:
         """Add the sessions that appeared in the tree since the last polling round."""
@@ -336,6 +336,7 @@ class SessionRegistry:
             self._update_expiry(tracked)
             return
         del self.sessions[tracked.session]
+        application = self.applications.pop(tracked.session, "")
         if tracked.connected is None and not tracked.has_ephemerals:
             return  # The server stopped listing its connections, so there is no evidence that the session ended.
         hex_id = format_hex(tracked.session)
@@ -343,6 +344,7 @@ class SessionRegistry:
             return  # The transaction stream has already reported it.
         earliest = max(tracked.last_seen_at or 0, tracked.confirmed_at - MAX_REPORT_AGE_MS)
         ended = self._build_ended(tracked, min(earliest, now), now, observed_at=tracked.confirmed_at)
+        ended = replace(ended, application=application)
         if ended.user:
             ended = replace(ended, cause="ended", evidence="It ended right after a user asked Zooscope to expire it.")
         elif cause := self._names.get_managed(hex_id).end_cause:
@@ -367,8 +369,7 @@ class SessionRegistry:
         if ended is not None and tracked is None:
             details = {name: getattr(ended, name) for name in ("client", "last_seen_at", "timeout", "server")}
             role = self._get_role(ended.server) if earliest is None else "unknown"
-            current = replace(current, application=ended.application, server_role=role, **details)
-            current = replace(current, name=ended.name, sources=ended.sources)
+            current = replace(current, name=ended.name, application=ended.application, server_role=role, **details)
         cause: SessionEndCause = "expired" if transaction.is_expiry else "ended" if current.user else "closed"
         ended = replace(
             current,
@@ -395,8 +396,7 @@ class SessionRegistry:
             last_seen_at=tracked.last_known_contact_at,
             timeout=tracked.timeout or self._names.get_managed(hex_id).timeout_ms,
             server=tracked.server,
-            application=tracked.application,
-            sources=self._names.sources(hex_id) | Sources.of([tracked.application]),
+            application=self.applications.get(tracked.session, ""),
         )
         ensemble = self._last_ensemble
         if ensemble is None or now - observed_at > MAX_REPORT_AGE_MS:

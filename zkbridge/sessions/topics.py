@@ -223,7 +223,11 @@ class SessionTopics:
             len(rows),
             sum(row.tracked.connected is False for row in rows),
             sum(row.ephemeral_count for row in rows),
-            {ended.id: ended for ended in self._recently_ended if parse_hex(ended.id) not in registry.sessions},
+            {
+                ended.id: ended
+                for ended in self._recently_ended
+                if parse_hex(ended.id) not in registry.sessions and registry.ended.get(ended.id)
+            },
             registry.has_quorum,
             registry.lists_connections,
             registry.lists_expiries,
@@ -323,7 +327,6 @@ class SessionTopics:
             roles=row.roles[:MAX_LISTED_ROLES],
             own=is_own,
             since=tracked.since,
-            sources=self._names.sources(hex_id),
         )
 
     def _matches_text(self, row: SessionRow, text_filter: str) -> bool:

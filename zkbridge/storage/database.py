@@ -26,7 +26,7 @@ DATABASE_FILE = "state.sqlite"
 CORRUPT_DATABASE_FILE = f"{DATABASE_FILE}.corrupt"
 
 # The version of the schema and of the recording format. Changing it deletes all stored data except edited rules.
-FORMAT_VERSION = 6
+FORMAT_VERSION = 7
 
 # If a call takes longer than this, the disk is considered stalled.
 STALL_TIMEOUT_SECONDS = 10.0
@@ -57,12 +57,8 @@ CREATE TABLE IF NOT EXISTS chunks (number INTEGER PRIMARY KEY, frames BLOB);
 CREATE TABLE IF NOT EXISTS counts (step INTEGER, at INTEGER, changes INTEGER, PRIMARY KEY (step, at)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS marks (at REAL, severity INTEGER, mark TEXT);
 CREATE INDEX IF NOT EXISTS marks_by_severity ON marks (severity, at);
--- The znodes whose data or child names appear in frames, with the times of their first and last appearance.
-CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, first INTEGER, last INTEGER) WITHOUT ROWID;
--- Znodes that became unreadable after they were recorded. Playback removes the subtree at `path` from the segments that
--- begin at or after the time `since` and whose `number` is at most `last_number`. That is the number of the segment
--- that was the newest when the znode became unreadable.
-CREATE TABLE IF NOT EXISTS protected (path TEXT, since INTEGER, last_number INTEGER);
+-- Znodes that became unreadable. Playback removes their subtrees from the segments up to the number `last_number`.
+CREATE TABLE IF NOT EXISTS revocations (path TEXT PRIMARY KEY, last_number INTEGER) WITHOUT ROWID;
 """
 
 _STALLED_REASON = "the disk is not responding"

@@ -86,9 +86,9 @@ class RecordStore:
         self.is_enabled = bool(database.config)
         self.problem_changed: Signal[[ErrorInfo | None]] = Signal()
         self._database = database
-        self._clock = clock
+        self.clock = clock
         self._collections: list[Collection[Any]] = []
-        self._is_restored = False
+        self.is_restored = False
         self._is_save_due = asyncio.Event()
         self._versions: dict[str, object] = {}
         self._records: _Records = {}
@@ -115,6 +115,11 @@ class RecordStore:
         """Start the next save without waiting for the interval to end."""
         self._is_save_due.set()
 
+    def save_everything_soon(self) -> None:
+        """Start a save that also lists the collections whose version has not changed."""
+        self._records = {}
+        self.save_soon()
+
     async def synchronize(self) -> None:
         """Save the collections, or restore them if they have not been restored yet.
 
@@ -124,8 +129,8 @@ class RecordStore:
             return
         with log_exceptions("Cannot save or restore events and charts"):
             try:
-                if self._is_restored:
-                    await self._database.call(self._write, self._collect(), self._clock())
+                if self.is_restored:
+                    await self._database.call(self._write, self._collect(), self.clock())
                 else:
                     await self._restore()
             except StorageError as error:
@@ -136,12 +141,12 @@ class RecordStore:
 
     def save_in_background(self) -> None:
         """Queue the final save before the database is closed."""
-        if self._is_restored:
-            self._database.call_in_background(self._write, self._collect(), self._clock())
+        if self.is_restored:
+            self._database.call_in_background(self._write, self._collect(), self.clock())
 
     async def _restore(self) -> None:
-        records, observed_until_ms = await self._database.call(self._read, self._clock())
-        self._is_restored = True
+        records, observed_until_ms = await self._database.call(self._read, self.clock())
+        self.is_restored = True
         if observed_until_ms is None:
             return
         for collection in self._collections:
@@ -161,8 +166,8 @@ class RecordStore:
     def _get_reset_notice(self) -> ErrorInfo | None:
         if self._reported_reset_count != self._database.reset_count:
             self._reported_reset_count = self._database.reset_count
-            self._reset_notice_until_ms = self._clock() + RESET_NOTICE_MS
-        return _RESET_PROBLEM if self._clock() < self._reset_notice_until_ms else None
+            self._reset_notice_until_ms = self.clock() + RESET_NOTICE_MS
+        return _RESET_PROBLEM if self.clock() < self._reset_notice_until_ms else None
 
     def _report(self, problem: ErrorInfo | None) -> None:
         if problem == self._problem:

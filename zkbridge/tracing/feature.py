@@ -49,6 +49,7 @@ class TracingFeature:
             applications.names,
             applications.detector,
             Visibility(NO_FILTER, context.tree),
+            context.derived,
             context.started_at,
         )
         self.client_traced: Signal[[ClientTrace]] = Signal()
@@ -56,13 +57,11 @@ class TracingFeature:
 
         inputs = context.inputs
         self.client_traced.connect(self.topic.on_client)
-        inputs.revocation.connect(lambda revocation, now_ms: self.topic.on_protected(revocation.protected_until))
         inputs.tick.connect(self._on_tick)
         context.topics.register(
             "tracing",
             lambda topic, now_ms: self.topic.value(),
-            depends_on=[inputs.changes, inputs.revocation, self.client_traced, self.changed],
-            reveals=lambda topic: self.topic.parents,
+            depends_on=[inputs.changes, self.client_traced, self.changed],
         )
 
     def attach(self, services: Services, proxy: ProxyConfig | None) -> None:

@@ -6,8 +6,9 @@ takes part in an election or a lock.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
+from typing import Final
 
 import msgspec
 
@@ -16,11 +17,12 @@ from zkbridge.applications.names import ClientNames, put_bounded
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import format_hex
 from zkbridge.model.seen_clients import ClientTrace
-from zkbridge.model.visibility import ANY_ZXID, Visibility
+from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import get_sequence_number
+from zkbridge.runtime.derived_state import DerivedState
 from zkbridge.tracing import verdict
 from zkbridge.tracing.client import NO_NODE_NAME
 from zkbridge.tracing.verdict import Assessment
@@ -64,10 +66,12 @@ class TracingTopic:
         names: ClientNames,
         detector: ApplicationDetector,
         visibility: Visibility,
+        derived: DerivedState,
         started_at: Ms,
     ) -> None:
         self._tree = tree
         self._names = names
+        self._derived = derived
         self._started_at = started_at
         self._detector = detector
         self._visibility = visibility
@@ -76,7 +80,8 @@ class TracingTopic:
         self.address = ""
         # The key is (session ID, ''), or (0, address) if the session ID is unknown.
         self.clients: dict[tuple[int, str], ClientTrace] = {}
-        self._results: dict[tuple[int, str], _ClientResult] = {}
+        self._results: Final[dict[tuple[int, str], _ClientResult]] = {}
+        derived.track(self._results, lambda key, result: result.group or result.path)
         # Parent znodes that are known to be elections, because a client has watched its predecessor there.
         self._elections: set[Path] = set()
         # Maps each disconnected session that still owns ephemeral znodes to the time when it disconnected.
@@ -91,26 +96,20 @@ class TracingTopic:
 
     def on_client(self, client: ClientTrace) -> None:
         key = (client.session, "" if client.session else client.address)
-        self.clients.pop(key, None)
+        if previous := self.clients.pop(key, None):
+            self._conceal(previous)
         self.clients[key] = client
-        self._conceal(client, {})
+        self._conceal(client)
         if len(self.clients) > MAX_CLIENTS:
             oldest = next(iter(self.clients))
             del self.clients[oldest]
             self._results.pop(oldest, None)
 
-    def on_protected(self, protected_until: Mapping[Path, int]) -> None:
-        """Conceal the traced paths under znodes that have become unreadable. See `Visibility.access`."""
-        for client in self.clients.values():
-            self._conceal(client, protected_until)
-
-    def _conceal(self, client: ClientTrace, protected_until: Mapping[Path, int]) -> None:
+    def _conceal(self, client: ClientTrace) -> None:
+        # The proxy resends old requests. The bridge does not know which ACLs applied to those before this time.
+        known_since = max(self._started_at, self._derived.revoked_at)
         for step in client.steps:
-            # The proxy can outlive the bridge, and the bridge does not know which ACLs applied before it started.
-            predates_bridge = step.at < self._started_at
-            if not step.path:
-                continue
-            if predates_bridge or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until):
+            if step.path and (step.at < known_since or self._visibility.unlistable_ancestor(step.path)):
                 put_bounded(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
     def get_trace(self, session: int) -> ClientTrace | None:
@@ -133,17 +132,12 @@ class TracingTopic:
         }
         self._elections = {parent for parent in self._elections if self._tree.get(parent) is not None}
         previous = {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
-        self._results = {key: result for key, result in self._results.items() if key in self.clients}
+        for key in self._results.keys() - self.clients.keys():
+            del self._results[key]
         for key, client in self.clients.items():
             if not client.disconnected_at:
                 self._results[key] = self._assess_client(client, self._results.get(key), rankings)
         return previous != {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
-
-    @property
-    def parents(self) -> set[Path]:
-        """The znodes whose ACLs decide whether the paths in the clients' requests may be shown."""
-        paths = {step.path for client in self.clients.values() for step in client.steps if step.path}
-        return {parent for parent in set(map(parent_of, paths)) if self._tree.get(parent) is not None}
 
     def value(self) -> Tracing:
         newest_first = sorted(self.clients.items(), key=lambda item: item[1].first_connected_at, reverse=True)
@@ -157,8 +151,6 @@ class TracingTopic:
         session = format_hex(client.session) if client.session else ""
         client = self._redact(client)
         child_watches = client.child_watches | client.persistent_watches | client.recursive_watches
-        if result.path and not self._visibility.access(result.path).shows_name:
-            result = _ClientResult(_NO_ELECTION)
         return TracedClient(
             session,
             sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
@@ -183,6 +175,7 @@ class TracingTopic:
 
         A trace is redacted each time it is shown, because ACLs can change after the trace was received.
         """
+        self._conceal(client)
         # Requests often fail because a parent is missing. Their paths are safe to show, since the znodes do not exist.
         absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_NODE_NAME}
         visibility = self._visibility

@@ -1,12 +1,12 @@
 """Periodically recheck that displayed znodes are still readable, because ACL changes fire no watch.
 
 `AclRecheck` wraps the source of topics. A new topic is not published until its znodes have been reread. After that, a
-single check every few seconds rereads the znodes of all topics that have subscribers. This module performs no I/O.
+single check every few seconds rereads the znodes of all subscribed `CHECKED_TOPICS`. This module performs no I/O.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 import msgspec
 
@@ -18,6 +18,9 @@ from zkbridge.runtime.topics import TopicSource
 # If the read itself takes at most 2 s, every displayed znode is known to have been readable within the last 5 s.
 RECHECK_INTERVAL_MS = 3_000.0
 
+# The topics that show a znode's data or children. All others rely on the mirror's background check.
+CHECKED_TOPICS = ("znode", "children")
+
 
 class AclRecheck:
     """A topic source that withholds znode data until its readability has been verified.
@@ -27,21 +30,15 @@ class AclRecheck:
 
     Args:
         source: The wrapped topic source.
-        displayed_paths: Returns the paths whose data a topic displays.
         on_waiting: Called when a topic starts waiting for a check.
     """
 
-    def __init__(
-        self,
-        source: TopicSource,
-        displayed_paths: Callable[[Topic], Collection[Path]],
-        on_waiting: Callable[[], None] = lambda: None,
-    ) -> None:
+    def __init__(self, source: TopicSource, on_waiting: Callable[[], None] = lambda: None) -> None:
         self._source = source
-        self._displayed_paths = displayed_paths
         self._on_waiting = on_waiting
-        self._topics: dict[str, Topic] = {}
-        self._waiting: dict[str, Topic] = {}
+        # These two map a topic key to the path of its znode.
+        self._topics: dict[str, Path] = {}
+        self._waiting: dict[str, Path] = {}
         self._in_flight_keys: list[str] = []
         # The paths that have been reread successfully. A failed read does not remove paths from this set, so data that
         # is already displayed stays visible.
@@ -51,10 +48,10 @@ class AclRecheck:
 
     def ready(self, topic: Topic) -> bool:
         """Start tracking ``topic``, and return whether it can be published."""
-        if topic.key not in self._topics:
-            self._topics[topic.key] = topic
-            if not self._checked_paths.issuperset(self._displayed_paths(topic)):
-                self._waiting[topic.key] = topic
+        if topic.name in CHECKED_TOPICS and topic.key not in self._topics:
+            path = self._topics[topic.key] = topic.parameters["path"]
+            if path not in self._checked_paths:
+                self._waiting[topic.key] = path
                 self._on_waiting()
         return topic.key not in self._waiting
 
@@ -70,11 +67,10 @@ class AclRecheck:
         """
         self._in_flight_keys = list(self._waiting)
         if 0 <= now - self._last_full_check_ms < RECHECK_INTERVAL_MS:
-            paths = {path for topic in self._waiting.values() for path in self._displayed_paths(topic)}
-            paths -= self._checked_paths
+            paths = set(self._waiting.values()) - self._checked_paths
         else:
             self._last_full_check_ms = now
-            paths = {path for topic in self._topics.values() for path in self._displayed_paths(topic)}
+            paths = set(self._topics.values())
             self._checked_paths &= paths
         if not paths:
             self._waiting.clear()  # The waiting topics' paths were checked for another topic or have been deleted.
@@ -94,10 +90,6 @@ class AclRecheck:
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)
-        if (
-            isinstance(value, Znode)
-            and value.preview
-            and not self._checked_paths.issuperset(self._displayed_paths(topic))
-        ):
+        if isinstance(value, Znode) and value.preview and topic.parameters["path"] not in self._checked_paths:
             return msgspec.structs.replace(value, data="", preview=0)
         return value

@@ -57,7 +57,7 @@ class ApplicationTableCommand:
 
     Args:
         read_znode: Reads a znode with its full data from the ensemble.
-        catch_up: Waits until the mirror is up to date and has reread the given paths. Raises `CommandError` on failure.
+        catch_up: Waits until the mirror is up to date. Raises `CommandError` on failure.
     """
 
     def __init__(
@@ -65,7 +65,7 @@ class ApplicationTableCommand:
         context: Context,
         applications: ApplicationsFeature,
         read_znode: Callable[[Path], Awaitable[tuple[Znode, bytes] | None]],
-        catch_up: Callable[..., Awaitable[None]],
+        catch_up: Callable[[], Awaitable[None]],
         last_known: LastKnownState,
         clock: Callable[[], Ms],
     ) -> None:
@@ -102,10 +102,6 @@ class ApplicationTableCommand:
                 return ApplicationTable(query.table.id, summaries, [*query.table.columns], [], 0, entry.progress)
             selection = await self._run_in_slices(entry.cache.select(query, (member.name for member in group.missing)))
             rows = selection.rows[request.offset : request.offset + request.limit]
-            if stale_since is None:
-                # Reread the znodes that the rows were built from, because ACL changes do not trigger watches. If a
-                # znode has become unreadable, the cache is invalidated and the next iteration omits that znode's data.
-                await self._catch_up(*entry.cache.list_sources(rows))
             if entry.cache.is_valid:
                 return ApplicationTable(
                     query.table.id,

@@ -231,11 +231,9 @@ class ChildrenTopic:
             tombstone = DeletedChild(name, kind, change.at, self._session_name_of(owner) if owner else "")  # type: ignore[arg-type]
             self._deleted.add(parent, tombstone)
 
-    def clear_cache(self) -> None:
-        """Discard the sorted lists after the tree has been reloaded."""
+    def reset(self) -> None:
+        """Discard the sorted lists and the tombstones after the tree has been reloaded or pruned."""
         self._sorted_cache.clear()
-
-    def clear_deleted(self) -> None:
         self._deleted = RecentlyDeleted()
 
     def expire_deleted(self, now: Ms) -> list[str]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from zkbridge.applications.feature import ApplicationsFeature
-from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus
 from zkbridge.protocol.base import ErrorInfo, Hex, Ms
 from zkbridge.protocol.status import Status
@@ -48,7 +47,6 @@ class ZnodesFeature:
         # The row of a deleted znode still shows its owner's name. Run early to look up that name before the deletion
         # changes it.
         inputs.changes.connect(self._on_changes, Phase.EARLY)
-        inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
         inputs.transactions.connect(
             lambda transactions, chroot, now_ms: self._authors.add_transactions(transactions, chroot)
@@ -61,20 +59,18 @@ class ZnodesFeature:
         # These two topics are versioned per path. They need no `depends_on`, because the signals above already wake the
         # publisher.
         context.topics.register(
-            "children", lambda topic, now_ms: self._children.value(topic), version=self._get_version, reveals=_get_paths
+            "children", lambda topic, now_ms: self._children.value(topic), version=self._get_version
         )
-        context.topics.register("znode", self._build_znode, version=self._get_version, reveals=_get_paths)
+        context.topics.register("znode", self._build_znode, version=self._get_version)
         context.topics.register(
             "changes",
             self._build_changes,
             depends_on=[
                 inputs.changes,
-                inputs.revocation,
                 inputs.transactions,
                 inputs.stream_problem,
                 applications.tree_reloaded,
             ],
-            reveals=applications.get_data_sources,
         )
 
     def attach(self, services: Services, read_recorded: ReadRecorded) -> None:
@@ -123,12 +119,8 @@ class ZnodesFeature:
                 self._versions.invalidate(change.path, ancestor_count)
                 self._children.on_change(change)
 
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
-        self._children.clear_deleted()
-        self._on_tree_reloaded()
-
     def _on_tree_reloaded(self) -> None:
-        self._children.clear_cache()
+        self._children.reset()
         self._versions.invalidate_all()
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
@@ -147,7 +139,3 @@ class ZnodesFeature:
     def _on_tick(self, now_ms: Ms) -> None:
         for parent in self._children.expire_deleted(now_ms):
             self._versions.invalidate(parent)
-
-
-def _get_paths(topic: Topic) -> list[str]:
-    return [topic.parameters["path"]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Path
@@ -72,14 +72,14 @@ class PublishedTopics:
         self._searches = SearchTopics(
             self._previews, context.tree, services.connection.config.preview_bytes, self._has_search_work.set
         )
-        self._acl_recheck = AclRecheck(self._searches, self._get_revealed_paths, self._needs_acl_check.set)
+        self._acl_recheck = AclRecheck(self._searches, self._needs_acl_check.set)
         self.values = TopicCache(self._acl_recheck, self._release, self._acl_recheck.ready)
 
         context.inputs.changes.connect(lambda changes, now_ms: self._searches.on_changes(changes))
         context.inputs.revocation.connect(lambda *_: self._has_search_work.set())
         context.inputs.session.connect(lambda *_: self._has_search_work.set())
         services.tasks.append(
-            lambda: run_searches(self._has_search_work, self._searches.next_step, self._on_search_progress)
+            lambda: run_searches(self._has_search_work, self._searches.next_step, context.topics.changed.send)
         )
         services.tasks.append(self._recheck_acls)
 
@@ -94,18 +94,9 @@ class PublishedTopics:
         self._previews.store(path, mzxid, data)
         self._context.topics.changed.send()
 
-    def _on_search_progress(self) -> None:
-        self._context.topics.changed.send()
-        self._needs_acl_check.set()
-
     def _release(self, topic: Topic) -> None:
         self._acl_recheck.release(topic)
         self._searches.release(topic)
-
-    def _get_revealed_paths(self, topic: Topic) -> Collection[Path]:
-        if topic.name == "search":
-            return [path for path in self._searches.displayed_paths(topic) if path in self._context.tree]
-        return self._context.topics.get_revealed_paths(topic)
 
     async def _recheck_acls(self) -> None:
         """Reread the displayed znodes periodically, because an ACL change fires no watch."""
@@ -115,17 +106,13 @@ class PublishedTopics:
                 async with asyncio.timeout(ACL_POLL_INTERVAL_SECONDS):
                     await self._needs_acl_check.wait()
             self._needs_acl_check.clear()
-            due_paths = self._acl_recheck.due_paths(self._services.clock())
-            matches = self._searches.unverified
-            if not due_paths and not matches:
+            paths = self._acl_recheck.due_paths(self._services.clock())
+            if not paths:
                 continue
-            paths = due_paths | {path for path in matches if path in self._context.tree}
             succeeded = False
             with contextlib.suppress(TimeoutError):  # The check can time out while the tree is being reloaded.
                 async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
                     succeeded = await self._services.connection.mirror.check_requested(paths)
             succeeded = succeeded or self._last_known.is_in_use
-            self._acl_recheck.finish_check(due_paths, succeeded=succeeded)
-            if succeeded:
-                self._searches.mark_verified(matches)
+            self._acl_recheck.finish_check(paths, succeeded=succeeded)
             self._context.topics.changed.send()

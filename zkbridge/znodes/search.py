@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, chain, count, islice, repeat
 from typing import Literal
 
@@ -314,8 +314,6 @@ class _LiveSearch:
         self._next_hit_id = 0
         self._searched = 0
         self._truncated = False
-        # Znodes whose mirrored data matches. They become hits only after a fresh read shows they are still readable.
-        self.unverified: dict[str, None] = {}
         self._publish()
 
     @property
@@ -327,18 +325,6 @@ class _LiveSearch:
     def is_caught_up(self) -> bool:
         """Whether all changes have been processed, and the scan has finished or reached the limit on hits."""
         return self._log_position == self._log.end and not self._changed and (self._scan.done or self._truncated)
-
-    @property
-    def displayed_paths(self) -> list[str]:
-        """The znodes whose data appears in the results."""
-        return list(self._hit_ids) if self.query.target == "data" else []
-
-    def mark_verified(self, paths: Collection[str]) -> None:
-        """Record that ``paths`` have just been reread. Queue those that were unverified to be searched again."""
-        verified = [path for path in self.unverified if path in paths]
-        for path in verified:
-            del self.unverified[path]
-        self._changed.update(dict.fromkeys(verified[::-1]))  # Reversed because popitem() takes the last entry.
 
     def next_step(self) -> SearchStep:
         """Return about `TARGET_STEP_SECONDS` of work. Changed znodes take priority over the scan."""
@@ -371,12 +357,7 @@ class _LiveSearch:
                 self._hits[hit_id] = self._build_hit(hits.pop(path))
                 changed |= before != self._hits[hit_id]
         for match in hits.values():
-            if not is_scan_step or self.query.target == "path":
-                self._add(match)
-            elif len(self._hits) + len(self.unverified) < self._limit:
-                self.unverified[match.path] = None
-            else:
-                self._truncated = True
+            self._add(match)
             changed = True
         self._searched = self._scan.searched
         if step.duration_seconds < TARGET_STEP_SECONDS / 2:
@@ -384,7 +365,7 @@ class _LiveSearch:
         else:
             self._step_size = max(self._step_size // 2, 1)
         self.busy_seconds = 0.0 if self.is_caught_up else self.busy_seconds + step.duration_seconds
-        if changed or self._is_done != self._published_done:
+        if changed or self.is_caught_up != self._published_done:
             self._publish()
 
     def value(self) -> Search:
@@ -411,13 +392,9 @@ class _LiveSearch:
         znodes = ((self._tree.get(path), len(self._tree.children(path))) for path in unreadable)
         return sum(znode is not None and znode.num_children > mirrored_count for znode, mirrored_count in znodes)
 
-    @property
-    def _is_done(self) -> bool:
-        return self.is_caught_up and not self.unverified
-
     def _publish(self) -> None:
         self.revision = next(self._revisions)
-        self._published_done = self._is_done
+        self._published_done = self.is_caught_up
 
     def _add(self, match: Match) -> None:
         if match.path in self._hit_ids:
@@ -498,22 +475,6 @@ class SearchTopics:
     def release(self, topic: Topic) -> None:
         """Close a search that has no subscribers left."""
         self._searches.pop(topic.key, None)
-
-    def displayed_paths(self, topic: Topic) -> list[str]:
-        """Return the znodes whose data appears in the results of a search."""
-        search = self._searches.get(topic.key)
-        return search.displayed_paths if search is not None else []
-
-    @property
-    def unverified(self) -> set[str]:
-        """The matching znodes that cannot be displayed until the caller rereads them and calls `mark_verified`."""
-        return {path for search in self._searches.values() for path in search.unverified}
-
-    def mark_verified(self, paths: Collection[str]) -> None:
-        """Record that ``paths`` have just been reread from the ensemble."""
-        for search in self._searches.values():
-            search.mark_verified(paths)
-        self._on_work()
 
     def on_changes(self, changes: Sequence[Change]) -> None:
         paths = [change.path for change in changes if change.kind not in ("children", "gap")]

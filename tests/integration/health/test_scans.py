@@ -17,6 +17,7 @@ from unittest import mock
 import pytest
 from kazoo.security import make_acl
 
+from tests.health.test_acls import list_roots
 from tests.integration.conftest import Factory
 from tests.integration.health.divergence import diverge
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
@@ -212,7 +213,7 @@ async def test_acl_problems_disappear_after_running_the_suggested_commands(ensem
         results = await scan(bridge, "acls")
         writable = results["world-writable"]
         credentials = results["world-readable-credentials"]
-        assert [problem.sources.paths for problem in writable.problems] == [["/", "/my app", "/solr"]]
+        assert [list_roots(problem) for problem in writable.problems] == [["/", "/my app", "/solr"]]
         assert list_subjects(credentials) == ["/solr/security.json"]
         assert "hunter2" not in repr(results)
         assert "world-" not in repr(bridge.features.health.report)

@@ -33,7 +33,7 @@ from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.znodes.publishing import run_searches
-from zkbridge.znodes.search import SearchStep, SearchTopics
+from zkbridge.znodes.search import SearchTopics
 
 DURATION_SECONDS = 6.0
 
@@ -130,7 +130,6 @@ def time_search(tree: Tree, field: str, mode: str, query: str) -> tuple[float, f
         step_start = time.perf_counter()
         step.run(time.thread_time)
         step.finish()
-        searches.mark_verified(searches.unverified)
         max_step_seconds = max(max_step_seconds, time.perf_counter() - step_start)
         value = searches.value(topic, 0)
         assert isinstance(value, Search)
@@ -191,11 +190,6 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
         )
         await server.open()
 
-        def next_step() -> SearchStep | None:
-            if searches.unverified:
-                searches.mark_verified(searches.unverified)
-            return searches.next_step()
-
         async def publish_changes() -> None:
             due = time.monotonic()
             while True:
@@ -208,7 +202,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
                 server.wake()
 
         tasks = [
-            asyncio.create_task(run_searches(search_requested, next_step, server.wake)),
+            asyncio.create_task(run_searches(search_requested, searches.next_step, server.wake)),
             asyncio.create_task(publish_changes()),
         ]
         reader = await asyncio.create_subprocess_exec(

@@ -6,7 +6,7 @@ Each type of event has a template with placeholders such as ``{who}``, which `Cl
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import ClassVar, NamedTuple
 
 from zkbridge.applications.detector import has_role
@@ -19,7 +19,6 @@ from zkbridge.lab.records import format_slowdown, is_node
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
-from zkbridge.protocol.base import Sources
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import Part, TimelineEventKind
 
@@ -229,23 +228,6 @@ def _render(template: str, event: Event, correlator: EventCorrelator) -> list[Pa
     fragment = Sentence(starts_sentence=False)
     ClauseWriter(fragment, correlator).write(template, [event])
     return fragment.parts
-
-
-def event_sources(event: Event, correlator: EventCorrelator) -> Sources:
-    """Return the znodes that an event and its label are derived from."""
-    parts = _render(get_template(event, correlator).singular, event, correlator)
-    return Sources.of([event.path, event.group]) | part_sources(parts, correlator)
-
-
-def part_sources(parts: Iterable[Part], correlator: EventCorrelator) -> Sources:
-    """Return the znodes that ``parts`` refer to, and the znodes that supplied any names in ``parts``."""
-    sources = Sources()
-    for part in parts:
-        if part.kind == "znode":
-            sources |= Sources([part.ref])
-        elif part.kind == "node":
-            sources |= correlator.names.sources(part.ref)
-    return sources
 
 
 def format_detail(event: Event) -> str:

@@ -160,7 +160,7 @@ class LabDiagram(DiagramRenderer):
     def list_lanes(self, group: Path, now: Ms) -> list[Lane]:
         """Return a group's timeline lanes in slot order."""
         return [
-            Lane(member_id, self._get_name(member_id, slot), self._get_sources(slot))
+            Lane(member_id, self._get_name(member_id, slot))
             for member_id, slot in self._slots.get(group, now).list_in_order()
             if not slot.is_persistent
         ]

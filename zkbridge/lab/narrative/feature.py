@@ -10,7 +10,7 @@ from zkbridge.bridge import Features
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
-from zkbridge.lab.narrative.descriptions import event_sources, format_sentence, is_implied
+from zkbridge.lab.narrative.descriptions import format_sentence, is_implied
 from zkbridge.lab.narrative.diagram import LabDiagram
 from zkbridge.lab.narrative.summary import InitialState, SummaryBuilder
 from zkbridge.lab.narrative.timeline import TimelineBuilder
@@ -83,7 +83,6 @@ class NarrativeFeature:
         inputs.tick.connect(self._on_tick, Phase.LATE)
 
         topics = context.topics
-        reveals = features.applications.get_data_sources
         topics.replace(
             "diagram",
             lambda topic, now_ms: self.diagram.value(topic.parameters.get("group", ""), now_ms),
@@ -93,13 +92,11 @@ class NarrativeFeature:
             "timeline",
             self._build_timeline,
             depends_on=[self.changed, inputs.session, features.overview.diagram_aged],
-            reveals=reveals,
         )
         topics.register(
             "summary",
             lambda topic, now_ms: self.summary.value(now_ms),
             depends_on=[self._summary_changed],
-            reveals=reveals,
         )
 
     def on_record(self, record: ProcessRecord, now_ms: Ms) -> None:
@@ -134,7 +131,8 @@ class NarrativeFeature:
         kind = self._get_marker_kind(event)
         if kind is not None and event.at >= correlator.started_at and not event.is_inferred:
             text = format_sentence(event, correlator)
-            marker = RecordedMarker(event.at, kind, text, event.group, event_sources(event, correlator))
+            # A client that is not a lab node is identified by its session, and named after its znodes.
+            marker = RecordedMarker(event.at, kind, text, event.group, "/" if event.subject.startswith("0x") else "")
             self._features.history.markers.add(marker)
 
     def _get_marker_kind(self, event: Event) -> MarkerKind | None:

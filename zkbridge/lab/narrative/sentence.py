@@ -13,7 +13,7 @@ from typing import Literal
 
 from zkbridge.model.text import capitalize_name, sanitize_name, shorten_name
 from zkbridge.model.znode import name_of
-from zkbridge.protocol.base import Ms, Sources
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.narrative import Mark, MarkerTarget, Part
 
 
@@ -28,8 +28,6 @@ class Sentence:
 
     def __init__(self, *, starts_sentence: bool = True) -> None:
         self.marks: list[Mark] = []
-        # The znodes that the text is derived from, in addition to those that its spans refer to.
-        self.sources = Sources()
         self._starts_sentence = starts_sentence
         # Each span as (text, kind, ref). The final `Part` objects are built on demand.
         self._parts: list[tuple[str, str, str]] = []

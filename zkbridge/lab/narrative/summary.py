@@ -18,13 +18,11 @@ from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
 from zkbridge.lab.narrative.descriptions import (
     ClauseWriter,
-    event_sources,
     format_detail,
     format_label,
     format_leading_verb,
     get_template,
     is_implied,
-    part_sources,
 )
 from zkbridge.lab.narrative.log import chronological_key, iter_causes
 from zkbridge.lab.narrative.sentence import Sentence
@@ -32,7 +30,7 @@ from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import is_node
 from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
 from zkbridge.model.znode import common_ancestor, parent_of
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, Part, Summary, SummaryEntry
@@ -427,7 +425,7 @@ class SummaryBuilder:
         end = None if is_open else max((mark.at for mark in sentence.marks), default=chain.latest_at)
         if chain.category == "initial" and not self._is_startup_over:
             end = None
-        entry = SummaryEntry(chain.id, chain.at, sentence.parts, sentence.marks, is_open, end, self._sources(sentence))
+        entry = SummaryEntry(chain.id, chain.at, sentence.parts, sentence.marks, is_open, end)
         chain.is_final = not is_open and (chain.category != "initial" or self._is_startup_over)
         if entry != chain.entry:
             chain.entry = entry
@@ -464,16 +462,11 @@ class SummaryBuilder:
             sentence.parts,
             sentence.marks,
             end=end,
-            sources=self._sources(sentence),
         )
         chain.is_final = now - chain.latest_at > SETTLE_MS  # More matching events may still arrive.
         if entry != chain.entry:
             chain.entry = entry
             self.version += 1
-
-    def _sources(self, sentence: Sentence) -> Sources:
-        mark_paths = Sources.of(mark.path for mark in sentence.marks)
-        return sentence.sources | mark_paths | part_sources(sentence.parts, self._correlator)
 
     def _refresh_names(self) -> None:
         """Update the client names in entries that are already final."""
@@ -494,11 +487,7 @@ class SummaryBuilder:
                 else mark
                 for mark in chain.entry.marks
             ]
-            sources = (chain.entry.sources or Sources()) | part_sources(parts, self._correlator)
-            for mark in marks:
-                if mark.event in events:
-                    sources |= event_sources(events[mark.event], self._correlator)
-            chain.entry = msgspec.structs.replace(chain.entry, parts=parts, marks=marks, sources=sources)
+            chain.entry = msgspec.structs.replace(chain.entry, parts=parts, marks=marks)
             self.version += 1
 
     def _write_events(self, sentence: Sentence, chain: EventChain) -> None:
@@ -628,7 +617,6 @@ class SummaryBuilder:
         )
         label = format_label(event, self._correlator)
         sentence.mark(target, ref, event.at, f"m{event.id}", path, label, list(other_refs))
-        sentence.sources |= event_sources(event, self._correlator)
 
     # Describing the resulting state
 

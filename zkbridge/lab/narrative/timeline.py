@@ -14,7 +14,6 @@ import msgspec
 from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import EventCorrelator
 from zkbridge.lab.narrative.descriptions import (
-    event_sources,
     format_label,
     format_short_label,
     get_template,
@@ -22,7 +21,7 @@ from zkbridge.lab.narrative.descriptions import (
 )
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.records import is_node, server_id_of
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.narrative import Lane, Span, SpanKind, Timeline, TimelineEvent
 
 WINDOW_MS = 600_000
@@ -194,9 +193,9 @@ class TimelineBuilder:
                 delta_ms = round(event.at - burst_start, 1)
             timeline_events[f"m{event.id}"] = self._render_cached(event, lane, delta_ms)
         self._cache = {event_id: entry for event_id, entry in self._cache.items() if f"m{event_id}" in timeline_events}
-        all_lanes = [*lanes, Lane(ENSEMBLE_LANE, "ensemble", Sources())]
+        all_lanes = [*lanes, Lane(ENSEMBLE_LANE, "ensemble")]
         if any(timeline_event.lane == ZNODES_LANE for timeline_event in timeline_events.values()):
-            all_lanes.append(Lane(ZNODES_LANE, "znodes", Sources()))
+            all_lanes.append(Lane(ZNODES_LANE, "znodes"))
         evicted_count = sum(at >= start for at in self._eviction_times)
         visible_spans = {
             span.id: span
@@ -231,7 +230,6 @@ class TimelineBuilder:
             f"m{event.cause.id}" if event.cause is not None else "",
             event.path,
             format_short_label(event),
-            event_sources(event, self._correlator),
         )
 
     def _choose_lane(self, event: Event, lane_ids: set[str], group: Path) -> str:
