@@ -1,7 +1,6 @@
 """Detect leaks of secret data: search everything that Zooscope serves or stores for marker strings (canaries).
 
-The endpoints are taken from the OpenAPI schema, and the topics from the protocol definition. New endpoints and topics
-are therefore covered automatically.
+The endpoints are taken from the OpenAPI document, and the topics from the protocol definition.
 """
 
 from __future__ import annotations
@@ -20,6 +19,7 @@ import time
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
@@ -80,6 +80,22 @@ def _combinations(names: Iterable[str], arguments: Arguments) -> Iterator[dict[s
         yield {name: str(value) for name, value in zip(supplied, values, strict=True) if value is not None}
 
 
+def list_operations() -> dict[str, dict[str, Any]]:
+    """Return the OpenAPI description of each operation, by a key such as "GET /api/znodes"."""
+    return {
+        f"{method.upper()} {endpoint}": operation
+        for endpoint, operations in json.loads(api.get_openapi_json(""))["paths"].items()
+        for method, operation in operations.items()
+    }
+
+
+def list_parameters() -> set[str]:
+    """Return the names of the parameters of all topics and GET endpoints."""
+    reads = (operation for key, operation in list_operations().items() if key.startswith("GET "))
+    names = {parameter["name"] for operation in reads for parameter in operation.get("parameters", ())}
+    return names.union(*TOPIC_PARAMETERS.values())
+
+
 def list_topics(arguments: Arguments) -> list[str]:
     """Return every topic with every combination of the arguments that it takes."""
     return [
@@ -92,10 +108,11 @@ def list_topics(arguments: Arguments) -> list[str]:
 def list_urls(arguments: Arguments) -> dict[str, list[str]]:
     """Return URLs for every GET endpoint, with every combination of the arguments that it takes."""
     urls = {path: [path] for path in PAGES_OUTSIDE_THE_SCHEMA}
-    for endpoint, operations in json.loads(api.get_openapi_json(""))["paths"].items():
-        if "get" not in operations:
+    for key, operation in list_operations().items():
+        method, endpoint = key.split()
+        if method != "GET":
             continue
-        parameters = operations["get"].get("parameters", ())
+        parameters = operation.get("parameters", ())
         missing = {parameter["name"] for parameter in parameters if parameter.get("required")} - arguments.keys()
         assert not missing, f"{endpoint} needs values for {missing}"
         urls[endpoint] = []

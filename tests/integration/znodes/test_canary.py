@@ -2,6 +2,9 @@
 
 The test plants unique marker strings in the names and values of hidden, redacted and protected znodes, and then
 searches topics, API responses and history files for those markers.
+
+Every topic and GET endpoint is discovered, and must answer successfully. Any other operation, and any new parameter,
+fails `test_canary_covers_the_whole_api` until it is exercised here or listed as safe.
 """
 
 from __future__ import annotations
@@ -48,6 +51,10 @@ class Area:
         return f"{self.root}/{self.marker('name')}"
 
     @property
+    def kafka(self) -> str:
+        return f"{self.root}/kafka"
+
+    @property
     def quota(self) -> str:
         return f"/zookeeper/quota{self.child}"
 
@@ -71,22 +78,65 @@ REDACTED_LATER = Area("redacted-later")
 PROTECTED_LATER = Area("protected-later")
 LEAVES_PROTECTED_LATER = Area("leaves-protected-later")
 PROTECTED_THEN_DELETED = Area("protected-then-deleted")
+PROTECTED_WHILE_DOWN = Area("protected-while-down")
 AREAS = (
-    *(OPEN, HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME),
+    *(OPEN, HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME, PROTECTED_WHILE_DOWN),
     *(HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED),
 )
 # Unlike the settings, a znode's ACL does not cover its quota.
 AREAS_WITH_QUOTA = (OPEN, HIDDEN, HIDDEN_LATER, REDACTED, REDACTED_LATER)
+AREAS_WITH_KAFKA = (OPEN, HIDDEN, HIDDEN_LATER, PROTECTED_LATER)
 
 ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
 MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
 
-# These endpoints always fail in this test, because they need a lab, an application or a browser session. Their error
+# These endpoints always fail in this test, because they need a lab or a browser session. Their error
 # responses are still searched for markers.
-FAILING_ENDPOINTS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens", "/api/applications/table"}
+FAILING_ENDPOINTS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens"}
+
+# Operations other than GET are exempt if they have one of these tags, because they do not read znodes.
+TAGS_WITHOUT_ZNODES = {"lab", "classroom", "users", "tokens", "ensemble", "decoders"}
+
+# These operations change something, and report only on their input or on what a probed dry run reports too.
+UNPROBED_OPERATIONS = {
+    *("POST /api/znodes", "PUT /api/znodes", "DELETE /api/znodes", "PUT /api/acl", "POST /api/sessions/{id}/expire"),
+    *("PUT /api/alerts", "DELETE /api/alerts", "POST /api/alerts/notify"),
+    *(
+        "POST /api/health/silence",
+        "POST /api/health/unsilence",
+        "POST /api/health/scan",
+        "POST /api/health/scan/cancel",
+    ),
+    *("POST /api/jobs/delete", "POST /api/jobs/acl", "POST /api/jobs/{id}/cancel"),
+    *("POST /api/jobs/import", "POST /api/jobs/upload", "POST /api/jobs/diff-file"),
+}
+
+# The parameters that `Deployment.read_everything` varies.
+VARIED_PARAMETERS = {"path", "group", "id", "q", "in", "from", "to", "at", "topic", "recursive", "full_data", "limit"}
+
+# These parameters narrow, order or reformat what is shown without them.
+UNVARIED_PARAMETERS = {
+    *("filter", "kind", "server", "session", "prefix", "problems", "show", "user", "action", "result", "table", "mode"),
+    *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours", "parts"),
+    *("acl", "allow_stale", "as", "data", "gaps", "wait"),
+}
 
 OUTPUTS_WITH_PROBLEMS = ("health", "incidents", "/api/health", "/api/overview", "/api/incidents", "/api/events")
+
+
+def build_probes(path: str, since_ms: int = 0, until_ms: int = 0) -> dict[str, dict[str, Any]]:
+    """Return a request body for each POST endpoint that reads the subtree at ``path`` without changing it."""
+    return {
+        "/api/jobs/copy": {"path": path, "to": "/copy", "dry_run": True},
+        "/api/jobs/move": {"path": path, "to": "/copy", "confirm": path, "dry_run": True},
+        "/api/jobs/delete-filtered": {"path": path, "pattern": "*", "recursive": True, "dry_run": True},
+        "/api/jobs/restore": {"path": path, "before": "0x7fffffffffffffff", "existing": "overwrite", "dry_run": True},
+        "/api/jobs/diff": {"left": path, "right": "/public"},
+        "/api/jobs/diff-history": {"path": path, "from": since_ms, "to": until_ms},
+        "/api/alerts/test": {"name": "probe", "rule": {"kind": "members", "path": f"{path}/election", "below": 5}},
+        "/api/identity": {"path": path, "user": "nobody", "password": "password"},
+    }
 
 
 class Deployment:
@@ -143,6 +193,11 @@ class Deployment:
         client.create(f"{area.child}/large", area.marker("value").encode() * 500)
         label = area.marker("label").encode()
         client.create(f"{area.election}/lock-", label, ephemeral=True, sequence=True, makepath=True)
+        if area in AREAS_WITH_KAFKA:
+            topic = f"{area.kafka}/brokers/topics/{area.marker('name')}"
+            client.create(topic, b'{"partitions": {"0": [1]}}', makepath=True)
+            client.create(f"{topic}/partitions/0/state", b'{"leader": -1, "isr": []}', makepath=True)
+            client.create(f"{area.kafka}/brokers/ids")
         if area in AREAS_WITH_QUOTA:
             client.create(area.quota, area.marker("value").encode(), makepath=True)
             client.create(f"{area.quota}/zookeeper_limits", b"count=1000,bytes=-1")
@@ -196,19 +251,42 @@ class Deployment:
         for path in paths:
             wait_for(f"{path} is unreadable", lambda: '"unreadable": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
 
-    async def read_everything(self) -> canary.Outputs:
+    def count_table_matches(self, area: Area) -> int:
+        """Search the area's Kafka topics for its marker, in a way that returns only a count."""
+        url = f"/api/applications/table?path={area.kafka}&table=topics&filter={area.marker('name')}&offset=1000"
+        return int(self.user.send("GET", url)[1].get("matching", 0))
+
+    def probe(self, areas: Sequence[Area]) -> canary.Outputs:
+        """Send the POST requests for each area. A job's report is kept, so pass no area that is restricted later."""
+        outputs: canary.Outputs = {}
+        failed = set(build_probes("/"))
+        for area in areas:
+            for endpoint, body in build_probes(area.root, self.timestamps_ms[0], self.timestamps_ms[-1]).items():
+                status, response = self.user.post(endpoint, body)
+                if status == 202:
+                    url = f"/api/jobs/{response['job']['id']}"
+                    wait_for("the job has ended", lambda: '"state": "running"' not in self.get(url))  # noqa: B023
+                    response = self.user.get(url)
+                if status in (200, 202):
+                    failed.discard(endpoint)
+                outputs[f"{endpoint}?path={area.root}"] = json.dumps(response).encode()
+        assert not failed, {source: outputs[source] for source in outputs if source.partition("?")[0] in failed}
+        return outputs
+
+    async def read_everything(self, *restricted: Area) -> canary.Outputs:
+        """Read all topics and GET endpoints, and probe the ``restricted`` areas with the other endpoints."""
+        probed = await asyncio.to_thread(self.probe, [OPEN, *restricted])
         roots = [*(area.root for area in AREAS), "/zookeeper/quota"]
         elections = [area.election for area in AREAS]
         sessions = [hex(client.client_id[0]) for client in self.clients.values()]
-        topics = canary.list_topics(
-            {
-                "path": ["/", "/public", *roots],
-                "group": [None, *elections],
-                "id": sessions,
-                "q": ["e"],
-                "in": ["path", "data"],
-            }
-        )
+        topic_arguments: canary.Arguments = {
+            "path": ["/", "/public", *roots],
+            "group": [None, *elections],
+            "id": sessions,
+            "q": ["e"],
+            "in": ["path", "data"],
+        }
+        topics = canary.list_topics(topic_arguments)
         arguments: canary.Arguments = {
             "path": ["/", *roots],
             "id": [*sessions, *self.job_ids, *self.incident_ids],
@@ -221,7 +299,9 @@ class Deployment:
             "full_data": ["true"],
             "limit": [200],
         }
+        assert arguments.keys() | topic_arguments.keys() == VARIED_PARAMETERS
         urls = canary.list_urls(arguments)
+        urls["/api/applications/table"] += [f"/api/applications/table?path={area.kafka}" for area in AREAS_WITH_KAFKA]
         urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
         urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
@@ -233,7 +313,7 @@ class Deployment:
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, self.token, urls)
         assert not failed - FAILING_ENDPOINTS, "endpoints must succeed so that their output can be searched"
-        return outputs | await canary.read_topics(self.user, topics)
+        return probed | outputs | await canary.read_topics(self.user, topics)
 
 
 @pytest.fixture(params=["watches", "learner"])
@@ -276,9 +356,19 @@ def assert_readable(area: Area, outputs: canary.Outputs) -> None:
     assert_present(label, outputs, "groups", "diagram", "/api/history/sessions", "/api/usage", "/api/recording")
 
 
+def test_canary_covers_the_whole_api() -> None:
+    others = {
+        key
+        for key, operation in canary.list_operations().items()
+        if not key.startswith("GET ") and TAGS_WITHOUT_ZNODES.isdisjoint(operation["tags"])
+    }
+    assert others == UNPROBED_OPERATIONS | {f"POST {endpoint}" for endpoint in build_probes("/")}
+    assert canary.list_parameters() == VARIED_PARAMETERS | UNVARIED_PARAMETERS
+
+
 @pytest.mark.thorough
 @pytest.mark.ensemble
-@pytest.mark.timeout(300 * TIMEOUT_SCALE)
+@pytest.mark.timeout(400 * TIMEOUT_SCALE)
 async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     clients = deployment.clients
     for area in AREAS:
@@ -288,7 +378,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     deployment.plant(PROTECTED_AT_RUNTIME, protected=True)
     for area in AREAS:
         deployment.exercise(area)
-    with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED]
+    with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED, PROTECTED_WHILE_DOWN]
     deployment.wait_for_incidents(with_problems)
     deployment.end_sessions([area for area in AREAS if area is not LEAVES_PROTECTED_LATER])
     clients[OPEN].create("/last-change")
@@ -307,12 +397,14 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     restricted = {ACL_MARKER, *REDACTED.markers(*DATA)}
     for area in (HIDDEN, PROTECTED, PROTECTED_AT_RUNTIME):
         restricted |= area.markers(*EVERYTHING)
-    outputs = await deployment.read_everything()
+    outputs = await deployment.read_everything(HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME)
     assert_absent(restricted, outputs)
     for area in (OPEN, HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED):
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
     assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
+    assert_present(OPEN.marker("name"), outputs, "/api/applications/table", "/api/jobs/copy", "/api/jobs/diff")
+    assert deployment.count_table_matches(PROTECTED_LATER) == 1
     assert any(OPEN.quota.encode() in content for source, content in outputs.items() if source.startswith("search"))
     export = f"/api/incidents/{deployment.incident_ids[0]}/export"
     for area in with_problems:
@@ -333,9 +425,21 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
 
     restricted |= PROTECTED_LATER.markers(*EVERYTHING) | PROTECTED_THEN_DELETED.markers(*EVERYTHING)
     restricted |= leaves.markers("label")
-    outputs = await deployment.read_everything()
+    outputs = await deployment.read_everything(PROTECTED_LATER, PROTECTED_THEN_DELETED, leaves)
     assert_absent(restricted, outputs)
     assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions", "/api/recording")
+    assert deployment.count_table_matches(PROTECTED_LATER) == 0
+
+    # Change an ACL while Zooscope is not running.
+    assert_present(PROTECTED_WHILE_DOWN.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS, "/api/recording")
+    deployment.stop_bridge()
+    clients[OPEN].set_acls(PROTECTED_WHILE_DOWN.root, MARKED_ACL)
+    deployment.start_bridge(hidden=[HIDDEN], redacted=[REDACTED])
+
+    restricted |= PROTECTED_WHILE_DOWN.markers(*EVERYTHING)
+    outputs = await deployment.read_everything(PROTECTED_WHILE_DOWN)
+    assert_absent(restricted, outputs)
+    assert_present(OPEN.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS, "/api/recording")
 
     # Hide and redact more paths. This requires a restart.
     deployment.stop_bridge()
@@ -344,7 +448,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     deployment.start_bridge(hidden=[HIDDEN, HIDDEN_LATER], redacted=[REDACTED, REDACTED_LATER])
     deployment.wait_for_incidents([OPEN])
 
-    outputs = await deployment.read_everything()
+    outputs = await deployment.read_everything(HIDDEN_LATER, REDACTED_LATER)
     assert_absent(restricted | purged, outputs)
     assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions")
     assert_present(OPEN.marker("name"), outputs, *OUTPUTS_WITH_PROBLEMS)
