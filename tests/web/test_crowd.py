@@ -1,7 +1,4 @@
-"""Test that 300 students are served even if another user subscribes to hundreds of topics.
-
-All users connect either from one IP address or through one reverse proxy.
-"""
+"""Test that 300 students are served even if another user subscribes to hundreds of topics."""
 
 from __future__ import annotations
 
@@ -17,7 +14,6 @@ from django.conf import settings
 
 from dashboard.accounts import access_links
 from dashboard.asgi import create_application
-from dashboard.core.addresses import parse_networks
 from dashboard.decoding.service import DecodingService
 from dashboard.live import hub as hub_module
 from dashboard.live.hub import Hub
@@ -32,18 +28,14 @@ from zkbridge.protocol.znodes import Stat
 __all__ = ["bridge", "hub", "socket_path"]
 
 STUDENT_COUNT = 300
-SHARED_ADDRESS = "192.0.2.1"
-PROXY = "127.0.0.1"
 ZNODE = ZnodeContents(
     path="/a", exists=True, stat=Stat("0x1", "0x2", "0x1", 1, 1, 7, 0, 0, "0x0", 8, 0), data=b'{"a": 1}'
 )
 
 
 class Student:
-    """A viewer with the IP address ``address``. If a trusted proxy is configured, the WebSocket goes through it."""
-
-    def __init__(self, hub: Hub, app: Any, decoders: DecodingService, address: str) -> None:
-        self.browser = Browser(hub, address)  # type: ignore[arg-type]
+    def __init__(self, hub: Hub, app: Any, decoders: DecodingService) -> None:
+        self.browser = Browser(hub)  # type: ignore[arg-type]
         self.browser.decoders = decoders
         self._hub = hub
         self._app = app
@@ -52,8 +44,6 @@ class Student:
         assert (await self.browser.get(link)).status_code == 200
         cookie = self.browser.cookies[settings.SESSION_COOKIE_NAME].value
         self.socket = LiveSocket(self._hub, cookie, app=self._app)
-        self.socket.scope["client"] = [PROXY if settings.PROXIES else SHARED_ADDRESS, 50_000]
-        self.socket.scope["headers"].append((b"x-forwarded-for", self.browser.address.encode()))
         assert (await self.socket.connect(20 * TIMEOUT_SCALE))[0]
         for topic in topics:
             await self.socket.send_text(json.dumps({"op": "subscribe", "topic": topic}))
@@ -72,24 +62,19 @@ async def decoders() -> AsyncIterator[DecodingService]:
 @pytest.mark.thorough
 @pytest.mark.timeout(180 * TIMEOUT_SCALE)
 @pytest.mark.usefixtures("database")
-@pytest.mark.parametrize("network_setup", ["one address", "one reverse proxy"])
 async def test_300_students_are_served_despite_greedy_user(
-    hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch, network_setup: str
+    hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    proxied = network_setup == "one reverse proxy"
-    monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
     monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgments.
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
     await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
     link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
 
-    await asyncio.gather(*(Browser(hub, SHARED_ADDRESS).get(link) for _ in range(60)))  # type: ignore[arg-type]
-    greedy = Student(hub, app, decoders, SHARED_ADDRESS)
+    greedy = Student(hub, app, decoders)
     await greedy.open(link, *(f"children?path=%2Fwide&offset={n}" for n in range(500)))
 
-    addresses = [f"198.51.{n // 250}.{n % 250}" if proxied else SHARED_ADDRESS for n in range(STUDENT_COUNT)]
-    students = [Student(hub, app, decoders, address) for address in addresses]
+    students = [Student(hub, app, decoders) for _ in range(STUDENT_COUNT)]
     znode_topics = [f"znode?path=%2F{number}" for number in range(STUDENT_COUNT)]
     await asyncio.gather(
         *(
@@ -98,7 +83,6 @@ async def test_300_students_are_served_despite_greedy_user(
         )
     )
     await until("all topics are subscribed", lambda: {*znode_topics} <= {*bridge.subscribed}, 20)
-    assert {viewer.address for viewer in hub._browsers} == {SHARED_ADDRESS, *addresses}
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     for student, own_topic in zip(students, znode_topics, strict=True):
         await bridge.send(Snapshot(own_topic, 1, 1, {"exists": True}))
