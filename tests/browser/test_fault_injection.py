@@ -100,7 +100,8 @@ class Lab:
             nodes = self.nodes()
             leader = next(iter(nodes), "")
             return len(nodes) >= count and all(
-                node.get("acknowledges") == leader and node.get("connection") == "connected" for node in nodes.values()
+                node["lab"].get("known_leader") == leader and node["lab"].get("connection") == "connected"
+                for node in nodes.values()
             )
 
         wait_for(f"{count} candidates acknowledge the leader", is_settled)

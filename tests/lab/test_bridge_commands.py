@@ -23,7 +23,7 @@ from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS, Command
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Node
-from zkbridge.protocol.lab import AddedNodes, AddNodes, Link, PartitionLink, SlowLink, TakeDownServer, Target
+from zkbridge.protocol.lab import AddedNodes, AddNodes, LabNode, Link, PartitionLink, SlowLink, TakeDownServer, Target
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime import dispatcher
@@ -32,9 +32,14 @@ NOW = 1_000_000.0
 
 
 def make_node(
-    target_id: str, state: Any = "alive", actions: tuple[str, ...] = ("stop", "kill", "pause"), **fields: Any
+    target_id: str,
+    state: Any = "alive",
+    actions: tuple[str, ...] = ("stop", "kill", "pause"),
+    *,
+    is_managed: bool = True,
+    cause: str = "",
 ) -> Node:
-    return Node(target_id, target_id, 1, "1", state, NOW, actions=list(actions), **{"lab": True, **fields})
+    return Node(target_id, target_id, 1, "1", state, NOW, cause=cause, lab=LabNode(is_managed, actions=list(actions)))
 
 
 def make_server(target_id: str, role: Any = "following", process: Any = "running") -> Server:
@@ -51,7 +56,7 @@ class FakeClusterState:
             make_node("node-1"),
             make_node("node-2", "dead", ("start", "dismiss"), cause="kill -9"),
             make_node("node-3", "paused", ("kill", "resume")),
-            make_node("0xab", lab=False, actions=()),
+            make_node("0xab", is_managed=False, actions=()),
         ]
         self.servers = [make_server("1", "leading"), make_server("2"), make_server("3")]
         self.dismissed: list[str] = []

@@ -42,11 +42,11 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     old_znode = cluster.candidates["node-2"]
     cluster.report("node-2", "exited", pid=1001, signal=9)
-    assert cluster.diagram.nodes["node-2"].state == "unresponsive" and cluster.diagram.nodes["node-2"].actions == []
+    assert cluster.diagram.nodes["node-2"].state == "unresponsive" and cluster.diagram.nodes["node-2"].lab.actions == []
     slot = cluster.diagram.nodes["node-2"].slot
     cluster.advance(3_000)
     cluster.expire("node-2")
-    assert cluster.diagram.nodes["node-2"].actions == ["start", "dismiss"]
+    assert cluster.diagram.nodes["node-2"].lab.actions == ["start", "dismiss"]
     cluster.advance(1_000)
     cluster.report("node-2", "spawned", pid=3000)
     assert cluster.diagram.nodes["node-2"].state == "starting" and cluster.diagram.nodes["node-2"].cause == ""
@@ -54,7 +54,12 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
     new_znode = cluster.join("node-2")
     cluster.advance(2_000)
     node = cluster.diagram.nodes["node-2"]
-    assert (node.state, node.slot, node.znode, node.pid) == ("alive", slot, new_znode, 3000) and new_znode != old_znode
+    assert (node.state, node.slot, node.znode, node.lab.pid) == (
+        "alive",
+        slot,
+        new_znode,
+        3000,
+    ) and new_znode != old_znode
 
 
 def test_no_warning_while_other_servers_form_a_quorum() -> None:

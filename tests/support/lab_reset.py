@@ -99,7 +99,7 @@ class LabReset:
         for node_id, node in nodes.items():
             if node["state"] == "dead":
                 self._call("node.dismiss", id=node_id)
-            if node["state"] != "alive" or node.get("acknowledges") != diagram.get("leader"):
+            if node["state"] != "alive" or node["lab"].get("known_leader") != diagram.get("leader"):
                 return f"{node_id} has not settled: {node}"
         if len(nodes) < self._node_count:
             self._call("node.add")

@@ -124,7 +124,7 @@ class LabCommands:
 
     async def dismiss_node(self, request: Target) -> Message:
         node = self._require_node(request.id)
-        if "dismiss" not in node.actions:
+        if "dismiss" not in node.lab.actions:
             raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
         if is_node(node.id):
             # Record the dismissal, because replaying the process log after a restart would otherwise restore the node.
@@ -203,13 +203,13 @@ class LabCommands:
     def _check_node_action(self, node_id: str, action: str) -> None:
         """Raise `CommandError` unless the action applies to the node in its current state."""
         node = self._require_node(node_id)
-        if not node.lab:
+        if not node.lab.is_managed:
             raise CommandError(
                 "no-lab",
                 f"{node.name} was not started by a lab, so Zooscope cannot {action} it.",
                 "Do this on the node's own host.",
             )
-        if action not in node.actions:
+        if action not in node.lab.actions:
             raise CommandError(
                 "invalid-state", f"{node.name} cannot be {_PAST_PARTICIPLES[action]}: {_describe_state(node)}."
             )
@@ -315,7 +315,7 @@ _PAST_PARTICIPLES = {
 
 def _describe_state(node: Node) -> str:
     """Describe the node's state, to explain why an action does not apply."""
-    if node.state == "dead" or node.ended_at is not None:
+    if node.state == "dead" or node.lab.exited_at is not None:
         return f"its process has exited ({node.cause})" if node.cause else "its process has exited"
     return "it is not paused" if node.state == "alive" else f"it is {node.state}"
 

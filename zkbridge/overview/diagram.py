@@ -82,7 +82,9 @@ class DiagramRenderer:
         successors = (member_id for member_id, slot in group_slots.slots.items() if slot.path == successor_path)
         # A persistent znode at the head of the queue has no session, so nothing will ever delete it.
         is_blocked = bool(queue) and group is not None and not (group.members[0].session or group.leader)
-        uses_listed_watches = any(node.watches and not node.lab and not node.traced for node in nodes.values())
+        uses_listed_watches = any(
+            node.watches and not node.traced and self._get_reported_watches(node.id) is None for node in nodes.values()
+        )
         shows_stale_watches = uses_listed_watches and now - self.listed_watches.at > MAX_REPORT_AGE_MS
         return Diagram(
             nodes,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path
-from zkbridge.protocol.ensemble import LinkFault
+from zkbridge.protocol.lab import LabNode
 from zkbridge.protocol.problems import HealthStatus
 
 GroupKind = Literal["", "election", "lock", "membership", "registry"]
@@ -167,15 +167,6 @@ class Groups(Message, frozen=True):
 NodeState = Literal["starting", "alive", "unresponsive", "paused", "dead", "orphaned"]
 
 
-class Fired(Message, frozen=True):
-    """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
-
-    on: str
-    """The ID of the node that owned the watched znode."""
-    path: Path
-    at: Ms
-
-
 class Node(Message, frozen=True):
     """An application process: either a lab node or another client whose session owns a member znode of a group.
 
@@ -186,8 +177,7 @@ class Node(Message, frozen=True):
     - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
       candidates. The node's ID is the path of that znode.
 
-    ``znode``, ``position`` and ``leads`` are derived from the tree. ``elected_at``, ``acknowledges`` and ``connection``
-    are reported by the node itself.
+    ``znode``, ``position`` and ``leads`` are derived from the tree. What the node itself believes is in ``lab``.
     """
 
     id: str
@@ -203,8 +193,6 @@ class Node(Message, frozen=True):
     session: Hex = ""
     timeout: int = 0
     """The negotiated session timeout in ms."""
-    requested_timeout: int = 0
-    """The requested session timeout in ms."""
     server: str = ""
     """The ID of the server that the node is connected to."""
     last_seen_at: Ms | None = None
@@ -231,11 +219,6 @@ class Node(Message, frozen=True):
     """Whether the node's requests pass through the tracing proxy."""
     problem: str = ""
     """A mistake that tracing has found in the node's election logic, in one or two sentences."""
-    elected_at: Ms | None = None
-    """When the node learned that it is the leader."""
-    acknowledges: str = ""
-    """The ID of the node that this node considers the leader."""
-    connection: Literal["", "connected", "suspended", "lost"] = ""
     ephemerals: list[Path] = []
     expires_at: Ms | None = None
     """When the session of an unresponsive or paused node will expire."""
@@ -243,18 +226,8 @@ class Node(Message, frozen=True):
     """The source of ``expires_at``: ``server`` if the ensemble's leader reported it, or ``estimated`` otherwise."""
     cause: str = ""
     """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
-    ended_at: Ms | None = None
-    """When the node's process ended."""
-    detection_ms: float | None = None
-    """The time from the end of the process until the deletion of its znodes."""
-    fired: Fired | None = None
-    """The node's most recently fired watch."""
-    link: LinkFault = ""
-    """The network fault on the node's connections to the servers, if any."""
-    pid: int | None = None
-    lab: bool = False
-    actions: list[str] = []
-    """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
+    lab: LabNode = LabNode()
+    """Omitted outside the lab."""
 
 
 FailureCause = Literal["", "killed", "stopped", "paused", "partitioned", "ended"]

@@ -10,8 +10,8 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, Hex, Message, Ms, Request, full_match
-from zkbridge.protocol.ensemble import PeerType
+from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.ensemble import LinkFault, PeerType
 
 MAX_NODES_PER_CALL = 40
 MAX_FAULT_SECONDS = 3_600
@@ -77,6 +77,36 @@ class Process(Message, frozen=True):
     """Memory in bytes."""
     cpu: float = 0.0
     """CPU usage as a fraction of one core."""
+
+
+class FiredWatch(Message, frozen=True):
+    """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
+
+    owner: str
+    """The ID of the node that owned the watched znode."""
+    path: Path
+    at: Ms
+
+
+class LabNode(Message, frozen=True):
+    """What the lab adds to a node in the ``diagram`` topic: the state of its process, and what the node reports."""
+
+    is_managed: bool = False
+    """Whether the lab started the process. False for other clients of the lab's ensemble."""
+    pid: int | None = None
+    exited_at: Ms | None = None
+    detection_ms: float | None = None
+    """The time from the exit of the process until the deletion of its znodes."""
+    link_fault: LinkFault = ""
+    actions: list[str] = []
+    """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
+    connection: Literal["", "connected", "suspended", "lost"] = ""
+    requested_timeout_ms: int = 0
+    elected_at: Ms | None = None
+    """When the node learned that it is the leader."""
+    known_leader: str = ""
+    """The ID of the node that this node considers the leader."""
+    fired_watch: FiredWatch | None = None
 
 
 class EndedNode(Message, frozen=True):

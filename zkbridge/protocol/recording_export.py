@@ -120,11 +120,15 @@ FIELDS: dict[type[Message], str] = {
         "leaderless followed"
     ),
     groups.Node: (
-        "id name slot numeral state since joined_at session timeout requested_timeout server last_seen_at group znode "
-        "number position leads leads_since watches traced elected_at acknowledges connection ephemerals "
-        "expires_at expiry cause ended_at detection_ms fired link pid lab actions"
+        "id name slot numeral state since joined_at session timeout server last_seen_at group znode "
+        "number position leads leads_since watches traced ephemerals "
+        "expires_at expiry cause lab"
     ),
-    groups.Fired: "on path at",
+    lab.LabNode: (
+        "is_managed pid exited_at detection_ms link_fault actions connection requested_timeout_ms elected_at "
+        "known_leader fired_watch"
+    ),
+    lab.FiredWatch: "owner path at",
     groups.Failover: "at before after detection_ms election_ms cause",
     narrative.Summary: "entries order",
     narrative.SummaryEntry: "id at parts marks open end",
@@ -209,7 +213,7 @@ class TopicExporter:
             groups.Member: self._has_allowed_path,
             groups.Diagram: self._export_diagram,
             groups.Node: self._export_node,
-            groups.Fired: self._has_allowed_path,
+            lab.FiredWatch: self._has_allowed_path,
             sessions.Session: self._export_session,
             sessions.EndedSession: self._export_session,
             sessions.GroupRole: self._has_allowed_path,

@@ -7,7 +7,7 @@ import { candidatePath, ELECTION_PATH, registrationPath } from "./znode_paths";
  * Returns a healthy node: a client process that is a candidate in the demo lab's leader election.
  *
  * `slot` is its position in the diagram. Slot 0 is named "node-1", slot 1 "node-2", and so on. `overrides.number` is
- * the sequence number of its znodes.
+ * the sequence number of its znodes. `overrides.lab` is merged into the default.
  */
 export function node(slot: number, overrides: Overrides<Node> = {}): Node {
   const name = overrides.name ?? `node-${slot + 1}`;
@@ -23,18 +23,20 @@ export function node(slot: number, overrides: Overrides<Node> = {}): Node {
     joined_at: NOW - 240_000 + slot * 800,
     session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`,
     timeout: 4000,
-    requested_timeout: 3000,
     // The nodes are spread over servers 1 to 3.
     server: String((slot % 3) + 1),
     last_seen_at: NOW - 400 - slot * 90,
     group: ELECTION_PATH,
     znode: candidatePath(sequenceNumber),
     number: sequenceNumber,
-    connection: "connected",
     ephemerals: [candidatePath(sequenceNumber), registrationPath(sequenceNumber)],
-    pid: 4100 + slot,
-    lab: true,
-    actions: ["stop", "kill", "pause"],
+    lab: {
+      requested_timeout_ms: 3000,
+      connection: "connected",
+      pid: 4100 + slot,
+      is_managed: true,
+      actions: ["stop", "kill", "pause"],
+    },
   };
-  return withOverrides(defaults, overrides);
+  return withOverrides(defaults, { ...overrides, lab: { ...defaults.lab, ...overrides.lab } });
 }

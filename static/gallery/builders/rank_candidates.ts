@@ -15,7 +15,7 @@ export function rankCandidates(nodes: Node[]): Node[] {
     if (index < 0) return node;
 
     const ranked: Node = { ...node, position: index + 1 };
-    if (leader && node.state === "alive") ranked.acknowledges = leader.id;
+    if (leader && node.state === "alive") ranked.lab = { ...node.lab, known_leader: leader.id };
 
     const predecessor = candidates[index - 1];
     if (predecessor) return { ...ranked, watches: [predecessor.id] };
@@ -24,7 +24,7 @@ export function rankCandidates(nodes: Node[]): Node[] {
       leads: true,
       // The leader's znode became the first at `leads_since`, and the leader reported its election at `elected_at`.
       leads_since: node.leads_since ?? NOW - 190_000,
-      elected_at: node.elected_at ?? NOW - 189_990,
+      lab: { ...ranked.lab, elected_at: node.lab?.elected_at ?? NOW - 189_990 },
     };
   });
 }

@@ -19,11 +19,9 @@ const SESSION_EXPIRED_AT = KILLED_AT + 4_000;
 const KILLED: Overrides<Node> = {
   state: "dead",
   cause: "kill -9",
-  ended_at: KILLED_AT,
   since: SESSION_EXPIRED_AT,
   server: "",
-  connection: "",
-  actions: ["dismiss"],
+  lab: { exited_at: KILLED_AT, connection: "", actions: ["dismiss"] },
 };
 
 // The newcomer, which is the last node, starts, creates its znode and watches its predecessor.

@@ -14,33 +14,30 @@ function died({ cause, detectionMs }: { cause: string; detectionMs: number }): P
   return {
     state: "dead",
     cause,
-    ended_at: NOW - 60_000, // When the process exited.
     since: NOW - 56_000, // When the state became "dead".
-    connection: "",
     server: "",
-    actions: ["dismiss"],
-    detection_ms: detectionMs,
+    lab: { exited_at: NOW - 60_000, connection: "", actions: ["dismiss"], detection_ms: detectionMs },
   };
 }
 
 /** Nodes that have died in different ways, one that is unresponsive, and one that is starting. */
 export function deadNodes(): SampleParts {
+  const expired = died({ cause: "paused too long", detectionMs: 4_800 });
   const nodes = rankCandidates([
     node(0, died({ cause: "kill -9", detectionMs: 4_212 })),
     node(1, died({ cause: "stopped", detectionMs: 9 })),
     node(2),
-    // Its session has expired, but the paused process still exists. The actions show that, regardless of `ended_at`.
-    node(3, { ...died({ cause: "paused too long", detectionMs: 4_800 }), actions: ["resume", "kill"] }),
+    // Its session has expired, but the paused process still exists. The actions show that, regardless of `exited_at`.
+    node(3, { ...expired, lab: { ...expired.lab, actions: ["resume", "kill"] } }),
     node(4),
     // This node was killed, but its session has not expired yet.
     node(5, {
       state: "unresponsive",
       cause: "kill -9",
       since: NOW - 800,
-      ended_at: NOW - 800,
       expires_at: NOW + 3_400,
       expiry: "estimated",
-      actions: [],
+      lab: { exited_at: NOW - 800, actions: [] },
     }),
     node(6, {
       state: "starting",
@@ -48,10 +45,9 @@ export function deadNodes(): SampleParts {
       number: undefined,
       session: "",
       server: "",
-      connection: "",
       since: NOW - 600,
       joined_at: NOW - 600,
-      actions: [],
+      lab: { connection: "", actions: [] },
     }),
   ]);
   return { diagram: buildDiagram(nodes), timeline: quietTimeline(nodes.filter((node) => node.state === "alive")) };

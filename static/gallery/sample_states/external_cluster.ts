@@ -22,7 +22,7 @@ const INCOMPLETE_SESSIONS_NOTICE =
 export function externalCluster(): SampleParts {
   const names = ["10.0.3.17:8080", "10.0.3.18:8080", "10.0.3.21:8080"];
   // Outside the lab, Zooscope can neither see nor control the processes of clients and servers.
-  const unmanagedClient: Partial<Node> = { lab: false, actions: [], pid: 0 };
+  const unmanagedClient: Partial<Node> = { lab: { is_managed: false, actions: [], pid: 0 } };
   const unmanagedServer: Partial<Server> = { actions: [], process: "" };
   const nodes = rankCandidates(
     names.map((name, i) =>

@@ -48,12 +48,15 @@ function failoverNodes(): Node[] {
       ...node(1, { number: 3 }),
       state: "dead",
       cause: "kill -9",
-      ended_at: KILLED_AT,
       since: EXPIRED_AT,
-      detection_ms: DETECTION_MS,
       server: "",
-      connection: "",
-      actions: ["dismiss"],
+      lab: {
+        ...node(1).lab,
+        exited_at: KILLED_AT,
+        detection_ms: DETECTION_MS,
+        connection: "",
+        actions: ["dismiss"],
+      },
     },
     node(2, { number: 8, server: "1" }),
     node(3, { number: 6, server: "2" }),
@@ -62,9 +65,7 @@ function failoverNodes(): Node[] {
       number: 4,
       server: "3",
       leads_since: ZNODE_DELETED_AT,
-      elected_at: ELECTED_AT,
-      // Its watch on the old leader's znode.
-      fired: { on: "node-2", path: candidatePath(3), at: WATCH_FIRED_AT },
+      lab: { elected_at: ELECTED_AT, fired_watch: { owner: "node-2", path: candidatePath(3), at: WATCH_FIRED_AT } },
     }),
     // node-6 is paused.
     node(5, {
@@ -75,8 +76,7 @@ function failoverNodes(): Node[] {
       expires_at: NOW + 1_900,
       expiry: "server", // The server reported `expires_at`, so it is not an estimate.
       last_seen_at: PAUSED_AT,
-      connection: "connected",
-      actions: ["resume", "kill"],
+      lab: { connection: "connected", actions: ["resume", "kill"] },
     }),
     node(6, { number: 7, server: "3" }),
   ]);

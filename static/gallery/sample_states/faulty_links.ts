@@ -13,10 +13,10 @@ export function faultyLinks(): SampleParts {
   const [node1, node2, node3, node4, node5] = [3, 4, 5, 6, 7].map((number, slot) => node(slot, { number }));
   const nodes = rankCandidates([
     node1!,
-    { ...node2!, link: "partitioned", connection: "suspended" },
-    { ...node3!, link: "one-way partition" },
-    { ...node4!, link: "slow" },
-    { ...node5!, link: "partial partition" },
+    { ...node2!, lab: { ...node2!.lab, link_fault: "partitioned", connection: "suspended" } },
+    { ...node3!, lab: { ...node3!.lab, link_fault: "one-way partition" } },
+    { ...node4!, lab: { ...node4!.lab, link_fault: "slow" } },
+    { ...node5!, lab: { ...node5!.lab, link_fault: "partial partition" } },
   ]);
   // A `lane` is a row of the timeline. The kind "cut" marks the start of any link fault, including a slow link.
   const events: TimelineEvent[] = [

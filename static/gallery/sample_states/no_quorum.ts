@@ -23,7 +23,7 @@ export function noQuorum(): SampleParts {
     connections: undefined,
   };
   const nodes = rankCandidates(
-    [0, 1, 2, 3, 4].map((slot) => node(slot, { connection: "suspended", last_seen_at: since })),
+    [0, 1, 2, 3, 4].map((slot) => node(slot, { lab: { connection: "suspended" }, last_seen_at: since })),
   );
   return {
     diagram: buildDiagram(nodes),

@@ -23,7 +23,7 @@ export function pausedLeader(expiry: "server" | "estimated"): SampleParts {
     since: PAUSED_AT,
     expires_at: PAUSED_AT + SESSION_TIMEOUT_MS,
     expiry,
-    actions: ["resume", "kill"],
+    lab: { actions: ["resume", "kill"] },
   });
   const nodes = rankCandidates([leader, node(1), node(2), node(3), node(4)]);
   return { diagram: buildDiagram(nodes), timeline: pausedTimeline(nodes), summary: pausedSummary() };

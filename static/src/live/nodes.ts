@@ -3,8 +3,7 @@
 // A node is "dead" once its session has ended, even if its process is still running or paused. An "orphaned" node is a
 // candidate whose znode is persistent, and which has neither a process nor a session.
 //
-// `node.lab` is true if the lab has started the process. `node.actions` then lists what the lab can do to the process
-// now. For example, "resume" implies that it is paused.
+// `node.lab.actions` lists what the lab can do to the process now. For example, "resume" implies that it is paused.
 import { clamp } from "../format/numbers";
 import type { Diagram, Node } from "./protocol";
 import type { ViewState } from "./view";
@@ -24,18 +23,18 @@ export function isMissingHeartbeats(node: Node): boolean {
 
 /** Returns whether the session expired while the process was paused. The process can still be resumed. */
 export function isPausedWithoutSession(node: Node): boolean {
-  return node.state === "dead" && (node.actions ?? []).includes("resume");
+  return node.state === "dead" && (node.lab?.actions ?? []).includes("resume");
 }
 
 /** Returns whether the process is still running although its session has expired, for example during a partition. */
 export function isRunningWithoutSession(node: Node): boolean {
-  const hasProcess = node.ended_at === undefined && (node.actions ?? []).includes("kill");
+  const hasProcess = node.lab?.exited_at === undefined && (node.lab?.actions ?? []).includes("kill");
   return node.state === "dead" && hasProcess && !isPausedWithoutSession(node);
 }
 
 /** Returns the description of the node's network partition, or "" if its link works or is only slow. */
 export function getPartition(node: Node): string {
-  return node.link && node.link !== "slow" ? node.link : "";
+  return node.lab?.link_fault && node.lab?.link_fault !== "slow" ? node.lab?.link_fault : "";
 }
 
 /** Returns the fraction of the session timeout that is left, or null if no countdown is running. */
@@ -54,7 +53,7 @@ export function getWatchedNodes(node: Node, diagram: Diagram): Node[] {
  */
 export function hasUnknownWatches(node: Node): boolean {
   const hasSession = node.state !== "dead" && node.state !== "orphaned";
-  const areWatchesReported = node.lab || node.traced || Boolean(node.watches?.length);
+  const areWatchesReported = node.lab?.is_managed || node.traced || Boolean(node.watches?.length);
   return hasSession && Boolean(node.znode) && !areWatchesReported;
 }
 
@@ -63,7 +62,7 @@ export function hasUnknownWatches(node: Node): boolean {
  * derived from the znodes, and the two can disagree.
  */
 export function claimsToLead(node: Node): boolean {
-  return node.elected_at !== undefined;
+  return node.lab?.elected_at !== undefined;
 }
 
 const AGE_INTERVAL_MS = 1_000;

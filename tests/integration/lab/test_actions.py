@@ -34,7 +34,7 @@ async def wait_for_leader(browser: LiveClient) -> dict[str, Any]:
     await browser.until("the bridge is live", lambda: browser.values.get("status", {}).get("state") == "live", 40)
     await browser.until(
         "there is a leader",
-        lambda: leader(browser) and browser.values["diagram"]["nodes"][leader(browser)].get("elected_at"),
+        lambda: leader(browser) and browser.values["diagram"]["nodes"][leader(browser)]["lab"].get("elected_at"),
     )
     return dict(browser.values["diagram"])
 

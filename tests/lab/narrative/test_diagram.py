@@ -33,10 +33,10 @@ def test_five_nodes_form_a_watch_chain() -> None:
     assert (diagram.leader, diagram.next, diagram.slots, diagram.layout) == ("node-1", "node-2", 5, "course")
     assert (diagram.expiry_low, diagram.expiry_high) == (2667, 5500)
     leader = diagram.nodes["node-1"]
-    assert leader.leads and leader.elected_at is not None and leader.leads_since is not None
-    assert leader.actions == ["stop", "kill", "pause"]
+    assert leader.leads and leader.lab.elected_at is not None and leader.leads_since is not None
+    assert leader.lab.actions == ["stop", "kill", "pause"]
     assert leader.server == "2"
-    assert (leader.timeout, leader.requested_timeout) == (SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MS)
+    assert (leader.timeout, leader.lab.requested_timeout_ms) == (SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MS)
 
 
 def test_nodes_are_ordered_by_join_time_and_keep_their_slot() -> None:
@@ -62,7 +62,7 @@ def test_node_is_starting_until_it_has_a_candidate_znode() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.start_node("node-2")
     node = cluster.diagram.nodes["node-2"]
-    assert (node.state, node.position, node.actions) == ("starting", None, ["stop", "kill"])
+    assert (node.state, node.position, node.lab.actions) == ("starting", None, ["stop", "kill"])
 
 
 def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
@@ -75,12 +75,12 @@ def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
     assert node.expires_at is not None
     assert killed_at + SESSION_TIMEOUT_MS <= node.expires_at <= killed_at + SESSION_TIMEOUT_MS + 1000
     assert node.expires_at % 1000 == 0
-    assert node.actions == []
+    assert node.lab.actions == []
     cluster.advance(4200)
     cluster.expire("node-1")
     dead = cluster.diagram.nodes["node-1"]
-    assert (dead.state, dead.znode, dead.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
-    assert dead.actions == ["start", "dismiss"]
+    assert (dead.state, dead.znode, dead.lab.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
+    assert dead.lab.actions == ["start", "dismiss"]
     assert cluster.lab.narrative.dismiss("node-1")
     assert "node-1" not in cluster.diagram.nodes
     assert not cluster.lab.narrative.dismiss("node-1")
@@ -122,7 +122,7 @@ def test_expiry_estimate_uses_the_last_heartbeat() -> None:
     node = cluster.diagram.nodes["node-2"]
     assert (node.state, node.since, node.last_seen_at) == ("paused", paused_at - 3, last_seen)
     assert node.expires_at is not None and node.expires_at >= last_seen + SESSION_TIMEOUT_MS
-    assert node.actions == ["kill", "resume"]
+    assert node.lab.actions == ["kill", "resume"]
 
 
 def test_node_without_recent_heartbeats_is_unresponsive() -> None:
@@ -133,7 +133,7 @@ def test_node_without_recent_heartbeats_is_unresponsive() -> None:
     cluster.inputs.probes.send((probe,), cluster.now)
     node = cluster.diagram.nodes["node-2"]
     assert (node.state, node.since, node.cause) == ("unresponsive", last_seen, "unresponsive")
-    assert node.actions == ["stop", "kill", "pause"]
+    assert node.lab.actions == ["stop", "kill", "pause"]
     partition(cluster, "node-2")
     assert cluster.diagram.nodes["node-2"].cause == "partitioned"
 
@@ -144,7 +144,7 @@ def test_node_paused_beyond_its_session_timeout_is_dead_until_it_rejoins() -> No
     cluster.advance(4300)
     cluster.expire("node-1")
     zombie = cluster.diagram.nodes["node-1"]
-    assert (zombie.state, zombie.cause, zombie.actions) == ("dead", "paused too long", ["kill", "resume"])
+    assert (zombie.state, zombie.cause, zombie.lab.actions) == ("dead", "paused too long", ["kill", "resume"])
     cluster.report("node-1", "requested", action="node.resume")
     cluster.report("node-1", "lost")
     cluster.connect("node-1", is_new_session=True)
@@ -181,10 +181,10 @@ def test_fired_watch_is_shown_for_ten_seconds() -> None:
     cluster.advance(4200)
     cluster.expire("node-1")
     take_over(cluster, "node-2", "node-1")
-    fired = cluster.diagram.nodes["node-2"].fired
-    assert fired is not None and (fired.on, fired.path) == ("node-1", "/election/c_0000000000")
-    assert cluster.advance(9_900).diagram.nodes["node-2"].fired is not None
-    assert cluster.advance(200).diagram.nodes["node-2"].fired is None
+    fired = cluster.diagram.nodes["node-2"].lab.fired_watch
+    assert fired is not None and (fired.owner, fired.path) == ("node-1", "/election/c_0000000000")
+    assert cluster.advance(9_900).diagram.nodes["node-2"].lab.fired_watch is not None
+    assert cluster.advance(200).diagram.nodes["node-2"].lab.fired_watch is None
 
 
 def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
@@ -193,20 +193,20 @@ def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
     cluster.advance(4200)
     cluster.expire("node-1")
     before = cluster.diagram.nodes
-    assert before["node-2"].leads and before["node-2"].elected_at is None
+    assert before["node-2"].leads and before["node-2"].lab.elected_at is None
     cluster.report("node-2", "elected", path=cluster.candidates["node-2"])
     cluster.report("node-3", "acknowledged", path=cluster.candidates["node-2"])
     after = cluster.diagram.nodes
-    assert after["node-2"].elected_at == cluster.now
-    assert after["node-3"].acknowledges == "node-2"
+    assert after["node-2"].lab.elected_at == cluster.now
+    assert after["node-3"].lab.known_leader == "node-2"
 
 
 def test_external_session_in_the_lab_election_gets_a_slot() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.put("/election/c_0000000009", b"someone", owner=0xABCDEF)
     external = cluster.diagram.nodes["0xabcdef"]
-    assert (external.name, external.slot, external.position, external.lab) == ("someone", 2, 3, False)
-    assert external.actions == []
+    assert (external.name, external.slot, external.position, external.lab.is_managed) == ("someone", 2, 3, False)
+    assert external.lab.actions == []
 
 
 def test_member_loses_its_name_when_its_data_becomes_unreadable() -> None:

@@ -44,7 +44,9 @@ def test_herd_is_separate_from_the_main_election() -> None:
     assert all(event.lane not in ("node-4", "node-5") for event in cluster.timeline.events.values())
     nodes = herd_diagram(cluster).nodes
     assert [node.watches for node in nodes.values()] == [[], ["node-4"], ["node-4"]]
-    assert [node.position for node in nodes.values()] == [1, 2, 3] and all(node.lab for node in nodes.values())
+    assert [node.position for node in nodes.values()] == [1, 2, 3] and all(
+        node.lab.is_managed for node in nodes.values()
+    )
     assert [cluster.lab.narrative.diagram.get_group_of(node_id) for node_id in ("node-1", "node-5", "node-9")] == [
         "/election",
         HERD,
@@ -107,10 +109,10 @@ def test_second_herd_acknowledges_its_own_leader() -> None:
         cluster.report(name, "acknowledged", path=f"{HERD}/c_0000000000")
     nodes = herd_diagram(cluster).nodes
     assert nodes["node-2"].state == "dead"
-    assert [nodes[name].acknowledges for name in ("node-4", "node-5")] == ["node-4", "node-4"]
+    assert [nodes[name].lab.known_leader for name in ("node-4", "node-5")] == ["node-4", "node-4"]
     cluster.report("node-5", "fired", path=f"{HERD}/c_0000000000")
-    fired = herd_diagram(cluster).nodes["node-5"].fired
-    assert fired is not None and fired.on == "node-4"
+    fired = herd_diagram(cluster).nodes["node-5"].lab.fired_watch
+    assert fired is not None and fired.owner == "node-4"
 
 
 def test_summary_reports_the_herd_effect() -> None:

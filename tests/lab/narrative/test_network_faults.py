@@ -33,7 +33,7 @@ def test_long_partition_is_reported_with_the_session_expiry() -> None:
         "node-3 was partitioned from the ensemble by ann (1). Its session is still alive: after 4 s without a "
         "heartbeat, ZooKeeper deletes c_0000000002 and 1 more znode."
     )
-    assert cluster.diagram.nodes["node-3"].link == "partitioned"
+    assert cluster.diagram.nodes["node-3"].lab.link_fault == "partitioned"
     cluster.report("node-3", "suspended")
     cluster.advance(3_600)
     cluster.expire("node-3")
@@ -84,14 +84,14 @@ def test_one_way_partition_is_reported_with_its_direction(source: str, target: s
     cluster.probe()
     partition(cluster, source, target, both=False)
     assert cluster.headline.startswith(f"node-3's {link} the ensemble was cut by ann (1).")
-    assert cluster.diagram.nodes["node-3"].link == "one-way partition"
+    assert cluster.diagram.nodes["node-3"].lab.link_fault == "one-way partition"
 
 
 def test_reconnection_to_another_server_is_reported_after_a_partial_partition() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
     partition(cluster, to="server-2")
-    assert cluster.diagram.nodes["node-3"].link == "partial partition"
+    assert cluster.diagram.nodes["node-3"].lab.link_fault == "partial partition"
     cluster.report("node-3", "suspended")
     cluster.advance(1_500)
     reconnect(cluster, "node-3", "127.0.0.1:2181")

@@ -60,7 +60,7 @@ def test_node_can_report_its_connection_before_the_supervisor_reports_the_spawn(
         cluster.connect("node-2")
         cluster.report("node-2", "spawned", pid=pid)
         node = cluster.diagram.nodes["node-2"]
-        assert (node.pid, node.session, node.connection) == (pid, hex(cluster.sessions["node-2"]), "connected")
+        assert (node.lab.pid, node.session, node.lab.connection) == (pid, hex(cluster.sessions["node-2"]), "connected")
         cluster.report("node-2", "exited", pid=pid, signal=9)
         cluster.report("node-2", "exited", pid=49, code=0)
         assert cluster.diagram.nodes["node-2"].cause == "kill -9", "the exit of an earlier pid must be ignored"

@@ -151,12 +151,12 @@ def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     node = cluster.diagram.nodes["node-1"]
     # The expiry time is not known yet.
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 40_000)
-    assert (node.state, node.ended_at, node.detection_ms) == ("dead", START_MS - 40_000, None)
+    assert (node.state, node.lab.exited_at, node.lab.detection_ms) == ("dead", START_MS - 40_000, None)
     [path] = cluster.lab.correlator.undated_deletions
     cluster.lab.narrative.date_deletion(path, START_MS - 36_010, "0x7")
     unresponsive_span = get_span(cluster, "node-1", "unresponsive")
     node = cluster.diagram.nodes["node-1"]
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 36_010)
-    assert (node.znode, node.number, node.detection_ms) == ("/election/c_0000000001", 1, 3990)
+    assert (node.znode, node.number, node.lab.detection_ms) == ("/election/c_0000000001", 1, 3990)
     assert not cluster.lab.correlator.undated_deletions
     assert len(cluster.summary) == 1

@@ -26,10 +26,10 @@ def partition_leader_until_expiry() -> SimulatedCluster:
 
 def test_partitioned_leader_keeps_running_and_claims_leadership() -> None:
     node = partition_leader_until_expiry().diagram.nodes["node-1"]
-    assert (node.state, node.cause, node.link) == ("dead", "partitioned too long", "partitioned")
-    assert node.pid is not None
-    assert node.elected_at is not None and node.connection == "suspended"
-    assert node.actions == ["stop", "kill", "pause"]
+    assert (node.state, node.cause, node.lab.link_fault) == ("dead", "partitioned too long", "partitioned")
+    assert node.lab.pid is not None
+    assert node.lab.elected_at is not None and node.lab.connection == "suspended"
+    assert node.lab.actions == ["stop", "kill", "pause"]
 
 
 def test_pause_after_the_expiry_is_not_reported_as_its_cause() -> None:
@@ -37,7 +37,7 @@ def test_pause_after_the_expiry_is_not_reported_as_its_cause() -> None:
     before = cluster.headline
     request_action(cluster, "node-1", "pause")
     assert cluster.advance(1_000).summary[-2:] == [before, "node-1 was paused by ada (1)."]
-    assert cluster.diagram.nodes["node-1"].actions == ["kill", "resume"]
+    assert cluster.diagram.nodes["node-1"].lab.actions == ["kill", "resume"]
 
 
 def pause_leader(cluster: SimulatedCluster) -> None:
@@ -91,9 +91,9 @@ def test_failover_is_measured_for_each_kind_of_fault(
 def test_registry_diagram_omits_election_watches() -> None:
     cluster = partition_leader_until_expiry()
     diagram = cluster.value("diagram?group=%2Fservice_registry")
-    assert all(node.fired is None for node in diagram.nodes.values())
+    assert all(node.lab.fired_watch is None for node in diagram.nodes.values())
     assert (diagram.followed, diagram.followed_leader) == ("/election", "node-2")
-    assert cluster.diagram.nodes["node-2"].fired is not None
+    assert cluster.diagram.nodes["node-2"].lab.fired_watch is not None
 
 
 def test_network_link_state_is_timestamped_separately_from_the_server_state() -> None:

@@ -17,7 +17,7 @@ from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
-from zkbridge.protocol.lab import Fault, Lab
+from zkbridge.protocol.lab import Fault, Lab, LabNode
 from zkbridge.protocol.scenarios import RunScenario, ScenarioRun, Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
@@ -68,9 +68,7 @@ class FakeLab:
                         0.0,
                         position=slot + 1,
                         leads=not slot,
-                        lab=not name.startswith("0x"),
-                        pid=slot + 1,
-                        actions=["stop", "kill", "pause"],
+                        lab=LabNode(not name.startswith("0x"), pid=slot + 1, actions=["stop", "kill", "pause"]),
                     )
                     for slot, name in enumerate(names)
                 }

@@ -21,7 +21,8 @@ from zkbridge.overview.diagram import SESSION_END_LABELS, DiagramRenderer
 from zkbridge.overview.slots import GroupSlots, Slot
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
-from zkbridge.protocol.groups import Diagram, Fired, Member, Node, NodeState
+from zkbridge.protocol.groups import Diagram, Member, Node, NodeState
+from zkbridge.protocol.lab import FiredWatch, LabNode
 from zkbridge.protocol.narrative import Lane
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.sessions.registry import TrackedSession
@@ -212,22 +213,25 @@ class LabDiagram(DiagramRenderer):
         node = super()._render_node(member_id, slot, path, queue, watches, now)
         process = self._correlator.get_process(member_id)
         reported_server = self._sessions.server_ids_by_address.get(process.server, "") if node.state != "dead" else ""
+        lab_node = LabNode(
+            requested_timeout_ms=process.requested_timeout_ms,
+            elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
+            known_leader=self._correlator.owner_of(process.acknowledged_path),
+            connection=process.connection,
+            exited_at=process.exited_at,
+            detection_ms=_measure_detection(process, self._list_departure(member_id, slot)),
+            fired_watch=self._find_fired_watch(process, path, now),
+            link_fault=self._faults.describe_links(member_id) if process.is_running else "",
+            pid=process.pid if process.is_running else None,
+            is_managed=process.is_node,
+            actions=_list_actions(process, node.state),
+        )
         return msgspec.structs.replace(
             node,
             numeral=process.numeral,
-            requested_timeout=process.requested_timeout_ms,
             server=node.server or reported_server,
             leads_since=self._correlator.leader_since(path) if node.leads else None,
-            elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
-            acknowledges=self._correlator.owner_of(process.acknowledged_path),
-            connection=process.connection,
-            ended_at=process.exited_at,
-            detection_ms=_measure_detection(process, self._list_departure(member_id, slot)),
-            fired=self._find_fired_watch(process, path, now),
-            link=self._faults.describe_links(member_id) if process.is_running else "",
-            pid=process.pid if process.is_running else None,
-            lab=process.is_node,
-            actions=_list_actions(process, node.state),
+            lab=lab_node,
         )
 
     def _get_state(self, member_id: str, slot: Slot, tracked: TrackedSession, timeout_ms: int) -> tuple[NodeState, Ms]:
@@ -268,11 +272,11 @@ class LabDiagram(DiagramRenderer):
                 return SESSION_END_LABELS[session_end_cause(event)]
         return super()._format_cause(member_id, slot, state)
 
-    def _find_fired_watch(self, process: Process, group: Path, now: Ms) -> Fired | None:
+    def _find_fired_watch(self, process: Process, group: Path, now: Ms) -> FiredWatch | None:
         if now - process.fired_at > FIRED_WATCH_VISIBLE_MS or parent_of(process.fired_path) != group:
             return None
         owner = self._correlator.owner_of(process.fired_path)
-        return Fired(owner, process.fired_path, process.fired_at) if owner else None
+        return FiredWatch(owner, process.fired_path, process.fired_at) if owner else None
 
 
 def dead_since(process: Process, departed_at: Ms | None) -> Ms | None:

@@ -105,7 +105,7 @@ def _find_settled_herd(script: Script, size: int) -> Candidates | None:
     if len(nodes) < size or not nodes[0].leads:
         return None
     leader = nodes[0]
-    is_ready = all(node.acknowledges == leader.id and (node is leader or node.watches) for node in nodes)
+    is_ready = all(node.lab.known_leader == leader.id and (node is leader or node.watches) for node in nodes)
     return get_candidates(driver, HERD.election, size) if is_ready else None
 
 

@@ -60,7 +60,9 @@ async def play(script: Script) -> None:
         healed_at = driver.now
         await driver.wait_until(
             f"{leader.name} is connected",
-            lambda: driver.node(leader.id).connection == "connected" and driver.get_node_in_state(leader.id, "alive"),
+            lambda: (
+                driver.node(leader.id).lab.connection == "connected" and driver.get_node_in_state(leader.id, "alive")
+            ),
             EXPIRY_TIMEOUT_SECONDS,
         )
         # Wait until the latest time at which the partition could have expired the session, so that no effect is missed.
@@ -104,10 +106,10 @@ async def _run_long_partition(script: Script) -> None:
     with contextlib.suppress(ScenarioError):
         await driver.wait_until(
             "the node reports a lost connection",
-            lambda: driver.node(leader.id).connection != "connected",
+            lambda: driver.node(leader.id).lab.connection != "connected",
             SHORT_TIMEOUT_SECONDS,
         )
-    connection_state = driver.node(leader.id).connection
+    connection_state = driver.node(leader.id).lab.connection
     explanation = ": it cannot know that its session has expired"
     script.check(
         f"State of {leader.name} during the partition",
@@ -138,7 +140,7 @@ async def _run_long_partition(script: Script) -> None:
     )
     await driver.wait_until(
         "it acknowledges the new leader",
-        lambda: driver.node(leader.id).acknowledges == failover.leader,
+        lambda: driver.node(leader.id).lab.known_leader == failover.leader,
         SHORT_TIMEOUT_SECONDS,
     )
     script.check("Final leader", failover.leader, driver.diagram().leader)

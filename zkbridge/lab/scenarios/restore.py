@@ -87,7 +87,7 @@ async def _call_ignoring_refusal(driver: LabDriver, method: str, /, **params: An
 
 def _lab_nodes(driver: LabDriver, *states: str, group: Path = CHAIN.election) -> list[Node]:
     """Return the lab's own nodes in ``states``. Other clients are excluded, because the reset cannot control them."""
-    return [node for node in driver.nodes(*states, group=group) if node.lab]
+    return [node for node in driver.nodes(*states, group=group) if node.lab.is_managed]
 
 
 async def _heal_faults(driver: LabDriver, initial_state: LabState) -> None:
@@ -152,7 +152,7 @@ async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:
         # A killed node counts as gone, even if its session is still open.
         chain = _lab_nodes(driver, "starting", "paused", "unresponsive")
         herd = _lab_nodes(driver, "starting", "paused", group=HERD.election)
-        return not any(node.ended_at is None for node in (*chain, *herd))
+        return not any(node.lab.exited_at is None for node in (*chain, *herd))
 
     deadline = driver.now + RESET_TIMEOUT_SECONDS * 1000 * driver.timeout_scale
     stopped: set[str] = set()
@@ -182,7 +182,7 @@ async def _scale_nodes(
     ``stopped`` accumulates the nodes that have already been asked to stop.
     """
     alive = _lab_nodes(driver, "alive", group=group)
-    running = [node for node in alive if node.ended_at is None and node.id not in stopped]
+    running = [node for node in alive if node.lab.exited_at is None and node.id not in stopped]
     for _ in range(len(running), target_count):
         await driver.call("node.add", **add_params)
     for node in running[target_count:]:
@@ -194,7 +194,7 @@ def _is_chain_stable(driver: LabDriver) -> bool:
     if _lab_nodes(driver, "unresponsive", "starting", "paused"):
         return False
     # A node whose session has expired counts as dead even if its process is still running.
-    return not any(node.pid for node in _lab_nodes(driver, "dead"))
+    return not any(node.lab.pid for node in _lab_nodes(driver, "dead"))
 
 
 def _has_herd_size(driver: LabDriver, target_count: int) -> bool:
@@ -206,7 +206,7 @@ def _has_herd_size(driver: LabDriver, target_count: int) -> bool:
     running = [
         node
         for node in _lab_nodes(driver, *LIVE_STATES, "dead", group=HERD.election)
-        if node.ended_at is None and node.pid
+        if node.lab.exited_at is None and node.lab.pid
     ]
     return len(running) == target_count == len(_lab_nodes(driver, "alive", group=HERD.election))
 
@@ -228,7 +228,7 @@ async def _dismiss_dead_nodes(driver: LabDriver, initial_state: LabState) -> Non
             description, lambda: not _lab_nodes(driver, *LIVE_STATES, group=HERD.election), RESET_TIMEOUT_SECONDS
         )
     for node in (*_lab_nodes(driver, "dead"), *_lab_nodes(driver, "dead", group=HERD.election)):
-        if node.since >= driver.started_at and "dismiss" in node.actions:
+        if node.since >= driver.started_at and "dismiss" in node.lab.actions:
             await _call_ignoring_refusal(driver, "node.dismiss", id=node.id)
 
 

@@ -70,7 +70,7 @@ async def play(script: Script) -> None:
         await driver.wait_until(
             "every node reconnects",
             lambda: all(
-                node.connection == "connected" and node.server != server for node in _refresh_nodes(driver, nodes)
+                node.lab.connection == "connected" and node.server != server for node in _refresh_nodes(driver, nodes)
             ),
             EXPIRY_TIMEOUT_SECONDS,
         )

@@ -20,8 +20,7 @@ const NO_QUORUM_CONSEQUENCE =
 
 /** Returns the line next to an action's button: what the action would do, or why it is unavailable. */
 export function describeNodeAction(action: Action, node: Node, diagram: Diagram): string {
-  // The backend lists the available actions in `node.actions`.
-  const available = isAvailable(action, node.actions);
+  const available = isAvailable(action, node.lab?.actions);
   switch (action.method) {
     case "node.pause":
       if (!available) return node.state === "paused" ? "It is already paused." : "Only for a running node.";
@@ -108,13 +107,13 @@ function isPausedWithSession(node: Node, diagram: Diagram): boolean {
 }
 
 function hasExited(node: Node): boolean {
-  return node.ended_at !== undefined && node.pid === undefined;
+  return node.lab?.exited_at !== undefined && node.lab?.pid === undefined;
 }
 
 /** Returns the nodes whose session has ended (the state "dead"), except paused ones, which can still be resumed. */
 export function getDismissibleNodeIds(nodes: Readonly<Record<string, Node>>): string[] {
   return Object.values(nodes)
-    .filter((node) => node.state === "dead" && node.actions?.includes("dismiss") && !isPausedWithoutSession(node))
+    .filter((node) => node.state === "dead" && node.lab?.actions?.includes("dismiss") && !isPausedWithoutSession(node))
     .map(({ id }) => id);
 }
 

@@ -191,7 +191,7 @@ function describeDeparture(diagram: Diagram, group: Group, now: number): string 
     .toSorted((a, b) => b.since - a.since);
   if (!member?.znode) return "";
   // The time from the member's exit until ZooKeeper deleted its znode.
-  const { detection_ms: detectionMs = 0 } = member;
+  const detectionMs = member.lab?.detection_ms ?? 0;
   const timing = detectionMs > MIN_REPORTED_DETECTION_MS ? `${formatDuration(detectionMs)} later` : "with its session";
   const noun = group.kind === "registry" ? "address" : "znode";
   return `${escapeInvisible(member.name)} left: its ${noun} ${abbreviateZnode(member.znode)} was deleted ${timing}.`;

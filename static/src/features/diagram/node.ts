@@ -273,14 +273,14 @@ function renderSessionRing(
   now: number,
 ): SVGTemplateResult | typeof nothing {
   // A "lost" connection means that the session has ended, whereas a "suspended" one can still recover.
-  if (node.connection === "lost") return nothing;
+  if (node.lab?.connection === "lost") return nothing;
   const state = getRingState(node, diagram);
   // Without a running countdown, the ring is full, except that an expiring session has no ring.
   const fractionWithoutCountdown = state === RingState.Expiring ? 0 : 1;
   const remainingFraction = getSessionFraction(node, now) ?? fractionWithoutCountdown;
   if (remainingFraction === 0) return nothing;
 
-  const isDashed = node.connection === "suspended" || state === RingState.Stalled;
+  const isDashed = node.lab?.connection === "suspended" || state === RingState.Stalled;
   const fullRingDashes = isDashed ? DASH_PATTERN : nothing;
   // A partly drained ring is drawn as one long dash, so only a full ring can have the dash pattern.
   const dashes = remainingFraction < 1 ? getPartialRingDashes(radius, remainingFraction) : fullRingDashes;
@@ -294,7 +294,7 @@ function renderSessionRing(
 
 function getRingState(node: Node, diagram: Diagram) {
   if (isMissingHeartbeats(node)) return diagram.leaderless ? RingState.Stalled : RingState.Expiring;
-  return node.connection === "suspended" ? RingState.Suspended : RingState.Healthy;
+  return node.lab?.connection === "suspended" ? RingState.Suspended : RingState.Healthy;
 }
 
 function renderDeadNode(node: Node, radius: number): SVGTemplateResult {

@@ -91,7 +91,7 @@ function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTar
       status: getNodeStatusLines(node, diagram, now)
         .map(({ variants }) => variants[0])
         .join(", "),
-      availableActions: NODE_ACTIONS.filter((action) => isAvailable(action, node.actions)),
+      availableActions: NODE_ACTIONS.filter((action) => isAvailable(action, node.lab?.actions)),
       describe: (action) => describeNodeAction(action, node, diagram),
     };
   const server = selection?.kind === "server" ? ensemble?.servers[selection.id] : undefined;

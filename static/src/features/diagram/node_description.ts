@@ -47,8 +47,7 @@ export function describeNode(node: Node, diagram: Diagram, now: number): Sentenc
 /** The text continues a sentence that starts with the node's name. */
 function describeMissingHeartbeats(node: Node): string {
   if (node.state === "paused") return " is paused. It cannot send or receive anything. ";
-  // `ended_at` is the time at which the process exited.
-  return node.ended_at === undefined ? " is unresponsive. " : " has exited, but its session is still alive. ";
+  return node.lab?.exited_at === undefined ? " is unresponsive. " : " has exited, but its session is still alive. ";
 }
 
 function describeExpiry(node: Node, diagram: Diagram, now: number): string {
@@ -138,7 +137,8 @@ function describeRunningProcess(node: Node): string {
   return ` has lost its session and its znodes. The process is still ${state}. ${belief}`;
 }
 
-function describeExit({ ended_at: exitedAt, cause, detection_ms: deletionDelayMs }: Node): string {
+function describeExit({ cause, lab }: Node): string {
+  const { exited_at: exitedAt, detection_ms: deletionDelayMs } = lab ?? {};
   const predicate = exitedAt === undefined ? "has left" : `exited at ${formatTimeOfDay(exitedAt)}`;
   const causeSuffix = cause ? ` (${cause})` : "";
   const exitSentence = ` ${predicate}${causeSuffix}. `;
@@ -169,12 +169,13 @@ export function getSelfReport(node: Node, diagram: Diagram): SelfReport | null {
 }
 
 function describeLeaderClaim(node: Node, diagram: Diagram): string {
-  const { elected_at: electedAt, acknowledges: believedLeaderId } = node;
+  const { elected_at: electedAt, known_leader: believedLeaderId } = node.lab ?? {};
   if (electedAt !== undefined) return `“I am the leader”, since ${formatTimeOfDay(electedAt)}`;
   return believedLeaderId ? `“${getNodeName(believedLeaderId, diagram)} leads”` : "";
 }
 
-function describeConnectionClaim({ connection }: Node): string {
+function describeConnectionClaim(node: Node): string {
+  const connection = node.lab?.connection;
   if (connection === "suspended") return "connection suspended";
   return connection === "lost" ? "session lost" : "";
 }
@@ -183,7 +184,7 @@ function isContradictedByTree(node: Node, diagram: Diagram): boolean {
   // `node.leads` and `diagram.leader` both come from the tree.
   if (claimsToLead(node)) return !node.leads;
   const actualLeaderId = diagram.leader;
-  const believedLeaderId = node.acknowledges;
+  const believedLeaderId = node.lab?.known_leader;
   if (!actualLeaderId || !believedLeaderId) return false;
   // A node that has not noticed its own promotion yet does not count as a conflict.
   if (actualLeaderId === node.id) return false;

@@ -71,7 +71,8 @@ function renderSentencePart(view: ViewState, part: SentencePart): TemplateResult
 function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   // The state "dead" means that the session has ended.
   const hasSession = node.state !== "dead";
-  const { link: networkFault, problem: recipeError } = node;
+  const networkFault = node.lab?.link_fault;
+  const recipeError = node.problem;
   const joinedNote = hasSession && node.joined_at ? `, joined ${formatTimeOfDay(node.joined_at)}` : "";
   // A fact with a falsy value is omitted.
   const facts: [string, unknown][] = [
@@ -83,7 +84,7 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
     ["Watches", renderWatches(view, node, diagram)],
     ["Recipe error", recipeError && html`<b class="broken-link">${escapeInvisible(recipeError)}</b>`],
     ["Self-reported", renderSelfReport(node, diagram)],
-    ["Process", node.pid && `${node.pid}${joinedNote}`],
+    ["Process", node.lab?.pid && `${node.lab.pid}${joinedNote}`],
   ];
   return html`<dl class="facts">
     ${facts.map(([label, value]) =>
@@ -97,7 +98,9 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
 
 function renderTimeout(node: Node, tickTimeMs: number): TemplateResult | null {
   if (!node.timeout) return null;
-  const requested = node.requested_timeout ? ` negotiated (requested ${formatDuration(node.requested_timeout)})` : "";
+  const requested = node.lab?.requested_timeout_ms
+    ? ` negotiated (requested ${formatDuration(node.lab.requested_timeout_ms)})`
+    : "";
   const reason = explainTimeout(node, tickTimeMs);
   const note = reason ? html`<br /><small>${reason}</small>` : nothing;
   return html`<b>${formatDuration(node.timeout)}</b>${requested}${note}`;
@@ -149,11 +152,11 @@ function renderZnodeLink(view: ViewState, path: string, symbolId: string): Templ
 
 function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateResult {
   const describe = (action: Action): string => describeNodeAction(action, node, diagram);
-  const { lab: wasStartedByLab } = node;
-  const isRunning = node.pid !== undefined;
+  const wasStartedByLab = node.lab?.is_managed;
+  const isRunning = node.lab?.pid !== undefined;
   const processActions = wasStartedByLab
     ? [
-        renderActionList(view, node.id, NODE_ACTIONS, node.actions ?? [], describe),
+        renderActionList(view, node.id, NODE_ACTIONS, node.lab?.actions ?? [], describe),
         isRunning ? overviewHooks.renderNodeActions(view, node) : nothing,
       ]
     : html`<p class="pane-note">Zooscope did not start this process, so it cannot signal it.</p>`;
@@ -162,7 +165,8 @@ function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateR
 
 /** Explains why the negotiated session timeout differs from the requested one. Returns "" if no reason is known. */
 export function explainTimeout(node: Node, tickTimeMs: number): string {
-  const { timeout, requested_timeout: requested } = node;
+  const { timeout } = node;
+  const requested = node.lab?.requested_timeout_ms;
   if (!timeout || !requested) return "";
   if (timeout === 2 * tickTimeMs && requested < timeout) return "the server’s minimum is 2 × tickTime";
   if (timeout === 20 * tickTimeMs && requested > timeout) return "the server’s maximum is 20 × tickTime";

@@ -50,13 +50,14 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   if (node.state === "orphaned") return [line("fail", "persistent", "persists"), getPositionLine(node)];
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session yet", "no session", "")];
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
-  if (node.connection === "lost") return getLostSessionLines(node);
-  if (node.connection === "suspended") return getDisconnectedLines(node, diagram, now);
+  if (node.lab?.connection === "lost") return getLostSessionLines(node);
+  if (node.lab?.connection === "suspended") return getDisconnectedLines(node, diagram, now);
   return node.leads ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
 }
 
 /** Describes a node that reports the loss of its session, and names any network fault, such as "partitioned". */
-function getLostSessionLines({ link: linkFault }: Node): StatusLine[] {
+function getLostSessionLines(node: Node): StatusLine[] {
+  const linkFault = node.lab?.link_fault;
   const lostLine = line("fail", "session lost", "lost");
   return linkFault ? [lostLine, line("fail", linkFault)] : [lostLine];
 }
@@ -75,16 +76,16 @@ function getConnectedLeaderLines(node: Node, diagram: Diagram, now: number): Sta
   const roleLine = line("lead", formatLeaderRole(diagram));
   // `node.problem` is a bug in the node's election logic, which Zooscope has found by tracing its requests.
   if (node.problem) return [roleLine, line("fail", "election bug", "bug")];
-  if (node.link) return [roleLine, getLinkFaultLine(node.link)];
+  if (node.lab?.link_fault) return [roleLine, getLinkFaultLine(node.lab.link_fault)];
   return [roleLine, ...getLeaderTermLines(node, now)];
 }
 
 /** Unlike a leader, a follower shows a network fault on its first line, and in preference to an election bug. */
 function getConnectedFollowerLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
-  if (node.link) return [getLinkFaultLine(node.link), getPositionAndAgeLine(node, now)];
+  if (node.lab?.link_fault) return [getLinkFaultLine(node.lab.link_fault), getPositionAndAgeLine(node, now)];
   if (node.problem) return [getPositionLine(node), line("fail", "election bug", "bug")];
-  // `node.acknowledges` is the leader that the node reports, whereas `diagram.leader` is derived from the znodes.
-  const namesItselfAsLeader = node.acknowledges === node.id;
+  // `known_leader` is the leader that the node reports, whereas `diagram.leader` is derived from the znodes.
+  const namesItselfAsLeader = node.lab?.known_leader === node.id;
   const hasOtherLeader = Boolean(diagram.leader) && diagram.leader !== node.id;
   if (namesItselfAsLeader && hasOtherLeader)
     return [line("fail", "still claims to lead", "claims to lead"), getPositionAndAgeLine(node, now)];
@@ -98,8 +99,8 @@ function getLinkFaultLine(fault: string): StatusLine {
 
 /** Returns the leader's second line, which normally says for how long it has led. */
 function getLeaderTermLines(node: Node, now: number): StatusLine[] {
-  // `node.lab` is true for the demo lab's own nodes. Only they report whether they know that they lead.
-  const isUnawareOfLeading = node.lab && !claimsToLead(node);
+  // Only the lab's own nodes report whether they know that they lead.
+  const isUnawareOfLeading = node.lab?.is_managed && !claimsToLead(node);
   if (isUnawareOfLeading) return [line("fail", "not notified yet", "unaware")];
   // The start of the term is unknown if the node already led when Zooscope connected.
   if (node.leads_since === undefined) return [];
@@ -145,10 +146,10 @@ function getEndedSessionLines(node: Node): StatusLine[] {
     ];
   }
   const cause = escapeInvisible(node.cause || "down");
-  const causeLine = line("strong", `${cause} at ${formatTimeOfDay(node.ended_at ?? node.since)}`, cause, "down");
+  const causeLine = line("strong", `${cause} at ${formatTimeOfDay(node.lab?.exited_at ?? node.since)}`, cause, "down");
   // `detection_ms` is the time from the node's failure until ZooKeeper ended its session.
-  if (node.detection_ms === undefined) return [causeLine];
-  const delay = formatDuration(node.detection_ms);
+  if (node.lab?.detection_ms === undefined) return [causeLine];
+  const delay = formatDuration(node.lab.detection_ms);
   return [causeLine, line("plain", `detected after ${delay}`, `after ${delay}`, delay)];
 }
 

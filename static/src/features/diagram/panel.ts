@@ -167,7 +167,7 @@ const LINE_HEIGHT = 26;
 
 /** Explains the session ring next to the last node, if that node is healthy and the row has space. */
 function renderRingHint(lastNode: Node, { slots, width }: DiagramLayout): SVGTemplateResult | typeof nothing {
-  const isHealthy = lastNode.state === "alive" && lastNode.connection !== "suspended";
+  const isHealthy = lastNode.state === "alive" && lastNode.lab?.connection !== "suspended";
   if (slots.rows > 1 || !isHealthy) return nothing;
   const { x, y } = getSlotCenter(slots, lastNode.slot);
   const textX = x + slots.slotWidth * RING_HINT_OFFSET_RATIO;

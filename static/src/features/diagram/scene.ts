@@ -78,7 +78,7 @@ export function renderNodes(
         ariaLabel: getNodeAriaLabel(node, diagram, ensemble, now),
         isSelected: id === selectedId,
         isTabStop: id === tabStopId,
-        canDismiss: view.permissions.has("node.dismiss") && (node.actions ?? []).includes("dismiss"),
+        canDismiss: view.permissions.has("node.dismiss") && (node.lab?.actions ?? []).includes("dismiss"),
         onSelect: () => view.dispatch({ type: "select", selection }),
         onDismiss: () => view.dispatch({ type: "run-action", method: "node.dismiss", id }),
       });

@@ -1,6 +1,6 @@
 // Draws a line from each node to the server that holds its session.
 //
-// `node.link` names a fault on the node's network link: "slow", or a kind of partition. It is empty if the link is
+// `link_fault` names a fault on the node's network link: "slow", or a kind of partition. It is empty if the link is
 // healthy.
 
 import { nothing, svg, type SVGTemplateResult } from "lit";
@@ -91,7 +91,8 @@ function layoutLine(node: Node, start: Point, end: Point, selectedId: string): S
 }
 
 function getLineKind(node: Node, selectedId: string): SessionLine["kind"] {
-  if (isMissingHeartbeats(node) || node.connection === "suspended" || node.connection === "lost") return "unresponsive";
+  if (isMissingHeartbeats(node) || node.lab?.connection === "suspended" || node.lab?.connection === "lost")
+    return "unresponsive";
   return node.id === selectedId ? "selected" : "alive";
 }
 
@@ -107,13 +108,13 @@ export function renderSessionLines(lines: readonly SessionLine[], animateHeartbe
 function renderLine({ node, path, end, points, kind }: SessionLine, animateHeartbeats: boolean): SVGTemplateResult {
   const pathId = `session-${node.slot}`;
   const midpoint = points[0]!;
-  const faultClass = node.link === "slow" ? "slow" : "broken";
-  const isHealthy = kind !== "unresponsive" && !node.link;
-  return svg`<g class="session-line ${kind} ${node.link ? faultClass : ""}">
+  const faultClass = node.lab?.link_fault === "slow" ? "slow" : "broken";
+  const isHealthy = kind !== "unresponsive" && !node.lab?.link_fault;
+  return svg`<g class="session-line ${kind} ${node.lab?.link_fault ? faultClass : ""}">
     <path id=${pathId} d=${path}></path>
     <circle cx=${end.x} cy=${end.y} r="4.5"></circle>
     ${animateHeartbeats && isHealthy ? renderHeartbeat(pathId, node.slot) : nothing}
-    ${node.link ? renderLinkFault(node.link, midpoint) : nothing}
+    ${node.lab?.link_fault ? renderLinkFault(node.lab?.link_fault, midpoint) : nothing}
   </g>`;
 }
 

@@ -183,9 +183,8 @@ export function layoutWatchArcs(diagram: Diagram, slots: SlotGrid, selectedId: s
         description: `${watcherName} watches ${escapeInvisible(watched.name)}`,
       });
     }
-    // `fired` describes the watch that fired last. `fired.on` is the ID of the node that was being watched.
-    const { fired } = watcher;
-    const changedNode = fired && diagram.nodes[fired.on];
+    const fired = watcher.lab?.fired_watch;
+    const changedNode = fired && diagram.nodes[fired.owner];
     if (!changedNode || changedNode === watcher || now - fired.at >= FIRED_WATCH_FADE_MS) continue;
     arcs.push({
       ...layoutArrow(watcher, changedNode, slots, fullHeightSpan),
@@ -214,7 +213,7 @@ function getFullHeightSpan(diagram: Diagram, slots: SlotGrid): number {
 function getLongestSpanInColumns(diagram: Diagram, { columns }: SlotGrid): number {
   let longestSpan = 0;
   for (const watcher of Object.values(diagram.nodes)) {
-    for (const watchedId of [...(watcher.watches ?? []), watcher.fired?.on]) {
+    for (const watchedId of [...(watcher.watches ?? []), watcher.lab?.fired_watch?.owner]) {
       const watched = watchedId ? diagram.nodes[watchedId] : undefined;
       if (!watched) continue;
       const watcherColumn = watcher.slot % columns;

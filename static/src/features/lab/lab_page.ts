@@ -145,7 +145,7 @@ function renderStartButton(view: ViewState, name: string): TemplateResult {
   // A node can restart only after its session has expired. The page knows that only for the nodes in the diagram. For
   // other nodes the button stays enabled, and the backend rejects a start that is too early.
   const node = view.diagram?.nodes[name];
-  const hasSession = node !== undefined && !node.actions?.includes("start");
+  const hasSession = node !== undefined && !node.lab?.actions?.includes("start");
   return renderActionButton(
     view,
     {

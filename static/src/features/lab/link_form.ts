@@ -120,7 +120,7 @@ export class LinkForm extends AppComponent {
 
   private linkExists({ from, to }: SelectedLink): boolean {
     const servers = getServerEndpoints(this.view);
-    const isRunningNode = this.view.diagram?.nodes[from]?.pid !== undefined;
+    const isRunningNode = this.view.diagram?.nodes[from]?.lab?.pid !== undefined;
     const originExists = isNode(from) ? isRunningNode : servers.includes(from);
     return originExists && (to === ALL_SERVERS || servers.includes(to));
   }

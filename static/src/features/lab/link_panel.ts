@@ -172,5 +172,5 @@ function renderLinkState(state: LinkState): TemplateResult {
 
 /** Returns whether the lab started the node and the node is still running. The lab controls only such nodes' links. */
 function isRunningInLab(node: Node): boolean {
-  return Boolean(node.lab) && node.pid !== undefined;
+  return Boolean(node.lab?.is_managed) && node.lab?.pid !== undefined;
 }

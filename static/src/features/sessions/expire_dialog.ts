@@ -255,6 +255,6 @@ function getDisabledReason(view: ViewState, node: Node): string {
 
 function describeEffect(node: Node): string {
   const effect = "Closes its session and deletes its ephemeral znodes immediately.";
-  const isRunning = node.ended_at === undefined && node.state !== "unresponsive";
+  const isRunning = node.lab?.exited_at === undefined && node.state !== "unresponsive";
   return isRunning ? `${effect} Its process keeps running.` : effect;
 }

@@ -47,30 +47,43 @@ it("names the successor", () => {
 
 it("explains why an action is unavailable", () => {
   expect(describeNodeAction(action("node.resume"), node2, diagram)).toBe("Only for a paused node.");
-  expect(describeNodeAction(action("node.pause"), { ...node2, state: "paused", actions: ["resume"] }, diagram)).toBe(
-    "It is already paused.",
-  );
-  expect(describeNodeAction(action("node.kill"), { ...node2, state: "dead", actions: [] }, diagram)).toBe(
-    "Its process has exited.",
-  );
+  expect(
+    describeNodeAction(
+      action("node.pause"),
+      { ...node2, state: "paused", lab: { ...node2.lab, actions: ["resume"] } },
+      diagram,
+    ),
+  ).toBe("It is already paused.");
+  expect(
+    describeNodeAction(action("node.kill"), { ...node2, state: "dead", lab: { ...node2.lab, actions: [] } }, diagram),
+  ).toBe("Its process has exited.");
 });
 
 it("explains when an exited node can be restarted", () => {
   // A node is "dead" once its session has ended. Until then, an exited node is "unresponsive".
-  const dead: Node = { ...node2, state: "dead", ended_at: NOW, actions: ["start", "dismiss"] };
-  delete dead.pid;
+  const dead: Node = { ...node2, state: "dead", lab: { ...node2.lab, exited_at: NOW, actions: ["start", "dismiss"] } };
+  delete dead.lab?.pid;
   expect(describeNodeAction(action("node.start"), dead, diagram)).toBe(
     "Restarts it with the same name and a new session.",
   );
-  expect(describeNodeAction(action("node.start"), { ...dead, state: "unresponsive", actions: [] }, diagram)).toBe(
-    "Available after its session has expired.",
-  );
+  expect(
+    describeNodeAction(
+      action("node.start"),
+      { ...dead, state: "unresponsive", lab: { ...dead.lab, actions: [] } },
+      diagram,
+    ),
+  ).toBe("Available after its session has expired.");
   expect(describeNodeAction(action("node.start"), node2, diagram)).toBe("It is still running.");
 });
 
 it("can kill but not stop a paused process whose session has expired", () => {
   // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
-  const pausedNode: Node = { ...node2, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
+  const pausedNode: Node = {
+    ...node2,
+    state: "dead",
+    cause: "paused too long",
+    lab: { ...node2.lab, actions: ["resume", "kill"] },
+  };
   expect(describeNodeAction(action("node.stop"), pausedNode, diagram)).toBe("A paused process cannot be stopped.");
   expect(describeNodeAction(action("node.kill"), pausedNode, diagram)).toBe(
     "Kills the paused process. Its znodes are already deleted.",
@@ -91,9 +104,9 @@ it("does not predict the deletion of znodes when stopping a node whose session h
 });
 
 // A "dead" node has lost its session. If it offers "resume", its process is only paused and has not exited.
-const exited = node(0, { id: "node-1", state: "dead", actions: ["dismiss"] });
-const exitedRestartable = node(1, { id: "node-2", state: "dead", actions: ["dismiss", "start"] });
-const paused = node(2, { id: "node-3", state: "dead", actions: ["dismiss", "resume"] });
+const exited = node(0, { id: "node-1", state: "dead", lab: { actions: ["dismiss"] } });
+const exitedRestartable = node(1, { id: "node-2", state: "dead", lab: { actions: ["dismiss", "start"] } });
+const paused = node(2, { id: "node-3", state: "dead", lab: { actions: ["dismiss", "resume"] } });
 const alive = node(3, { id: "node-4", state: "alive" });
 const diagramWithExits = buildDiagram([exited, exitedRestartable, paused, alive]);
 

@@ -164,7 +164,7 @@ it("names no pattern if the watches are neither a chain nor a herd", () => {
  * the leader (node-1), which needs no watch.
  */
 function buildExternalChain(): Node[] {
-  return buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: false }));
+  return buildChain("node-1", "node-2", "node-3").map((member) => ({ ...member, lab: {} }));
 }
 
 it("says when all watches are unknown, and draws no arrows", () => {
@@ -203,8 +203,7 @@ it("describes the member that last left a registry, but only for a while", () =>
     state: "dead",
     since: NOW - 3_000, // When it left.
     znode: "/service_registry/n_0000000002",
-    detection_ms: 4_300, // From the exit of the process until ZooKeeper deleted its znode.
-    actions: ["dismiss"],
+    lab: { detection_ms: 4_300, actions: ["dismiss"] },
   });
   const remaining = buildNode("node-1", { znode: "/service_registry/n_0000000004" });
   const diagram = buildDiagram([exited, remaining], { group: registry.path, leader: "" });

@@ -13,7 +13,7 @@ function renderBar(overrides: Partial<ViewState> = {}): HTMLElement {
   const view: ViewState = {
     ...sample("failover"),
     presentationMode: true,
-    diagram: buildDiagram([node(0, { id: "node-1", actions: ["kill", "stop", "pause"] })]),
+    diagram: buildDiagram([node(0, { id: "node-1", lab: { actions: ["kill", "stop", "pause"] } })]),
     selection: { kind: "node", id: "node-1" },
     permissions: new Set(["node.kill", "node.stop", "node.pause", "node.resume"]),
     ...overrides,

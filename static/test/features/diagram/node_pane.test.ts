@@ -39,7 +39,8 @@ it("describes a node's position in the election", () => {
 
 it("describes the watched nodes, a skipped predecessor and unknown watches", () => {
   // With `lab: false`, the node is an external client, whose watches are not always known.
-  const describeWatching = (watches: string[]) => toText(describeNode({ ...node3, lab: false, watches }, diagram, NOW));
+  const describeWatching = (watches: string[]) =>
+    toText(describeNode({ ...node3, lab: { ...node3.lab, is_managed: false }, watches }, diagram, NOW));
   expect(describeWatching(["node-1"])).toMatch(
     /^It watches node-1, the leader; not its predecessor, node-2\. If node-2 fails,/,
   );
@@ -77,7 +78,7 @@ it("marks an estimated session expiry", () => {
   const unresponsive: Node = {
     ...node2,
     state: "unresponsive",
-    ended_at: NOW - 2000, // When the process exited.
+    lab: { ...node2.lab, exited_at: NOW - 2000 }, // When the process exited.
     expires_at: NOW + 1900,
     expiry: "estimated",
   };
@@ -88,13 +89,23 @@ it("marks an estimated session expiry", () => {
 
 it("distinguishes a paused process without a session from an exited one", () => {
   // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
-  const pausedNode: Node = { ...node2, state: "dead", cause: "paused too long", actions: ["resume", "kill"] };
+  const pausedNode: Node = {
+    ...node2,
+    state: "dead",
+    cause: "paused too long",
+    lab: { ...node2.lab, actions: ["resume", "kill"] },
+  };
   expect(formatNodeRole(pausedNode)).toBe("no session");
   expect(toText(describeNode(pausedNode, diagram, NOW))).toContain("is paused. Its session has expired");
 });
 
 it("describes how a node exited", () => {
-  const dead: Node = { ...node2, state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4200 };
+  const dead: Node = {
+    ...node2,
+    state: "dead",
+    cause: "kill -9",
+    lab: { ...node2.lab, exited_at: NOW, detection_ms: 4200 },
+  };
   expect(toText(describeNode(dead, diagram, NOW))).toMatch(
     /^node-2 exited at \d\d:\d\d:\d\d \(kill -9\)\. ZooKeeper deleted its znodes 4\.2 s later\.$/,
   );
@@ -103,21 +114,25 @@ it("describes how a node exited", () => {
 it("reports conflicts between a node's report and the tree", () => {
   // A node with `elected_at` reports that it leads. Otherwise it reports the leader in `acknowledges`.
   // According to the znode tree, node-1 leads.
-  expect(getSelfReport({ ...node1, elected_at: NOW }, diagram)).toMatchObject({ conflict: "" });
-  expect(getSelfReport({ ...node2, elected_at: NOW }, diagram)?.conflict).toBe("The tree shows that node-1 leads.");
-  expect(getSelfReport({ ...node3, acknowledges: "node-2" }, diagram)).toEqual({
+  expect(getSelfReport({ ...node1, lab: { ...node1.lab, elected_at: NOW } }, diagram)).toMatchObject({ conflict: "" });
+  expect(getSelfReport({ ...node2, lab: { ...node2.lab, elected_at: NOW } }, diagram)?.conflict).toBe(
+    "The tree shows that node-1 leads.",
+  );
+  expect(getSelfReport({ ...node3, lab: { ...node3.lab, known_leader: "node-2" } }, diagram)).toEqual({
     report: "“node-2 leads”",
     conflict: "The tree shows that node-1 leads.",
   });
-  expect(getSelfReport({ ...node3, acknowledges: "node-1" }, diagram)?.conflict).toBe("");
+  expect(getSelfReport({ ...node3, lab: { ...node3.lab, known_leader: "node-1" } }, diagram)?.conflict).toBe("");
 });
 
 it("explains why the negotiated timeout differs from the requested one", () => {
   const tickTime = 2000;
-  expect(explainTimeout({ ...node1, timeout: 4000, requested_timeout: 3000 }, tickTime)).toBe(
+  expect(explainTimeout({ ...node1, timeout: 4000, lab: { ...node1.lab, requested_timeout_ms: 3000 } }, tickTime)).toBe(
     "the server’s minimum is 2 × tickTime",
   );
-  expect(explainTimeout({ ...node1, timeout: 4000, requested_timeout: 4000 }, tickTime)).toBe("");
+  expect(explainTimeout({ ...node1, timeout: 4000, lab: { ...node1.lab, requested_timeout_ms: 4000 } }, tickTime)).toBe(
+    "",
+  );
 });
 
 it("lets the user close the pane of a node (a client process) that has been removed", () => {

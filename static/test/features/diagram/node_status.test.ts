@@ -37,7 +37,7 @@ describe("the status of the leader", () => {
   const threeMinutesAgo = NOW - 3 * MINUTE_MS;
 
   it("shows how long it has led", () => {
-    const leader = node1({ leads_since: threeMinutesAgo, elected_at: threeMinutesAgo });
+    const leader = node1({ leads_since: threeMinutesAgo, lab: { elected_at: threeMinutesAgo } });
     expect(getLines(leader)).toEqual(["LEADER", "for 3 min"]);
   });
 
@@ -57,7 +57,7 @@ describe("the status of a waiting candidate", () => {
   });
 
   it("flags a candidate that acknowledges itself as the leader", () => {
-    expect(getLines(node2({ position: 2, acknowledges: "node-2" }))[0]).toBe("still claims to lead");
+    expect(getLines(node2({ position: 2, lab: { known_leader: "node-2" } }))[0]).toBe("still claims to lead");
   });
 
   it("flags a candidate that implements the election incorrectly, and omits the time since it joined", () => {
@@ -92,13 +92,13 @@ describe("the status of a failing node", () => {
   });
 
   it("shows the cause and the detection time after the session has ended", () => {
-    const lines = getLines(node2({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 }));
+    const lines = getLines(node2({ state: "dead", cause: "kill -9", lab: { exited_at: NOW, detection_ms: 4_212 } }));
     expect(lines[0]).toMatch(/^kill -9 at \d\d:\d\d:\d\d$/);
     expect(lines[1]).toBe("detected after 4.2 s");
   });
 
   it("does not describe a lost connection as a partition at any width", () => {
-    const disconnected = node2({ connection: "suspended", position: 2 });
+    const disconnected = node2({ lab: { connection: "suspended" }, position: 2 });
     const [firstLine] = getNodeStatusLines(disconnected, buildDiagram([]), NOW);
     expect(firstLine!.variants).toEqual(["connection lost", "conn. lost", "lost"]);
   });
@@ -130,11 +130,13 @@ describe("a partitioned leader whose session has expired", () => {
     // The state is "dead" once the session has ended, even if the process is still running.
     state: "dead",
     cause: "partitioned too long",
-    link: "partitioned",
-    connection: "suspended",
     // The node was elected a minute ago, and has not learned of its replacement.
-    elected_at: NOW - 60_000,
-    actions: ["stop", "kill", "pause"],
+    lab: {
+      link_fault: "partitioned",
+      connection: "suspended",
+      elected_at: NOW - 60_000,
+      actions: ["stop", "kill", "pause"],
+    },
   });
   // The other two nodes remain in the election (`chain` makes each watch its predecessor), and node-2 now leads.
   const diagram = buildDiagram([partitioned, ...chain([node(1), node(2)])], { leader: "node-2" });
@@ -164,7 +166,7 @@ describe("a partitioned leader whose session has expired", () => {
   });
 
   it("is distinguished from a killed node", () => {
-    const killed = node(0, { state: "dead", cause: "kill -9", ended_at: NOW, actions: ["dismiss"] });
+    const killed = node(0, { state: "dead", cause: "kill -9", lab: { exited_at: NOW, actions: ["dismiss"] } });
     expect(formatNodeRole(partitioned)).toBe("no session");
     expect(formatNodeRole(killed)).toBe("down");
   });
@@ -174,7 +176,7 @@ describe("without a quorum", () => {
   // This node was killed 9 s ago, but its session still exists. The diagram would normally count down to the expiry.
   const unresponsive = node(1, {
     state: "unresponsive",
-    ended_at: NOW - 9_000,
+    lab: { exited_at: NOW - 9_000 },
     cause: "kill -9",
     position: 2,
     watches: ["node-1"],
@@ -193,7 +195,7 @@ describe("without a quorum", () => {
 
   it("explains that a paused node still has its session, even after the session timeout", () => {
     // With a quorum, the session would have expired 4 s into this pause of 9 s.
-    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout: 4_000, actions: ["resume"] });
+    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout: 4_000, lab: { actions: ["resume"] } });
     expect(describeNodeAction(action("node.resume"), paused, diagramWithoutQuorum)).toBe(
       "Resumes the process. Its session is still alive.",
     );

@@ -14,7 +14,7 @@ it("truncates a bold status line to the width of its slot", () => {
 });
 
 it("shortens a status line that would run into that of the adjacent node", () => {
-  const deadNode = node(0, { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_000 });
+  const deadNode = node(0, { state: "dead", cause: "kill -9", lab: { exited_at: NOW, detection_ms: 4_000 } });
   const diagram = buildDiagram([deadNode, ...[1, 2, 3, 4, 5, 6].map((slot) => node(slot))]);
   const { slots } = layoutDiagram(diagram, sample("failover").ensemble, { width: 358, height: 0 });
   expect(layoutNodeText(deadNode, diagram, slots, NOW).lines.at(-1)!.text).toBe("4 s");

@@ -9,7 +9,11 @@ import { textWidth } from "../../../src/ui/text_width";
 import { mountDiagram } from "./mount_diagram";
 
 // `node(0)` builds node-1, and `node(1)` builds node-2.
-const killedNode2 = node(1, { state: "dead", cause: "kill -9", ended_at: NOW - 10_000, actions: ["dismiss"] });
+const killedNode2 = node(1, {
+  state: "dead",
+  cause: "kill -9",
+  lab: { exited_at: NOW - 10_000, actions: ["dismiss"] },
+});
 
 /** Returns a view of `nodes`, of which the first is their leader, and of three servers, of which server 2 leads. */
 function viewWithNodes(nodes: Node[]): ViewState {
@@ -29,7 +33,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
 
 it("gives each node and server a button whose label describes its state", () => {
   const electedAt = NOW - 6_900;
-  const leader = node(0, { server: "3", leads_since: electedAt, elected_at: electedAt });
+  const leader = node(0, { server: "3", leads_since: electedAt, lab: { elected_at: electedAt } });
   const buttons = mountDiagram(viewWithNodes([leader, killedNode2])).querySelectorAll(".diagram-button");
   const labels = [...buttons].map((button) => button.getAttribute("aria-label"));
   // The two nodes come first, followed by the three servers.

@@ -123,7 +123,7 @@ const PHONE_WIDTH = 358;
 const NO_SELECTED_NODE = "";
 
 const deadNode = (slot: number): Node =>
-  node(slot, { state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_200, actions: ["dismiss"] });
+  node(slot, { state: "dead", cause: "kill -9", lab: { exited_at: NOW, detection_ms: 4_200, actions: ["dismiss"] } });
 
 /** A crowded diagram. node-2, node-4, node-6 and node-8 are dead, so they have two status lines. */
 const eightNodes = [node(0), deadNode(1), node(2), deadNode(3), node(4), deadNode(5), node(6), deadNode(7)];

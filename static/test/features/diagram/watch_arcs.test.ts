@@ -33,8 +33,10 @@ function getArcs(nodes: ReturnType<typeof createElection>, { selectedId = "", no
 
 it("draws a fired watch alongside the active ones until it has faded", () => {
   // A fired watch fades out over 10 s. This one fired 4 s ago, so 60% of the fade remains.
-  const fired = { on: "node-1", path: "/election/c", at: NOW - 4_000 };
-  const nodes = createElection(3).map((member) => (member.id === "node-3" ? { ...member, fired } : member));
+  const fired = { owner: "node-1", path: "/election/c", at: NOW - 4_000 };
+  const nodes = createElection(3).map((member) =>
+    member.id === "node-3" ? { ...member, lab: { ...member.lab, fired_watch: fired } } : member,
+  );
   const arcs = getArcs(nodes, { selectedId: "node-3" });
   // node-2 watches node-1, and node-3 watches node-2.
   expect(arcs.filter((arc) => arc.kind === "watch")).toHaveLength(2);
