@@ -113,7 +113,7 @@ function estimateVisibleLaneCount({
   return windowHeight < SHORT_WINDOW_HEIGHT_PX ? SHORT_WINDOW_LANE_ESTIMATE : DEFAULT_LANE_ESTIMATE;
 }
 
-/** Returns the height of a lane in pixels. Each value needs a `data-lane-height` rule in timeline_scroll_area.css. */
+/** Returns the height of a lane in pixels. Each value needs a `data-lane-height` rule in panel.css. */
 function getLaneHeight(laneCount: number): number {
   return LANE_HEIGHTS.find(({ minLanes }) => laneCount >= minLanes)?.heightPx ?? DEFAULT_LANE_HEIGHT_PX;
 }
