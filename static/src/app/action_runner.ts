@@ -30,7 +30,9 @@ export class ActionRunner {
     const partitionWarning = getPartitionWarning(request, view);
     // Cutting a link or pausing a server is confirmed only if the ensemble would lose its quorum.
     const losesQuorum = partitionWarning !== "" || pauseLosesQuorum(request, view);
-    const alwaysConfirms = action.needsConfirmation && !controlsRunningRestart(request);
+    // The request that starts a rolling restart has no body. The others control it, for example by canceling it.
+    const controlsRunningRestart = request.method === ROLLING_RESTART.method && request.body !== undefined;
+    const alwaysConfirms = action.needsConfirmation && !controlsRunningRestart;
     if (losesQuorum || alwaysConfirms) this.confirm({ ...request, warning: partitionWarning });
     else void this.send(request);
   }
@@ -70,11 +72,6 @@ export class ActionRunner {
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
     if (method === "node.dismiss") this.onNodesDismissed([id]);
   }
-}
-
-/** Whether the request controls (for example, cancels) a rolling restart. The request that starts one has no body. */
-function controlsRunningRestart({ method, body }: ActionRequest<ActionMethod>): boolean {
-  return method === ROLLING_RESTART.method && body !== undefined;
 }
 
 /** Whether a request that was rejected to protect the quorum can be sent again with `force`. */

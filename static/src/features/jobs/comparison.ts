@@ -92,17 +92,13 @@ export function resolveDifferencePath(job: Job, { path, status }: Difference): s
   // A job without a destination works on the subtree at `job.path`.
   if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
   // A job with a destination reports the znodes there, except for those that a move has left at the source.
-  const wasLeftAtSource = isMove(job) && status === "skip";
+  // Only the report of a move has a count of moved znodes.
+  const wasLeftAtSource = job.report?.counts["moved"] !== undefined && status === "skip";
   return resolvePath(wasLeftAtSource ? job.path : destinationRoot, path);
 }
 
 export function resolvePath(root: string, relativePath: string): string {
   return relativePath ? joinPath(root, relativePath) : root;
-}
-
-/** Only the report of a move has a count of moved znodes. */
-function isMove(job: Job): boolean {
-  return job.report?.counts["moved"] !== undefined;
 }
 
 async function loadLiveSide(api: ApiClient, path: string): Promise<DiffSide> {

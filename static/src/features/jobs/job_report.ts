@@ -153,7 +153,7 @@ export class JobReport extends AppComponent {
       return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
     }
     const { status } = difference;
-    const details = formatDifferenceDetails(difference);
+    const details = (difference.differs ?? []).map((detail) => DETAIL_LABELS[detail] ?? detail).join(", ");
     return html`<li data-status=${status} style=${indent}>
         <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
         ><span class="visually-hidden">${formatDifferenceStatus(status, wasApplied(job))}:</span>
@@ -304,8 +304,4 @@ function isDescendant(path: string, ancestor: string): boolean {
 export function formatDifferenceStatus(status: string, isApplied: boolean): string {
   const { label = status, appliedLabel = label } = DIFFERENCE_STATUSES[status] ?? {};
   return isApplied ? appliedLabel : label;
-}
-
-function formatDifferenceDetails({ differs = [] }: Difference): string {
-  return differs.map((detail) => DETAIL_LABELS[detail] ?? detail).join(", ");
 }
