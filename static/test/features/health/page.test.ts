@@ -38,7 +38,7 @@ describe("the problems", () => {
     const page = await mountPage(failing);
     expect(page.texts("[aria-label=Problems] .problem-title")).toEqual([
       "Ensemble unavailable",
-      "Caused by the problem above: Server unavailable",
+      "Part of the problem above: Server unavailable",
       "Session close size",
       "Znode data size unconfirmed",
       "Child list size silenced",
