@@ -109,7 +109,6 @@ IO_FREE = (
     "zkbridge.znodes.acl_recheck",
     "zkbridge.znodes.changes_topic",
     "zkbridge.znodes.children_topic",
-    "zkbridge.znodes.path_versions",
     "zkbridge.znodes.search",
     "zkbridge.znodes.stat_descriptions",
     "zkbridge.znodes.znode_topic",

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.ensemble.state import EnsembleState
 from zkbridge.health.applications import ApplicationMonitor
 from zkbridge.health.check import CheckResult, Monitor
 from zkbridge.health.incidents import IncidentLog
@@ -24,11 +25,16 @@ from zkbridge.health.report import (
 from zkbridge.health.rules import RuleMonitor
 from zkbridge.health.scan_commands import ScanCommands, create_scanners
 from zkbridge.health.scans import ScanMonitor
-from zkbridge.health.servers import ServerChecks
+from zkbridge.health.server_configuration import ServerConfigurationMonitor
+from zkbridge.health.server_faults import ServerFaultsMonitor
+from zkbridge.health.server_reports import ServerReports
+from zkbridge.health.server_resources import ServerResourcesMonitor, ZxidMonitor
+from zkbridge.health.session_churn import SessionChurnMonitor
 from zkbridge.health.silences import Silences
 from zkbridge.health.tracker import ProblemTracker
 from zkbridge.health.tree_monitor import TreeMonitor
 from zkbridge.health.zooscope import ZooscopeMonitor
+from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.problems import (
@@ -49,6 +55,36 @@ from zkbridge.storage.records import RecordStore
 
 # The status is healthy only if this check has passed.
 _QUORUM_CHECK = "ensemble-unavailable"
+
+
+class ServerChecks:
+    """Create the monitors of the servers, and feed them server metrics and the bridge's other inputs."""
+
+    def __init__(self, context: Context, ensemble: EnsembleState, sessions: SessionsFeature) -> None:
+        reports = ServerReports(ensemble)
+        faults = ServerFaultsMonitor(reports)
+        resources = ServerResourcesMonitor(reports)
+        churn = SessionChurnMonitor(sessions.churn, sessions.registry, reports)
+        self.reports = reports
+        self.monitors: list[Monitor] = [
+            ZxidMonitor(ensemble),
+            resources,
+            faults,
+            churn,
+            ServerConfigurationMonitor(ensemble, reports),
+        ]
+
+        def on_report(report: ServerMetricsReport, now_ms: Ms) -> None:
+            reports.add(report)
+            faults.add_report(report)
+            resources.add_report(report)
+            churn.add_report(report)
+
+        inputs = context.inputs
+        inputs.server_metrics.connect(on_report)
+        inputs.commit_test.connect(churn.add_commit_test)
+        inputs.client_certificate.connect(resources.set_client_certificate)
+        inputs.transactions.connect(lambda transactions, chroot, now_ms: churn.add_transactions(transactions, now_ms))
 
 
 class HealthFeature:

@@ -5,5 +5,5 @@
 - Time travel: `frame_recorder` records topic values as frames in SQLite (`frame_store`). `markers` derives the markers
   on the time travel bar.
 - Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `visible_history`, which applies the
-  current ACLs. `playback_queries` and `tree_playback` provide the data for time travel and for saved recordings.
+  current ACLs. `tree_playback` provides the tree for saved recordings.
 """

@@ -16,13 +16,13 @@ from zkbridge.events.log import EventLog
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.markers import MarkerCollector
-from zkbridge.history.playback_queries import PlaybackCommands
 from zkbridge.history.point_in_time import PointInTimeCommands
 from zkbridge.history.queries import HistoryCommands, ValueAccess
 from zkbridge.history.session_activity import SessionActivityCommands
 from zkbridge.history.tree_playback import TreePlaybackCommands
 from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
@@ -123,7 +123,8 @@ class HistoryFeature:
         inputs.revocation.connect(lambda revocation, now_ms: recorder.restrict(revocation.protected))
         self._context.topics.changed.connect(recorder.wake)
         services.tasks.append(recorder.run)
-        PlaybackCommands(recorder).register(services.dispatcher)
+        services.dispatcher.register(calls.RECORDING_READ, lambda request: recorder.read(request.at))
+        services.dispatcher.register(calls.RECORDING_OVERVIEW, recorder.overview)
 
     def _register_commands(self, services: Services, access: ValueAccess) -> None:
         connection = services.connection

@@ -13,8 +13,7 @@ from zkbridge.bridge import Features
 from zkbridge.history.feature import Recorders
 from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
 from zkbridge.lab.bridge_commands import LabCommands, record_request
-from zkbridge.lab.classroom.commands import register_classroom_commands
-from zkbridge.lab.client import BridgeLab
+from zkbridge.lab.client import BridgeLab, LabClient
 from zkbridge.lab.description import LabDescription, LabInfo
 from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.frame_recorder import LabFrameRecorder
@@ -29,10 +28,12 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, format_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import CommandError, Ms
+from zkbridge.protocol.calls import COMMANDS
 from zkbridge.protocol.ensemble import ServerSpec
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.services import Services, log_exceptions
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.tracing import feed
@@ -185,7 +186,7 @@ class LabExtension:
         features.context.event_observed.connect(restarter.on_event)
         services.tasks.append(restarter.run)
         features.sessions.expiry_requested.connect(self._record_expiry_request)
-        register_classroom_commands(services.dispatcher, lab.classroom)
+        _register_classroom_commands(services.dispatcher, lab.classroom)
         workload = WorkloadCommands(connection.client, self._description.has_acls, features.context.hidden)
         workload.register(services.dispatcher)
         services.tasks.append(workload.run)
@@ -273,3 +274,10 @@ class LabExtension:
         )
         node_traced.connect(lambda client: feature.narrative.diagram_changed.send())
         await feed.follow_feed(socket, feed.ProxyCommand, node_traced.send_robust)
+
+
+def _register_classroom_commands(dispatcher: Dispatcher, classroom: LabClient) -> None:
+    """Forward the calls of the participants and the lecturer to the classroom process."""
+    for command in COMMANDS.values():
+        if command.name.startswith(("participant.", "classroom.")):
+            dispatcher.register(command, partial(classroom.call, command))
