@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
-from playwright.sync_api import Locator, expect
+from playwright.sync_api import Locator, Route, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
@@ -77,6 +77,30 @@ def test_json_is_formatted_validated_and_saved(operator: Page, client: KazooClie
     button(notification, "Dismiss").click()
     expect(notification).to_have_count(0)
     assert client.get(path)[0] == b'{\r\n  "id": 12345678901234567890,\r\n  "n": 1.10\r\n}\r\n'
+
+
+@pytest.mark.thorough
+def test_save_without_a_response_shows_the_current_version(operator: Page, client: KazooClient) -> None:
+    path = f"{ROOT_PATH}/lost"
+    client.create(path, b"first")
+    dialog = open_editor(operator, path)
+    type_at_end(operator, " mine")
+
+    def lose_response(route: Route) -> None:
+        if route.request.method != "PUT":
+            return route.fallback()
+        assert route.fetch().ok
+        route.fulfill(status=504, json={"problem": {"code": "unknown", "message": "The connection was lost."}})
+
+    operator.expected_errors.add("504")
+    operator.tab.route("**/api/znodes?*", lose_response)
+    operator.tab.keyboard.press("ControlOrMeta+s")
+    expect(dialog.locator(".cm-merge-a .cm-line")).to_have_text("first")
+    operator.tab.keyboard.press("ControlOrMeta+s")
+    expect(dialog).to_contain_text("The outcome of this save is unknown.")
+    expect(dialog).to_contain_text("Changed to version 1")
+    data, stat = client.get(path)
+    assert (data, stat.version) == (b"first mine", 1)
 
 
 @pytest.mark.thorough
