@@ -88,7 +88,8 @@ def test_save_without_a_response_shows_the_current_version(operator: Page, clien
 
     def lose_response(route: Route) -> None:
         if route.request.method != "PUT":
-            return route.fallback()
+            route.fallback()
+            return
         assert route.fetch().ok
         route.fulfill(status=504, json={"problem": {"code": "unknown", "message": "The connection was lost."}})
 
