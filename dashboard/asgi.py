@@ -11,15 +11,13 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "dashboard.web_settings")
 django.setup(set_prefix=False)
 
 # ruff: noqa: E402 - These imports load models, so Django must be set up first.
-from channels.auth import AuthMiddleware
+from channels.auth import AuthMiddlewareStack
 from channels.middleware import BaseMiddleware
 from channels.routing import ProtocolTypeRouter
-from channels.sessions import CookieMiddleware
 from django.conf import settings
 
 from dashboard import urls
 from dashboard.accounts.open_sockets import SocketRegistry
-from dashboard.accounts.viewers import SessionStore
 from dashboard.core import clusters
 from dashboard.core.database_threads import DatabaseThreadMiddleware
 from dashboard.core.handler import DeferredBodyHandler
@@ -68,23 +66,11 @@ class ClusterMiddleware(BaseMiddleware):
         return settings.PREFIX, *self._hubs[0]
 
 
-class ReadOnlySessionMiddleware(BaseMiddleware):
-    """Add the session to a WebSocket's scope.
-
-    Channels' ``SessionMiddleware`` also checks the session for changes on every frame that is sent, which is costly.
-    """
-
-    async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
-        session = SessionStore(scope["cookies"].get(settings.SESSION_COOKIE_NAME))
-        await self.inner({**scope, "session": session}, receive, send)
-
-
 def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: DecodingService) -> Any:
     http = StaticFiles(
         DatabaseThreadMiddleware(cast(ASGI3Application, django_application)), settings.STATIC_ROOT, settings.STATIC_URL
     )
-    consumers = AuthMiddleware(StrictURLRouter(websocket_urlpatterns))
-    websocket = OriginMiddleware(CookieMiddleware(ReadOnlySessionMiddleware(consumers)), origins)
+    websocket = OriginMiddleware(AuthMiddlewareStack(StrictURLRouter(websocket_urlpatterns)), origins)
     router = ProtocolTypeRouter({"http": http, "websocket": websocket})
     return ReverseProxyMiddleware(ClusterMiddleware(router, hubs, decoders))
 

@@ -58,8 +58,9 @@ MAX_PENDING_CONNECTIONS = 10_000
 # Enough for 300 users behind one NAT, with six connections per browser.
 MAX_PENDING_CONNECTIONS_PER_ADDRESS = 2_000
 
-# The largest incoming message that is buffered. The consumer enforces a lower limit, and tells the client why.
-MAX_WEBSOCKET_MESSAGE_BYTES = 1024 * 1024
+# daphne applies this limit in both directions, so it must allow for the large messages that the server sends. The
+# WebSocket consumer enforces a much lower limit on incoming messages.
+MAX_WEBSOCKET_MESSAGE_BYTES = 16 * 1024 * 1024
 WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS = 5
 
 # On this close code, browsers reconnect after a random delay rather than all at once.
@@ -370,18 +371,10 @@ class StreamingRequest(WebRequest):
             self.transport.abortConnection()
 
 
-class LiveProtocol(WebSocketProtocol):
-    """A WebSocket that sends text cheaply, and can send standard close codes."""
-
-    def serverSend(self, content: Any, binary: bool = False) -> None:
-        """Write the frame directly. autobahn formats a colored log message for each one, even if logging is off."""
-        if binary or self.state != self.STATE_OPEN:
-            super().serverSend(content, binary)
-        else:
-            self.transport.write(self.factory.prepareMessage(content.encode()).payloadHybi)
+class AnyCloseCodeProtocol(WebSocketProtocol):
+    """A WebSocket that can send standard close codes. autobahn's ``sendClose`` accepts only 1000 and 3000-4999."""
 
     def serverClose(self, code: int | None = None) -> None:
-        """Close with any code. autobahn's ``sendClose`` accepts only 1000 and 3000-4999."""
         if self.state == self.STATE_OPEN:
             self.sendCloseFrame(code or 1000)
 
@@ -424,7 +417,7 @@ class Server(daphne.server.Server):
     def _install_protocols(self) -> None:
         """Configure the factories. daphne calls this after creating them, and before accepting connections."""
         self.http_factory.protocol = partial(LimitedChannel, self._pending)
-        self.ws_factory.protocol = LiveProtocol
+        self.ws_factory.protocol = AnyCloseCodeProtocol
 
     def _close_websockets(self) -> Deferred[Any]:
         """Notify all browsers of the restart, and wait briefly for their closing handshakes."""

@@ -44,7 +44,7 @@ OVERRIDES = {
         "allContentReceived requestDone timeoutConnection pauseProducing resumeProducing"
     ),
     server.StreamingRequest: "gotLength handleContentChunk requestReceived finish handle_reply handle_exception",
-    server.LiveProtocol: "serverSend serverClose",
+    server.AnyCloseCodeProtocol: "serverClose",
     server.Server: "run create_application handle_reply",
 }
 
