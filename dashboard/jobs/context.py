@@ -7,13 +7,12 @@ import json
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import UTC, datetime
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
 from dashboard.jobs import subtree
 from dashboard.jobs.subtree import ZnodeItem, has_parent
-from dashboard.live.access import AuthorizedHub
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import ErrorInfo
@@ -28,6 +27,9 @@ from zkbridge.protocol.editing import (
     SubtreePage,
 )
 from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree
+
+if TYPE_CHECKING:  # Importing it loads models, which needs a configured Django.
+    from dashboard.live.access import AuthorizedHub
 
 # How long reads are retried. This is long enough for a leader election.
 READ_RETRY_TIMEOUT_SECONDS = 20.0

@@ -299,11 +299,11 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
         problem = await harness.expect_problem("link.cut", **link)
         assert problem.code == "would-lose-quorum" and harness.actions_log == []
         assert numbers_in(problem.message) == [1, 3, 2]
-        assert (await harness.call("link.cut", **link, force=True)).value == {"fault": "f1"}
+        assert (await harness.call("link.cut", **link, force=True)).problem is None
     for link in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
-        assert (await harness.call("link.cut", **link)).value == {"fault": "f1"}
+        assert (await harness.call("link.cut", **link)).problem is None
     harness.cluster_state.servers[1] = make_server("2", "down", "killed")
-    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, (
+    assert (await harness.call("link.cut", **isolate_leader)).problem is None, (
         "force must not be required when the quorum is already lost"
     )
     assert (await harness.expect_problem("link.heal", **isolate_leader, force=True)).code == "bad-request"

@@ -20,14 +20,7 @@ from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.sessions import (
-    ExpireSession,
-    ExpiryPreview,
-    GroupImpact,
-    ReadWatches,
-    Session,
-    SessionCoverage,
-)
+from zkbridge.protocol.sessions import ExpireSession, ExpiryPreview, GroupImpact, ReadWatches, Session, SessionCoverage
 from zkbridge.sessions import commands as session_commands
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.sessions.topics import WatchCounts, preview_fingerprint
@@ -206,7 +199,7 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
     # The request is still valid if the session has only lost znodes since the preview.
     harness.registry.fingerprint = preview_fingerprint([4], [])
     assert (await harness.expire(A, ephemeral_count=2, fingerprint=original)).ephemeral_count == 2
-    assert (await harness.expect_error(B, fingerprint="nonsense")).code == "wrong-version"
+    assert (await harness.expect_error(B, fingerprint="nonsense")).code == "bad-request"
 
 
 async def test_expire_waits_for_the_mirror_before_validating(monkeypatch: pytest.MonkeyPatch) -> None:

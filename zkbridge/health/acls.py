@@ -11,13 +11,7 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from zkbridge.health.check import (
-    ENSEMBLE,
-    MAX_PROBLEMS_PER_CHECK,
-    Check,
-    CheckResult,
-    format_path,
-)
+from zkbridge.health.check import ENSEMBLE, MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.text import format_count, format_list
 from zkbridge.model.znode import parent_of

@@ -8,12 +8,7 @@ from dataclasses import replace
 from heapq import nlargest
 from typing import TypeVar
 
-from zkbridge.health.check import (
-    MAX_PROBLEMS_PER_CHECK,
-    Check,
-    CheckResult,
-    format_path,
-)
+from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck
 from zkbridge.health.report import INTERNAL_ERROR_REASON
