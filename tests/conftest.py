@@ -12,9 +12,9 @@ from hypothesis import HealthCheck, settings
 from tests.support import latency_targets
 from zkbridge.launcher import readiness
 
-# Deadlines would make Hypothesis tests depend on the speed of the machine.
-settings.register_profile("zooscope", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("zooscope")
+# The number of examples that each Hypothesis test tries, unless it sets its own. ``-m ""`` selects the thorough number.
+QUICK_EXAMPLE_COUNT = 40
+THOROUGH_EXAMPLE_COUNT = 200
 
 # Each xdist worker has its own port range. Otherwise, one worker could take the port of a server that another worker
 # has just killed and will restart. After each worker's range, an equally large range is reserved for its subprocesses.
@@ -28,6 +28,15 @@ SLOW_DIRS = (*SHARED_DEMO_DIRS, "tests/soak/", "tests/integration/")
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    settings.register_profile(
+        "zooscope",
+        max_examples=QUICK_EXAMPLE_COUNT if config.option.markexpr else THOROUGH_EXAMPLE_COUNT,
+        # Deadlines would make the tests depend on the speed of the machine.
+        deadline=None,
+        suppress_health_check=[HealthCheck.too_slow],
+    )
+    settings.load_profile("zooscope")
+
     worker = getattr(config, "workerinput", None)
     if worker is not None:
         worker_index, worker_count = int(worker["workerid"].removeprefix("gw")), int(worker["workercount"])

@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import permutations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.events.support import read_events
@@ -220,7 +220,6 @@ def test_all_missing_members_are_counted() -> None:
 STEPS = ("elect 1", "elect 2", "resign", "expire 1", "expire 2", "join 1", "join 2", "disconnect", "reconnect")
 
 
-@settings(max_examples=60, deadline=None)
 @given(st.lists(st.sampled_from(STEPS)))
 def test_history_matches_the_leader_whenever_the_bridge_was_connected(steps: list[str]) -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))

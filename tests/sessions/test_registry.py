@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
@@ -241,7 +241,6 @@ polling_rounds = st.lists(
 
 
 @given(polling_rounds)
-@settings(max_examples=150)
 def test_reported_sessions_are_live_and_never_also_ended(rounds: Any) -> None:
     harness = RegistryHarness()
     for connected, owners, lists_sessions, lists_expiries, has_quorum, ms in rounds:

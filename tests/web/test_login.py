@@ -160,7 +160,7 @@ async def test_attempts_are_limited_per_address_across_accounts(database: None) 
 async def test_rate_limit_never_locks_account(database: None) -> None:
     now = timezone.now()
     buckets = rate_limit.password_buckets("ann", "10.0.0.1")
-    for _ in range(1_000):
+    for _ in range(2 * rate_limit.ACCOUNT_LIMIT.burst):
         await rate_limit.count_attempt(buckets, now)
     wait = await rate_limit.count_attempt(buckets, now)
     assert 0 < wait <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
@@ -219,7 +219,8 @@ async def test_known_browser_is_still_rate_limited(ann: Any, hub: FakeHub) -> No
 async def exhaust_account_limit(name: str, now: datetime) -> None:
     """Record failed attempts from many addresses in order to use up the account-wide rate limit."""
     shared_attempt_count = 0
-    for n in range(100):
+    shared_attempts_per_address = rate_limit.ACCOUNT_CLIENT_LIMIT.burst - rate_limit.RESERVED_LIMIT.burst
+    for n in range(rate_limit.ACCOUNT_LIMIT.burst // shared_attempts_per_address + 2):
         guesses = rate_limit.password_buckets(name, f"192.0.2.{n}")
         passed = [
             not await rate_limit.count_attempt(guesses, now) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst)

@@ -303,6 +303,7 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
     assert problem.code == "would-lose-quorum"
 
 
+@pytest.mark.thorough
 async def test_change_that_would_lose_the_quorum_is_rejected(
     bridge: Bridge, ensemble_of_three: RunningEnsemble
 ) -> None:

@@ -114,6 +114,7 @@ async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Comman
         )
 
 
+@pytest.mark.thorough
 async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator: SignedInUser) -> None:
     async with LiveClient(operator, "status", "ensemble", "servers", "diagram", "summary") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
@@ -169,6 +170,7 @@ async def test_server_restarts_if_the_bridge_dies_during_a_rolling_restart(
         )
 
 
+@pytest.mark.thorough
 async def test_wiped_server_recovers_the_same_tree(demo: Command, operator: SignedInUser) -> None:
     async with LiveClient(operator, "status", "ensemble") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))

@@ -169,6 +169,7 @@ def test_stale_candidate_is_reported(tracing: TracingApi, join: Join) -> None:
     tracing.wait_for_verdict(join(students.chain, "ann"), "wrong", "restarted, and left its stale znode")
 
 
+@pytest.mark.thorough
 def test_kazoo_recipes_are_not_flagged(tracing: TracingApi, ensemble: RunningEnsemble) -> None:
     recipes = {
         "Election": lambda client, work: client.Election("/kazoo/election", "x").run(work),

@@ -41,6 +41,7 @@ def migrate_concurrently(stack: Stack) -> None:
     assert [process.returncode for process in processes] == [0, 0, 0], errors
 
 
+@pytest.mark.thorough
 def test_concurrent_sqlite_migrations_succeed() -> None:
     stack = Stack("")
     try:

@@ -64,6 +64,7 @@ async def test_probe_rounds_run_periodically(ensemble: RunningEnsemble) -> None:
     assert 1.0 < rounds[2] - rounds[0] < 4.0
 
 
+@pytest.mark.thorough
 async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
     server_probes = ServerProbes(lambda: ensemble.plan.members, clock)

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.lab.narrative.support import kill
@@ -44,7 +44,6 @@ def summarize_shuffled_failover(order: random.Random) -> str:
     return cluster.advance(100).headline
 
 
-@settings(max_examples=60)
 @given(st.randoms())
 def test_failover_summary_is_independent_of_arrival_order(order: random.Random) -> None:
     assert summarize_shuffled_failover(order) == (
@@ -77,7 +76,6 @@ def summarize_shuffled_stop(order: random.Random) -> str:
     return cluster.advance(100).headline
 
 
-@settings(max_examples=60)
 @given(st.randoms())
 def test_stop_summary_is_independent_of_arrival_order(order: random.Random) -> None:
     assert summarize_shuffled_stop(order) == (
@@ -184,7 +182,6 @@ STEPS = st.lists(
 )
 
 
-@settings(max_examples=150)
 @given(STEPS)
 def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str, int]]) -> None:
     cluster = SimulatedCluster().start_nodes(3)

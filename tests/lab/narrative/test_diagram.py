@@ -8,7 +8,7 @@ from __future__ import annotations
 from urllib.parse import quote
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.lab.narrative.support import kill, partition, request_action, take_over
@@ -242,7 +242,6 @@ def test_each_group_has_its_own_diagram() -> None:
     assert missing_group.nodes == {}
 
 
-@settings(max_examples=60)
 @given(st.lists(st.tuples(st.sampled_from(["add", "dismiss", "kill", "wait"]), st.integers(1, 8)), max_size=40))
 def test_slots_never_move(steps: list[tuple[str, int]]) -> None:
     cluster = SimulatedCluster().start_nodes(2)
