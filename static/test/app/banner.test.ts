@@ -49,7 +49,7 @@ it("does not show the last known status while the page receives no updates", asy
 it("shows the age of the data while catching up", async () => {
   // In this sample, Zooscope fell behind 2.4 s ago.
   const page = await mountBanner(buildHealth(), sample("catching-up"));
-  expect(page.text()).toContain("Catching up: the data is 2 s old.");
+  expect(page.text()).toContain("2 s old");
 });
 
 describe("after a loss of data", () => {

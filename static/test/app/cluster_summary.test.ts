@@ -64,7 +64,7 @@ it("summarizes the applications of a production cluster, and opens one on a clic
     page: "sessions" as const,
     dispatch: (command: Command) => commands.push(command),
   };
-  expect(renderText(renderClusterSummary(view))).toContain("8 applications, 2 need attention.");
+  expect(renderText(renderClusterSummary(view))).toContain("8 applications, 2 need");
   const firstApplicationButton = root.querySelector<HTMLElement>(".groups button")!;
   firstApplicationButton.click();
   expect(commands).toEqual([

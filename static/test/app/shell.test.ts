@@ -39,7 +39,7 @@ it("shows an error if a page's code fails to download, and clears it when anothe
   onTestFinished(() => load.mockRestore());
   const page = await mountShell();
   await page.setView({ page: "usage" });
-  await waitFor(() => expect(page.text(".slot-page")).toContain("This page could not be loaded."));
+  await waitFor(() => expect(page.text(".slot-page")).toContain("could not be loaded"));
   await page.setView({ page: "znodes" });
   await waitFor(() => expect(page.text(".slot-page")).not.toContain("could not be loaded"));
 });

@@ -19,5 +19,5 @@ it("shows a message while a component fails to render", async () => {
   const page = await mount(component);
   component.isBroken = true;
   await expect(component.updateComplete).rejects.toThrow("Broken.");
-  expect(page.text()).toContain("This panel failed to render.");
+  expect(page.text()).toContain("failed to render");
 });

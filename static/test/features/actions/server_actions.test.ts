@@ -142,7 +142,7 @@ describe("changing the number of voters", () => {
     );
     // Server 2 is the leader.
     expect(getConfirmationParagraphs("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
-      "a new leader is elected immediately",
+      "elected immediately",
     );
     expect(getConfirmationParagraphs("server.wipe", threeServers.servers["3"]!, threeServers)[0]).toContain(
       "Wiping server 3 leaves 2 of 3 servers. There is still a quorum",

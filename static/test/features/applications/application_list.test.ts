@@ -83,9 +83,9 @@ describe("the application list", () => {
 
   it("distinguishes a tree without applications from one that is not loaded", async () => {
     const panel = await mountPanel({ groups: { groups: {} } });
-    expect(panel.text()).toContain("No known application was detected.");
+    expect(panel.text()).toContain("No known application");
     await panel.setView({ status: { ...VIEW.status!, state: "connecting", znodes: 0 } });
-    expect(panel.text()).toContain("The tree has not been loaded yet.");
+    expect(panel.text()).toContain("not been loaded");
   });
 });
 

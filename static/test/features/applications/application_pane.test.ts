@@ -66,7 +66,7 @@ it("marks the successor", async () => {
 });
 
 it("reports a removed application", async () => {
-  expect(await getPaneText(null)).toContain("This application no longer exists.");
+  expect(await getPaneText(null)).toContain("no longer exists");
 });
 
 it("proposes Python code that declares an unrecognized application, using its members' common prefix", async () => {

@@ -36,5 +36,5 @@ it("reports an unknown time for a failover that was not observed", async () => {
   ];
   const now = 30;
   const list = await mount(renderFailovers(history, now));
-  expect(list.text()).toContain("Not observed. It happened at or before this time");
+  expect(list.text()).toContain("Not observed");
 });

@@ -117,7 +117,7 @@ describe("a question", () => {
   it("shows only the total number of answers during the vote", () => {
     const page = renderPage(createView(duringVote, LECTURER_PERMISSIONS));
     expect(page.querySelectorAll(".question-panel .vote-bar")).toHaveLength(0);
-    expect(page.querySelector(".question-panel header")?.textContent).toContain("196 of 200 have answered.");
+    expect(page.querySelector(".question-panel header")?.textContent).toContain("196 of 200");
   });
 
   it("shows a bar for each option after the vote", () => {

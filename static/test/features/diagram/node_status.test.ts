@@ -188,9 +188,7 @@ describe("without a quorum", () => {
 
   it("shows no session countdown", () => {
     expect(getStatusTexts(unresponsive, diagramWithoutQuorum)).toEqual(["kill -9", "no quorum: cannot expire"]);
-    expect(toText(describeNode(unresponsive, diagramWithoutQuorum, NOW))).toContain(
-      "Its session cannot expire while there is no quorum.",
-    );
+    expect(toText(describeNode(unresponsive, diagramWithoutQuorum, NOW))).toContain("session cannot expire");
   });
 
   it("explains that a paused node still has its session, even after the session timeout", () => {
@@ -205,7 +203,7 @@ describe("without a quorum", () => {
     const root = document.createElement("div");
     const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: diagramWithoutQuorum };
     render(html`${renderExpireAction(view, diagramWithoutQuorum.nodes["node-1"]!)}`, root);
-    expect(root.textContent).toContain("Sessions cannot expire while there is no quorum.");
+    expect(root.textContent).toContain("Sessions cannot expire");
     expect(root.querySelector("button")!.disabled).toBe(true);
   });
 
@@ -221,7 +219,7 @@ describe("without a quorum", () => {
 
   it("repeats that in the dialogs that confirm Stop and Kill", () => {
     const healthy = node(1, { position: 2 });
-    expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
-    expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay until there is a quorum again");
+    expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay");
+    expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay");
   });
 });

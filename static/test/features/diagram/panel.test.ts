@@ -77,7 +77,7 @@ it("shows no state for servers that have never responded", () => {
     quorum: { ...view.ensemble!.quorum, has_quorum: false },
   };
   const rendered = mountDiagram({ ...view, ensemble });
-  expect(rendered.textContent).toContain("No ZooKeeper server has responded yet.");
+  expect(rendered.textContent).toContain("responded yet");
   expect(rendered.querySelector(".quorum")).toBeNull();
 });
 

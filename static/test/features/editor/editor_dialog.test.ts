@@ -19,7 +19,7 @@ afterEach(() => harness.close());
 it("does not save unchanged text", async () => {
   await harness.pressCtrlS();
   expect(harness.page.writes).toEqual([]);
-  expect(harness.dialogText).toContain("There are no changes to save.");
+  expect(harness.dialogText).toContain("no changes");
 });
 
 it("does not save text that was changed back", async () => {

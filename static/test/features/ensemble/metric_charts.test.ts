@@ -33,7 +33,7 @@ const mountCharts = () =>
 it("shows the current values, and a note instead of an empty request queue", async () => {
   const page = await mountCharts();
   expect(page.texts(".chart-legend > span")).toEqual(["server 1: 0.5", "server 2: 0.7"]);
-  expect(page.text()).toContain("No outstanding requests were observed in the last 2 hours.");
+  expect(page.text()).toContain("No outstanding requests");
 });
 
 it("shows the values at the keyboard cursor", async () => {

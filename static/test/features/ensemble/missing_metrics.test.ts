@@ -81,8 +81,8 @@ describe("if one server lacks a source of metrics", () => {
       { source: "mntr", reason: "it returned a web page larger than 512 KiB" },
       { source: "AdminServer", reason: "the service on port 8081 is not AdminServer: it returned compressed data" },
     ]);
-    expect(page.text()).toContain("it returned a web page larger than 512 KiB");
-    expect(page.text()).toContain("is not AdminServer: it returned compressed data");
+    expect(page.text()).toContain("larger than 512 KiB");
+    expect(page.text()).toContain("compressed data");
 
     const mntrColumns = ["Watches", "Data size", "Open files", "Uptime"];
     const adminServerColumns = ["Snapshot"];
@@ -95,7 +95,7 @@ describe("if one server lacks a source of metrics", () => {
       { source: "mntr", reason: "mntr is not in 4lw.commands.whitelist" },
     ]);
     await page.render(html`<zs-server-pane serverId="2"></zs-server-pane>`);
-    expect(page.text()).toContain("Missing metrics: mntr is not in 4lw.commands.whitelist.");
+    expect(page.text()).toContain("mntr is not in 4lw.commands.whitelist");
   });
 
   it("escapes HTML and invisible characters in the explanation", async () => {

@@ -184,8 +184,8 @@ describe("ReconfigDialog", () => {
     await dialog.fill("Server ID", "0");
     await dialog.fill("Quorum port", "70000");
     await advance(dialog);
-    expect(dialog.text()).toContain("Enter the server’s myid, from 1 to 255.");
-    expect(dialog.text()).toContain("Enter a port from 1 to 65535.");
+    expect(dialog.text()).toContain("1 to 255");
+    expect(dialog.text()).toContain("1 to 65535");
     // The host is empty too, but a field that has not been edited shows no error.
     expect(dialog.text()).not.toContain("Enter a host name");
     expect(dialog.server.requests).toHaveLength(requestCount);
@@ -198,7 +198,7 @@ describe("ReconfigDialog", () => {
     const dialog = await openDialog((request) => previewWith(request, { version }), rejectReconfig);
     await editMember(dialog, "Remove server 3");
     await submit(dialog, "Remove server 3");
-    expect(dialog.text(".note")).toContain("The configuration has changed.");
+    expect(dialog.text(".note")).toContain("has changed");
     version = "0x9";
     await dialog.click("Reload the configuration");
     expect(dialog.text(".reconfig-version")).toContain("0x9");

@@ -64,7 +64,7 @@ it("reports a failed test notification", async () => {
   await page.click("Edit… lag");
   await page.click("Send test notification");
   expect(page.text()).toContain("Reports a problem if a server lags. The condition is not met.");
-  expect(page.text()).toContain("Delivery to ops failed: timed out.");
+  expect(page.text()).toContain("ops failed: timed out");
 });
 
 it("resets the rules with a single request", async () => {

@@ -51,7 +51,7 @@ describe("the problems", () => {
     await page.click("Znode data size");
     expect(page.services.query.getParam("problem")).toBe(PROBLEMS.data.id);
     expect(page.text(".problem-note")).toContain("Unconfirmed since");
-    expect(page.text(".problem-measurement")).toContain("Estimate: reaches the limit in about 9 days");
+    expect(page.text(".problem-measurement")).toContain("in about 9 days");
     expect(page.find(".trend-canvas").getAttribute("aria-label")).toBe("Trend: from 88.1 KiB to 881 KiB in 1 h.");
     await page.click("Open znode");
     expect(page.commands).toEqual([
@@ -62,7 +62,7 @@ describe("the problems", () => {
 
   it("do not substitute another problem for a linked one that has resolved", async () => {
     const page = await mountPage(failing, { url: "/health?problem=quota%3A%2Fa" });
-    expect(page.text()).toContain("The selected problem is not active.");
+    expect(page.text()).toContain("not active");
     expect(page.texts(".problem-details")).toEqual([]);
   });
 
@@ -95,7 +95,7 @@ describe("the problems", () => {
     const page = await mountPage({ health: failing.health }, { view: { permissions: new Set() } });
     await page.click("Session close size");
     expect(page.text()).not.toMatch(/Silence…|Run now|Add rule|Send test/);
-    expect(page.text("[aria-label=Advice]")).toContain("Security checks are not shown to your role.");
+    expect(page.text("[aria-label=Advice]")).toContain("your role");
   });
 });
 

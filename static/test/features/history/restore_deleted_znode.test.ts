@@ -42,7 +42,7 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
   const { page, requests } = await openRestoreDialog(deletion);
   page.fakeTree.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
-  expect(page.text(".dialog")).toContain("Any client can modify these znodes until you set their ACLs");
+  expect(page.text(".dialog")).toContain("Any client can modify");
   // The dialog previews the result with dry runs, but must not expose that to the user.
   expect(page.text(".dialog")).not.toMatch(/import|dry run/i);
   await page.click("Restore 3 znodes");

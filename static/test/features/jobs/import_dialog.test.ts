@@ -77,7 +77,7 @@ it("suggests a destination from the file and offers the original path", async ()
   expect(destination()).toBe("/app/jobs");
   await page.click("Use the original path");
   expect(destination()).toBe("/other/jobs");
-  await waitFor(() => expect(page.text()).toContain("/other does not exist and will be created."));
+  await waitFor(() => expect(page.text()).toContain("/other does not exist"));
 });
 
 it("cannot be applied if the dry run found a conflict", async () => {

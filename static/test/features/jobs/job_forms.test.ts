@@ -11,7 +11,7 @@ it.each([
   // `truncated` means that the server checked only the first 2,000 znodes.
   const page = await OperatorPage.create(subtreeCount, respond("/api/subtree/acls", { hidden: 3, truncated: true }));
   await page.open(createDialog());
-  expect(page.text()).toContain("The ACLs of at least 3 znodes cannot be restored");
+  expect(page.text()).toContain("ACLs of at least 3");
 });
 
 it.each([

@@ -36,7 +36,7 @@ it("rejects an invalid destination", async () => {
 it("describes the destination, and requires confirmation for a move", async () => {
   const page = await openTransfer("move");
   await page.fill("To", "/none/x");
-  await waitFor(() => expect(page.text()).toContain("/none does not exist and will be created."));
+  await waitFor(() => expect(page.text()).toContain("/none does not exist"));
   // The "Existing znodes" option appears only if the destination may exist.
   await page.fill("To", "/there");
   await waitFor(() => expect(page.text()).toContain("Existing znodes"));

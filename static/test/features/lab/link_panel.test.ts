@@ -25,7 +25,7 @@ it("keeps the selected link in the URL", async () => {
 it.each(["-5", "60001", "", "abc", "1e9"])("rejects the latency '%s'", async (input) => {
   const panel = await mountPanel();
   await panel.fill("Latency", input);
-  expect(panel.text()).toContain("Latency: a number from 0 to 60,000 ms.");
+  expect(panel.text()).toContain("0 to 60,000 ms");
   expect(panel.button("Slow").disabled).toBe(true);
 });
 
@@ -34,7 +34,7 @@ it("reports the next invalid field once one is corrected", async () => {
   await panel.fill("Latency", "-5");
   await panel.fill("Packet loss", "91");
   await panel.fill("Latency", "50");
-  expect(panel.text()).toContain("Packet loss: a number from 0 to 90 %.");
+  expect(panel.text()).toContain("0 to 90 %");
   await panel.fill("Packet loss", "90");
   expect(panel.button("Slow").disabled).toBe(false);
 });

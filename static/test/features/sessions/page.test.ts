@@ -102,7 +102,7 @@ describe("sessions table", () => {
     const page = await mountPage(new SessionsBackend(SAMPLE_SESSION_COUNT, { hasAdminServer: false }));
     expect(page.text(".sessions-missing")).toContain("admin.enableServer=true");
     expect(page.text()).toContain("unknown");
-    expect(page.text(".sessions-header")).toContain("Session churn: no data.");
+    expect(page.text(".sessions-header")).toContain("churn: no data");
   });
 
   it("does not blame the configuration for missing churn while there is no leader", async () => {

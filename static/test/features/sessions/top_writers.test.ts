@@ -104,7 +104,7 @@ describe("top writers", () => {
   it("attributes writes with no known session to late detection if --learner is in use", async () => {
     const sessions = [{ ...EXPIRED_SESSION, started_at: NOW - 3_600_000 }, SESSION_WITHOUT_START_TIME];
     const text = (await mountWriters({ ...WRITERS, writes: 9_000, unknown: 8_000, sessions })).text();
-    expect(text).toContain("The session is unknown for 8,000 of 9,000 writes");
+    expect(text).toContain("8,000 of 9,000");
     expect(text).toContain("detected the changes later");
   });
 

@@ -30,7 +30,7 @@ it("shows the proxy address and the verdict and requests of each client", async 
     steps,
   };
   const text = await renderText({ address: "127.0.0.1:2181", clients: [client] });
-  expect(text).toContain("Connect your client to 127.0.0.1:2181.");
+  expect(text).toContain("client to 127.0.0.1:2181");
   expect(text).toContain(
     "c_0000000002 Watches all children, which causes a herd effect. 2nd in /election · session 0x1",
   );

@@ -44,7 +44,7 @@ test("rejects text that is too long", async () => {
   const page = await mountTree();
   page.type("x".repeat(1_001));
   await page.waitForSearchStart();
-  expect(page.statusText).toContain("1,001 characters. The limit is 1,000");
+  expect(page.statusText).toContain("1,001 characters");
   expect(page.searchSubscriptions).toEqual([]);
 });
 

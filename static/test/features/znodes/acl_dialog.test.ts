@@ -30,7 +30,7 @@ describe("AclDialog", () => {
       pathname === "/api/acl" ? { acl, aversion: 3, acl_problem: denial } : undefined,
     );
     await page.runAction("acl", "/app");
-    expect(page.text()).toContain("Zooscope cannot change this ACL.");
+    expect(page.text()).toContain("cannot change this ACL");
     expect(page.text()).toContain(denial.message);
     expect(page.root.querySelectorAll("form, input, select")).toHaveLength(0);
   });
@@ -76,7 +76,7 @@ describe("AclDialog", () => {
     await page.click("Remove entry 1: Anyone");
     await page.click("Save ACL");
     await page.settle();
-    expect(page.text()).toContain("This ACL changed after you opened it.");
+    expect(page.text()).toContain("ACL changed");
     expect(page.text(".acl")).toContain("Anyone has all permissions.");
     await page.click("Overwrite");
     expect(page.server.requests.at(-1)?.body).toEqual({

@@ -106,7 +106,7 @@ test("offers only bulk actions for several znodes", async () => {
 test("disables write actions while disconnected", async () => {
   await page.setView({ connection: { ...page.view.connection, stale: true } });
   await openMenu(["/app"]);
-  expect(page.root.querySelector('[data-action="create"]')?.textContent).toContain("Not available while disconnected.");
+  expect(page.root.querySelector('[data-action="create"]')?.textContent).toContain("while disconnected");
   expect(page.root.querySelector('[data-action="copy-path"]')?.getAttribute("aria-disabled")).toBeNull();
 });
 

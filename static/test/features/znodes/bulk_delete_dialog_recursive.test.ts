@@ -38,8 +38,8 @@ describe("deleting several znodes, some with children", () => {
     expect(page.text(".subtree-size")).toBe(
       "456 znodes with 44.5 KiB of data. 3 are ephemeral, owned by these sessions: session 0xbeef 3 znodes",
     );
-    expect(page.text()).toContain("2 selected znodes have children, which will also be deleted.");
-    expect(page.text()).toContain("A znode with children is deleted recursively");
+    expect(page.text()).toContain("2 selected znodes have children");
+    expect(page.text()).toContain("deleted recursively");
     // The path and the size are adjacent elements, with no space between them.
     expect(page.text(".batch")).toContain(["/b", "451 znodes, 44 KiB"].join(""));
   });

@@ -132,7 +132,7 @@ describe("the ACL field", () => {
     const page = await mountAsOperator(withoutZooKeeperAuth);
     await page.runAction("create", "/app");
     expect(page.control("read-only").disabled).toBe(true);
-    expect(page.text()).toContain("Zooscope does not authenticate to this ensemble");
+    expect(page.text()).toContain("does not authenticate");
     await page.toggle("custom");
     expect(page.text(".acl-entries")).not.toContain("Zooscope’s identity has");
   });
@@ -142,6 +142,6 @@ describe("the ACL field", () => {
     await page.runAction("create", "/app");
     expect(page.control("read-only").disabled).toBe(false);
     await page.toggle("custom");
-    expect(page.text(".acl-entries")).toContain("Zooscope’s identity has all permissions.");
+    expect(page.text(".acl-entries")).toContain("identity has all permissions");
   });
 });

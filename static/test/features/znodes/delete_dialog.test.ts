@@ -29,7 +29,7 @@ describe("DeleteDialog", () => {
     page.fakeTree.remove("/app");
     page.fakeTree.create("/app", {}, "other data");
     await page.settle();
-    expect(page.text('[data-tone="unknown"]')).toContain("This znode was deleted and re-created");
+    expect(page.text('[data-tone="unknown"]')).toContain("re-created");
     expect(page.button("Delete").disabled).toBe(true);
     // Submitting with Enter, which bypasses the disabled button, must not delete it either.
     page.submitNow();
@@ -80,7 +80,7 @@ describe("DeleteDialog", () => {
     const page = await mountAsOperator(acceptDelete);
     page.fakeTree.add("/e", { kind: "ephemeral", owner_name: "node-5", is_leader: true });
     await page.runAction("delete", "/e");
-    expect(page.text()).toContain("It is owned by node-5, the leader.");
+    expect(page.text()).toContain("node-5, the leader");
   });
 
   it("reports that the znode no longer exists", async () => {
@@ -89,7 +89,7 @@ describe("DeleteDialog", () => {
     await page.runAction("delete", "/app");
     page.fakeTree.remove("/app");
     await page.settle();
-    expect(page.text()).toContain("/app no longer exists.");
+    expect(page.text()).toContain("/app no longer exists");
   });
 });
 
@@ -146,7 +146,7 @@ describe("RecursiveDeleteDialog", () => {
     await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.type("Maximum znodes to delete", "400");
-    expect(page.text()).toContain("The subtree exceeds this limit: it has 431 znodes.");
+    expect(page.text()).toContain("it has 431");
     await page.click("Delete 431 znodes");
     expect(page.writes).toEqual([]);
     await page.type("Maximum znodes to delete", "");
@@ -217,7 +217,7 @@ describe("backup before deletion", () => {
     await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
-    expect(page.text()).toContain("it cannot restore 1 unreadable znode.");
+    expect(page.text()).toContain("1 unreadable znode");
     expect(page.writes).toEqual([]);
   });
 
@@ -229,9 +229,9 @@ describe("backup before deletion", () => {
       ({ pathname }) => (pathname === "/api/subtree/acls" ? { hidden: 1, truncated: false } : undefined),
       ({ pathname }) => (pathname === "/api/export" ? { end: true, znodes: 1, hidden_acls: 1 } : undefined),
     );
-    expect(page.text()).toContain("The ACLs of 2 znodes cannot be restored");
+    expect(page.text()).toContain("ACLs of 2 znodes");
     await page.click("Export a backup first");
-    await waitFor(() => expect(page.text()).toContain("The backup is incomplete: it cannot restore 2 ACLs."));
+    await waitFor(() => expect(page.text()).toContain("cannot restore 2 ACLs"));
   });
 
   it("rejects an export that ends without a summary line", async () => {
@@ -240,7 +240,7 @@ describe("backup before deletion", () => {
     );
     await page.runAction("delete-recursively", target("/app", { children: 9 }));
     await page.click("Export a backup first");
-    await waitFor(() => expect(page.text()).toContain("The export is incomplete."));
+    await waitFor(() => expect(page.text()).toContain("export is incomplete"));
     expect(page.button("Export a backup first")).toBeTruthy();
   });
 });

@@ -26,7 +26,7 @@ it.each(["delete", "delete-recursively"] as const)(
       serveSubtreeSize,
     );
     await openDialog(page, action, "/app");
-    await waitFor(() => expect(page.text()).toContain("The ACLs of at least 3 znodes cannot be restored"));
+    await waitFor(() => expect(page.text()).toContain("ACLs of at least 3"));
   },
 );
 

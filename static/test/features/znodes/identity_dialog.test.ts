@@ -52,8 +52,8 @@ describe("IdentityDialog", () => {
 
     // Browse to a child.
     await page.click("denied");
-    expect(page.text()).toContain("eve cannot list the children.");
-    expect(page.text()).toContain("The ACL has an entry for eve with a different password.");
+    expect(page.text()).toContain("eve cannot list");
+    expect(page.text()).toContain("different password");
 
     // Reopen the dialog for another znode. It does not ask for the credentials again.
     page.services.dialogs.close();

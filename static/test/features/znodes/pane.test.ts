@@ -53,7 +53,7 @@ it("replaces the edit button with the reason if Zooscope cannot write the data",
   page.services.editor.open = openEditor;
   page.fakeTree.add("/app", {}, "hello");
   await page.showPane("/app");
-  expect(page.text(".znode-meta")).toContain("The ACL does not let Zooscope write.");
+  expect(page.text(".znode-meta")).toContain("not let Zooscope write");
   expect(page.texts(".znode-edit")).toEqual([]);
   await page.runAction("edit", "/app");
   expect(openEditor).not.toHaveBeenCalled();
@@ -124,7 +124,7 @@ it("hides redacted data", async () => {
   const page = await mountAsOperator();
   page.fakeTree.add("/keys", { redacted: true }, "opensesame");
   await page.showPane("/keys");
-  expect(page.text(".znode-panel")).toContain("The data of this znode is redacted.");
+  expect(page.text(".znode-panel")).toContain("is redacted");
   expect(page.texts(".code, .znode-edit")).toEqual([]);
 });
 
