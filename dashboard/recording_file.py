@@ -23,7 +23,7 @@ from typing import Any
 import msgspec
 
 from dashboard.core.assets import NotBuiltError
-from zkbridge.protocol.recording import Overview, RecordedMarker
+from zkbridge.protocol.recording import RecordedMarker, RecordingOverview
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.protocol.tree_playback import ExportScope
 
@@ -54,7 +54,7 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     since: float
     until: float
     at: float | None
-    overview: Overview
+    overview: RecordingOverview
     changes: list[dict[str, Any]]
 
 
@@ -76,14 +76,14 @@ def encode_header(header: Header) -> str:
     return encode_line(gzip.compress(msgspec.json.encode(header), mtime=0))
 
 
-def export_overview(overview: Overview, scope: ExportScope) -> Overview:
+def export_overview(overview: RecordingOverview, scope: ExportScope) -> RecordingOverview:
     """Remove the markers of groups outside ``scope``, and any text that may be derived from znodes outside it."""
     marks = [
         mark if scope.shows_subtree(mark.derived_from) else RecordedMarker(mark.at, mark.kind, OMITTED_TEXT, mark.group)
-        for mark in overview.marks
+        for mark in overview.markers
         if not mark.group or scope.shows_path(mark.group)
     ]
-    return Overview(overview.first, overview.last, overview.parts, overview.gaps, marks)
+    return RecordingOverview(overview.first, overview.last, overview.change_counts, overview.gaps, marks)
 
 
 def export_segment(body: bytes, since: float, until: float, scope: ExportScope) -> str:

@@ -52,10 +52,12 @@ def test_reloaded_tree_shows_changes_missing_from_the_log() -> None:
     unlogged = cluster.put("/a/new", notify=False)
     inferred = cluster.put("/b", notify=False)
     inferred.is_inferred = True
-    rate = cluster.value("status").rates
+    rate = cluster.value("status").change_rates
     cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, is_overload=True), inferred])
     assert unlogged.path == "/a/new" and list(cluster.value("children?path=%2Fa").rows) == ["new", "old"]
-    assert cluster.value("status").rates == rate, "an inferred change has no known time, so it must not affect the rate"
+    assert cluster.value("status").change_rates == rate, (
+        "an inferred change has no known time, so it must not affect the rate"
+    )
 
 
 def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
@@ -123,7 +125,7 @@ def test_changes_topic_reflects_the_change_log() -> None:
     cluster.put("/b/c")
     changes = cluster.value("changes?limit=2")
     assert list(changes.changes) == ["2", "3"]
-    assert changes.last == 3
+    assert changes.last_id == 3
     assert list(cluster.value("changes?prefix=%2Fb").changes) == ["2", "3"]
     with pytest.raises(InvalidTopicError):
         cluster.value("changes?limit=1001")
@@ -136,9 +138,9 @@ def test_status_counts_changes_per_second() -> None:
         cluster.put(f"/n{number}")
     cluster.advance(1000)
     status = cluster.value("status")
-    assert (status.rate, status.rates[-1], len(status.rates), status.znodes) == (7.0, 7, 60, 8)
+    assert (status.change_rate, status.change_rates[-1], len(status.change_rates), status.znodes) == (7.0, 7, 60, 8)
     cluster.advance(61_000)
-    assert cluster.value("status").rates == []
+    assert cluster.value("status").change_rates == []
 
 
 def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
@@ -233,7 +235,7 @@ def test_changes_show_authors_from_the_transaction_stream() -> None:
 
     def read_authors() -> list[tuple[str, bool, str]]:
         changes = list(cluster.value("changes").changes.values())[1:]  # Skip the creation of /a.
-        return [(change.zxid, change.certain, change.session) for change in changes]
+        return [(change.zxid, change.is_zxid_exact, change.session) for change in changes]
 
     def send_transaction(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
         cluster.inputs.transactions.send([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", cluster.now)

@@ -37,8 +37,8 @@ class Application(Struct):
     # One sentence for each problem.
     problems: list[str]
     # Members that left in the last 24 hours and have not rejoined.
-    missing: list[str]
-    since: Annotated[float | None, Meta(description="when the leader was elected (Unix ms); null if unknown")]
+    missing_members: list[str]
+    leader_since: Annotated[float | None, Meta(description="when the leader was elected (Unix ms); null if unknown")]
     has_tables: Annotated[bool, Meta(description="whether /api/applications/table has details about it")]
 
 
@@ -67,8 +67,8 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
             state=group.state,
             message=group.message,
             problems=group.problems,
-            missing=[member.name for member in group.missing],
-            since=_get_leader_since(group, groups.leader_history.get(group.path, [])),
+            missing_members=[member.name for member in group.missing_members],
+            leader_since=_get_leader_since(group, groups.leader_history.get(group.path, [])),
             has_tables=group.has_tables,
         )
         for group in groups.groups.values()
@@ -91,4 +91,4 @@ def _get_leader_since(group: Group, terms: list[Leadership]) -> float | None:
     if not group.leader or not terms or terms[-1].until is not None:
         return None
     # If Zooscope did not observe the election, the timestamp of the leader's znode is the best estimate.
-    return group.since if terms[-1].since_or_earlier else terms[-1].since
+    return group.leader_since if terms[-1].since_or_earlier else terms[-1].since

@@ -16,7 +16,7 @@ from zkbridge.protocol.charts import Charts, ChartSpan, MetricSeriesList
 from zkbridge.protocol.ensemble import (
     AcceptDataLoss,
     Ensemble,
-    Preview,
+    ReconfigPreview,
     Reconfigure,
     Reconfigured,
     RestartServers,
@@ -52,7 +52,7 @@ async def get_metrics(request: ApiRequest, span: ChartSpan = "10m") -> HttpRespo
 
 
 @router.post("/preview", summary="Preview a reconfiguration")
-async def preview(request: ApiRequest, body: Reconfigure) -> Preview:
+async def preview(request: ApiRequest, body: Reconfigure) -> ReconfigPreview:
     """Does not modify the ensemble. Zooscope connects to the client port of each new server to check its state."""
     return await query_bridge(request, calls.ENSEMBLE_PREVIEW, body)
 

@@ -64,7 +64,7 @@ class RecordedChange(Struct):
     # The number of writes that were coalesced into this change. Only the data of the last one is known.
     writes: int
     # Whether `zxid` is exact rather than an upper bound.
-    certain: bool
+    is_zxid_exact: bool
     # The data, encoded in Base64. Null if the znode's data was null, or if the data is unavailable. In the latter case,
     # `missing_reason` says why.
     data: bytes | None

@@ -13,7 +13,7 @@ from zkbridge.protocol.problems import Incident
 from zkbridge.protocol.sessions import EndedSession, EndedSessions
 
 KEY_FIGURES: dict[SeriesKind, str] = {
-    "rate": "Changes per second",
+    "change_rate": "Changes per second",
     "session_count": "Sessions",
     "latency": "Latency (ms)",
     "fsync": "Fsync time (ms)",
@@ -45,7 +45,7 @@ def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSess
         ),
         "Only the latest sessions are listed." if ended.has_more else "",
         "## Key figures",
-        f"These cover the same period, in intervals of {_format_duration(report.charts.step)}. "
+        f"These cover the same period, in intervals of {_format_duration(report.charts.step_ms)}. "
         "Intervals without a measurement, such as while a server was unreachable, are not included.",
         _format_table(("Metric", "Server", "Minimum", "Mean", "Maximum", "Peak (UTC)"), _list_figures(report.charts)),
     ]

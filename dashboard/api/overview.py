@@ -79,7 +79,7 @@ def _build_status(cluster: Cluster, topics: Topics) -> ClusterStatus:
         omitted_count=topics.health.omitted_count,
         connection=topics.status.state if topics.status else "down",
         metrics=_compute_metrics(topics, is_served=is_served),
-        quorum=topics.ensemble.quorum if topics.ensemble and topics.ensemble.answered else None,
+        quorum=topics.ensemble.quorum if topics.ensemble and topics.ensemble.has_responded else None,
         application_count=application_count if is_served else None,
     )
 
@@ -92,15 +92,15 @@ def _compute_metrics(topics: Topics, *, is_served: bool) -> KeyMetrics:
         for server in (topics.ensemble.servers.values() if topics.ensemble else ())
         if server.role in SERVING_ROLES
     ]
-    latencies = [server.recent_latency for server in servers if server.recent_latency is not None]
+    latencies = [server.recent_latency_ms for server in servers if server.recent_latency_ms is not None]
     details = topics.servers.details.values() if topics.servers else ()
     sessions = topics.sessions
-    rates = topics.status.rates[-WRITE_RATE_SECONDS:]
+    rates = topics.status.change_rates[-WRITE_RATE_SECONDS:]
     return KeyMetrics(
         latency_ms=round(fmean(latencies), 3) if latencies else None,
         writes_per_second=None if topics.status.data_directory else fmean(rates or [0]),
         sessions=sessions.total if sessions else None,
-        sessions_incomplete=sessions is not None and not sessions.connections,
+        sessions_incomplete=sessions is not None and not sessions.lists_connections,
         ephemerals=sessions.ephemerals if sessions else None,
         znodes=topics.status.znodes,
         data_size_bytes=max((detail.data_size for detail in details if detail.data_size is not None), default=None),

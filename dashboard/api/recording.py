@@ -32,7 +32,7 @@ from dashboard.live.access import find_hub
 from dashboard.live.hub import Hub
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Request, UnixMs
-from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, ReadSegment
+from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, ReadSegment, RecordingOverview
 from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
 
 router = Router("recording", "/recording")
@@ -60,7 +60,7 @@ class RecordingCache:
         self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
         self._cleared_at = time.monotonic()
         # The most recent overview, as (expiry time, query, overview).
-        self._overview: tuple[float, ReadOverview, Overview] | None = None
+        self._overview: tuple[float, ReadRecordingOverview, RecordingOverview] | None = None
         self._in_flight: dict[str, asyncio.Event] = {}
 
     async def get_segment(self, request: ApiRequest, at: float) -> EncodedSegment:
@@ -85,16 +85,16 @@ class RecordingCache:
                 return segment
         return None
 
-    async def get_overview(self, request: ApiRequest, query: ReadOverview) -> Overview:
+    async def get_overview(self, request: ApiRequest, query: ReadRecordingOverview) -> RecordingOverview:
         """Return the overview for ``query``, or raise `RequestError`."""
 
-        def find() -> Overview | None:
+        def find() -> RecordingOverview | None:
             if self._overview is None:
                 return None
             expires_at, cached_query, overview = self._overview
             return overview if cached_query == query and time.monotonic() < expires_at else None
 
-        async def read() -> Overview:
+        async def read() -> RecordingOverview:
             overview = await query_bridge(request, calls.RECORDING_OVERVIEW, query)
             self._overview = time.monotonic() + OVERVIEW_CACHE_SECONDS, query, overview
             return overview
@@ -169,7 +169,7 @@ async def get_segment(request: ApiRequest, at: UnixMs) -> HttpResponse:
 
 
 @router.get("/overview", summary="Get activity and events in a time range")
-async def get_overview(request: ApiRequest, query: ReadOverview) -> Overview:
+async def get_overview(request: ApiRequest, query: ReadRecordingOverview) -> RecordingOverview:
     """Returns a histogram of znode changes, the gaps in the recording, and notable events."""
     return await get_cache(request).get_overview(request, query)
 
@@ -198,7 +198,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
     header gives the number of excluded subtrees.
     """
     await permissions.check(request.auth, "subtree.export", "/")
-    overview_query = ReadOverview(query.since, max(query.until, query.since + 1), parts=1)
+    overview_query = ReadRecordingOverview(query.since, max(query.until, query.since + 1), buckets=1)
     overview = await get_cache(request).get_overview(request, overview_query)
     since = max(query.since, overview.first + STARTUP_MS)
     until = min(query.until, overview.last)
@@ -206,7 +206,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         raise RequestError(
             errors.make_problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
         )
-    size = overview.size * BASE64_EXPANSION
+    size = overview.size_bytes * BASE64_EXPANSION
     if size > MAX_FILE_BYTES:
         message = (
             f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to "

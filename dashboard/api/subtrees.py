@@ -114,9 +114,9 @@ async def open_download(
         raise RequestError(
             errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
         )
-    if subtree_count.largest > MAX_DATA_BYTES:
+    if subtree_count.max_data_bytes > MAX_DATA_BYTES:
         message = (
-            f"The subtree contains a znode of {subtree_count.largest:,} bytes. "
+            f"The subtree contains a znode of {subtree_count.max_data_bytes:,} bytes. "
             f"The export limit is {MAX_DATA_BYTES:,} bytes per znode."
         )
         raise RequestError(

@@ -119,7 +119,7 @@ class AclChange:
         )
         for failure in result.failed:
             if failure.problem.code != "no-znode":
-                self._record_failure(operations[failure.at].path, failure.problem)
+                self._record_failure(operations[failure.index].path, failure.problem)
         if result.lost:
             raise ResultLostError(result.lost)
 

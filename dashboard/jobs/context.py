@@ -137,8 +137,8 @@ class BridgeClient:
             changes = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
             item_pairs = [
                 (
-                    subtree.from_entry(pair.then, path) if pair.then else None,
-                    subtree.from_entry(pair.now, path) if pair.now else None,
+                    subtree.from_entry(pair.before, path) if pair.before else None,
+                    subtree.from_entry(pair.after, path) if pair.after else None,
                 )
                 for pair in changes
             ]
@@ -325,7 +325,7 @@ class BatchWriter:
         if result.lost:
             raise ResultLostError(result.lost)
         if result.failed:
-            raise JobFailedError(min(result.failed, key=lambda failure: failure.at).problem)
+            raise JobFailedError(min(result.failed, key=lambda failure: failure.index).problem)
 
 
 def estimate_size(op: Operation) -> int:
@@ -339,7 +339,7 @@ def get_applied_indexes(result: BatchResult, size: int) -> list[int]:
 
     This relies on the fact that operations whose results were lost are always at the end of the batch.
     """
-    failed_indexes = {failure.at for failure in result.failed}
+    failed_indexes = {failure.index for failure in result.failed}
     return [index for index in range(size) if index not in failed_indexes][: result.done]
 
 

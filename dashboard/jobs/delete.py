@@ -65,7 +65,7 @@ class Deleter:
             if result.lost:
                 raise ResultLostError(result.lost)
             for failure in result.failed:
-                yield batch[failure.at][0], failure.problem
+                yield batch[failure.index][0], failure.problem
                 if atomic:
                     return
 

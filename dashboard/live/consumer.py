@@ -158,7 +158,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
             self.send_protocol_error("too-many", "The client is sending frames too fast.")
             self.terminate(CLOSE_RATE_LIMITED, "too many frames")
         elif isinstance(frame, Ack):
-            self.hub.ack(self.browser, frame.n)
+            self.hub.ack(self.browser, frame.processed)
         elif isinstance(frame, Subscribe):
             try:
                 self.hub.subscribe(self.browser, frame.topic)

@@ -39,7 +39,7 @@ def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
         is_current = snapshots.get("status", {}).get("state") in CURRENT_STATES
         if "status" in snapshots:
             _add_status(metrics, name, snapshots["status"])
-        if "ensemble" in snapshots and snapshots["ensemble"].get("answered", True):
+        if "ensemble" in snapshots and snapshots["ensemble"].get("has_responded", True):
             _add_ensemble(metrics, name, snapshots["ensemble"])
         if SESSIONS_TOPIC in snapshots and is_current:
             _add_sessions(metrics, name, snapshots[SESSIONS_TOPIC])
@@ -80,7 +80,7 @@ def _add_status(metrics: _MetricBuilder, cluster: str, status: dict[str, Any]) -
         return
     metrics.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
     help_text = "Znode changes in the last second."
-    metrics.gauge("changes_per_second", help_text, status.get("rate", 0), cluster=cluster)
+    metrics.gauge("changes_per_second", help_text, status.get("change_rate", 0), cluster=cluster)
     epoch, counter = _split_zxid(status.get("zxid", ""))
     metrics.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
     metrics.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
@@ -91,9 +91,11 @@ def _add_status(metrics: _MetricBuilder, cluster: str, status: dict[str, Any]) -
 def _add_overhead(metrics: _MetricBuilder, cluster: str, overhead: dict[str, Any]) -> None:
     metrics.gauge("bridge_watches", "Watches that Zooscope has set.", overhead.get("watches", 0), cluster=cluster)
     help_text = "Requests from Zooscope to the ensemble in the last second, including pings."
-    metrics.gauge("bridge_requests_per_second", help_text, overhead.get("requests", 0), cluster=cluster)
+    metrics.gauge("bridge_requests_per_second", help_text, overhead.get("requests_per_second", 0), cluster=cluster)
     help_text = "Bytes that Zooscope received from the ensemble in the last second."
-    metrics.gauge("bridge_received_bytes_per_second", help_text, overhead.get("received_bytes", 0), cluster=cluster)
+    metrics.gauge(
+        "bridge_received_bytes_per_second", help_text, overhead.get("received_bytes_per_second", 0), cluster=cluster
+    )
     help_text = "Znodes that the self-check has compared with ZooKeeper."
     metrics.counter("selfcheck_samples", help_text, overhead.get("checked", 0), cluster=cluster)
     help_text = "Mismatches found by the self-check. Any mismatch is a bug."
@@ -106,7 +108,7 @@ def _add_ensemble(metrics: _MetricBuilder, cluster: str, ensemble: dict[str, Any
     metrics.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", has_quorum, cluster=cluster)
     metrics.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
     metrics.gauge("quorum_required", "Voters required for a quorum.", quorum["required"], cluster=cluster)
-    fault_tolerance = None if quorum.get("lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
+    fault_tolerance = None if quorum.get("is_lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
     metrics.gauge(
         "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", fault_tolerance, cluster=cluster
     )
@@ -129,10 +131,10 @@ def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[st
     )
     if not has_statistics:
         return
-    latency = server.get("latency")
+    latency = server.get("latency_ms")
     help_text = "Average request latency since the server's last role change."
     metrics.gauge("server_latency_seconds", help_text, None if latency is None else latency / 1000, **labels)
-    recent = server.get("recent_latency")
+    recent = server.get("recent_latency_ms")
     help_text = "Average request latency over the last 5 seconds."
     metrics.gauge("server_recent_latency_seconds", help_text, None if recent is None else recent / 1000, **labels)
     lag = 0 if role in ("leading", "standalone") else server.get("lag")
@@ -148,7 +150,7 @@ def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: dict[str, Any
     help_text = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
     metrics.gauge("sessions", help_text, sessions["total"], cluster=cluster)
     help_text = "Whether all servers list their connections."
-    metrics.gauge("sessions_complete", help_text, float(sessions.get("connections", True)), cluster=cluster)
+    metrics.gauge("sessions_complete", help_text, float(sessions.get("lists_connections", True)), cluster=cluster)
     metrics.gauge(
         "ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.get("ephemerals", 0), cluster=cluster
     )

@@ -32,9 +32,9 @@ function productionCluster(applications: Groups, overrides: SampleParts = {}): S
     zxid: "0x2f00081c04",
     server: "zk-2:2181",
     session: "0x1",
-    timeout: 6_000,
+    timeout_ms: 6_000,
     znodes: 184_207,
-    rate: 212,
+    change_rate: 212,
   } as const;
   return {
     status,

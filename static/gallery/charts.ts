@@ -113,15 +113,15 @@ const PERSISTENCE_FIELDS: Partial<Record<ChartSample, Partial<Charts>>> = {
 };
 
 /**
- * Builds the chart data. Each of the `rows` is one point in time, keyed by that time divided by `step`. A row is a
- * space-separated string with one cell for each of the `lines`: the change rate, then each metric for each server.
+ * Builds the chart data. Each of the `rows` is one point in time, keyed by that time divided by `step_ms`. A row is a
+ * space-separated string with one cell for each of the `series`: the change rate, then each metric for each server.
  */
 function buildCharts(span: keyof typeof SPAN_STEPS_MS, serverCount: number, sample: ChartSample): Charts {
   const step = SPAN_STEPS_MS[span];
   const rowCount = SPAN_LENGTHS_MS[span] / step;
   const firstRowKey = Math.floor(NOW / step) - rowCount;
   const serverIds = Array.from({ length: serverCount }, (_, index) => String(index + 1));
-  const lines: NonNullable<Charts["lines"]> = [{ kind: "rate" }];
+  const lines: NonNullable<Charts["series"]> = [{ kind: "change_rate" }];
   for (const metric of SERVER_METRICS) {
     const kind = metric === "latency" && sample === "average" ? "average" : metric;
     for (const server of serverIds) lines.push({ kind, server });
@@ -138,7 +138,14 @@ function buildCharts(span: keyof typeof SPAN_STEPS_MS, serverCount: number, samp
     rows[String(firstRowKey + index)] = [buildChangeRateCell(point), ...serverCells].join(" ");
   }
   const persistence = PERSISTENCE_FIELDS[sample];
-  return { span, step, length: SPAN_LENGTHS_MS[span], lines: sample === "empty" ? [] : lines, rows, ...persistence };
+  return {
+    span,
+    step_ms: step,
+    duration_ms: SPAN_LENGTHS_MS[span],
+    series: sample === "empty" ? [] : lines,
+    rows,
+    ...persistence,
+  };
 }
 
 /** Publishes the charts of every time span, as if the backend had sent them. */

@@ -2,7 +2,7 @@
 //
 // Participant 0 was the leader and crashed 3 s ago. The watch of participant 1 fired, and it now leads. Each later
 // participant watches its predecessor, and one in 70 is unresponsive.
-import type { Classroom, Phone, Question } from "../src/live/protocol";
+import type { Classroom, Participant, Question } from "../src/live/protocol";
 
 const NAMES = ["fern", "otter", "maple", "heron", "birch", "lynx", "wren", "tansy"];
 
@@ -32,15 +32,16 @@ const NEW_LEADER_INDEX = 1;
 /** The sequence number of the crashed leader's znode. The other participants have the following numbers. */
 const FIRST_SEQUENCE_NUMBER = 15;
 
-/** Builds a participant's phone. The state "in" means that it has a session, and "gone" that its session has ended. */
-function buildPhone(index: number, now: number): Phone {
+/** Builds a participant who is active or unresponsive. */
+function buildPhone(index: number, now: number): Participant {
   const number = FIRST_SEQUENCE_NUMBER + index;
-  if (index === CRASHED_LEADER_INDEX) return { state: "gone", since: now - 3_000, number, reason: "crashed" };
+  if (index === CRASHED_LEADER_INDEX)
+    return { state: "gone", since: now - 3_000, sequence_number: number, reason: "crashed" };
   const predecessor = participantName(index - 1);
   const watch =
     index === NEW_LEADER_INDEX ? { fired_at: now - 2_990, fired_by: predecessor } : { watches: predecessor };
   const isUnresponsive = index % 70 === 40;
-  return { state: isUnresponsive ? "unresponsive" : "in", since: now - 60_000, number, ...watch };
+  return { state: isUnresponsive ? "unresponsive" : "active", since: now - 60_000, sequence_number: number, ...watch };
 }
 
 function buildQuestion(state: string): Question {
@@ -52,19 +53,19 @@ function buildQuestion(state: string): Question {
  * "answered", or null for no question.
  */
 export function classroom(now: number, participantCount: number, questionState: string | null): Classroom {
-  const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Phone] => [
+  const participants = Array.from({ length: participantCount + 1 }, (_, i): [string, Participant] => [
     participantName(i),
     buildPhone(i, now),
   ]);
   return {
     admission: "open",
-    timeout: 4_000,
-    phones: Object.fromEntries(participants),
+    timeout_ms: 4_000,
+    participants: Object.fromEntries(participants),
     leader: participantCount ? participantName(NEW_LEADER_INDEX) : "",
     // The participant who left most recently.
-    last: {
+    last_departure: {
       name: participantName(CRASHED_LEADER_INDEX),
-      number: FIRST_SEQUENCE_NUMBER,
+      sequence_number: FIRST_SEQUENCE_NUMBER,
       at: now - 3_000,
       reason: "crashed",
       was_leader: true,

@@ -39,7 +39,7 @@ function sevenServers(): SampleParts {
   const servers = [
     ...buildServers({ count: 5, leader: 5 }),
     server(6, DOWN_FIELDS),
-    server(7, { role: "observing", voter: false, lag: 1_204, latency: 42.4 }),
+    server(7, { role: "observing", voter: false, lag: 1_204, latency_ms: 42.4 }),
   ];
   return ensembleSample(servers, [
     "A quorum is 4 of 6: more than half of the voters.",

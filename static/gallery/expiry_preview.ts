@@ -15,12 +15,12 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
   const target = sessions.find((entry) => entry.id === id);
   if (!target) return { id, exists: false };
   const remainingCount = CANDIDATE_COUNT - 1;
-  const impacts: GroupImpact[] = (target.roles ?? []).map(({ group, kind, path, leads: isLeader = false }) => ({
+  const impacts: GroupImpact[] = (target.roles ?? []).map(({ group, kind, path, is_leader: isLeader = false }) => ({
     group,
     kind,
     members: [path],
-    left: remainingCount, // The number of members that would remain.
-    led: isLeader,
+    remaining_count: remainingCount,
+    is_leader: isLeader,
     message: describeImpact(group, kind, isLeader),
   }));
   return {
@@ -36,7 +36,7 @@ export function previewExpiry(sessions: readonly Session[], id: string): ExpiryP
       "Its client receives a session-expired event and usually opens a new session.",
       "Its watches are removed too.",
     ],
-    ...(target.own
+    ...(target.is_zooscope
       ? {
           refusal: {
             code: "invalid-state",

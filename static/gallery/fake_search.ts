@@ -2,7 +2,7 @@
 //
 // The query has the search text (`q`), its `mode` ("regex", or else a glob), where to look (`in`: "data", or else the
 // path) and a `limit` on the number of hits.
-import type { Hit, Search } from "../src/live/protocol";
+import type { SearchHit, Search } from "../src/live/protocol";
 import type { StoredZnode } from "./fake_znode";
 
 /** How much of each znode's data the result claims to have searched. The page displays this number. */
@@ -22,7 +22,7 @@ export function searchZnodes(
   const limit = Number(query.get("limit"));
   const searched = Math.round(znodes.length * progress);
   // The keys are the positions in the result list: 0, 1, 2 and so on.
-  const hits: Record<string, Hit> = {};
+  const hits: Record<string, SearchHit> = {};
   let matchCount = 0;
   for (const { path, znode } of znodes.slice(0, searched)) {
     const text = inData ? new TextDecoder().decode(znode.data.subarray(0, SEARCHED_DATA_BYTES)) : path;
@@ -45,7 +45,7 @@ export function searchZnodes(
     total: znodes.length,
     ...(isDone ? { done: true } : {}),
     ...(isDone && matchCount > limit ? { truncated: true } : {}),
-    ...(inData ? { preview: REPORTED_SEARCH_BYTES } : {}),
+    ...(inData ? { preview_bytes: REPORTED_SEARCH_BYTES } : {}),
   };
 }
 

@@ -3,7 +3,7 @@
 // Components subscribe to topics, which are named live values such as "znode?path=%2F". The tree answers each
 // subscription with a snapshot (the topic's complete value), and sends another whenever the value may have changed.
 import { TopicStore } from "../src/live/store";
-import type { Children, DeletedChild, Row } from "../src/live/protocol";
+import type { Children, DeletedChild, ChildRow } from "../src/live/protocol";
 import { sequenceNumber } from "../src/format/sequential_names";
 import { joinPath, nameOf, parentOf } from "../src/format/paths";
 import { hasInvalidRegex, searchZnodes } from "./fake_search";
@@ -54,20 +54,25 @@ export class FakeTree {
   }
 
   /** Adds a znode without notifying subscribers, as if it had always existed. */
-  add(path: string, overrides: Partial<Row> = {}, data: string | Uint8Array = ""): void {
+  add(path: string, overrides: Partial<ChildRow> = {}, data: string | Uint8Array = ""): void {
     this.insert(path, overrides, data, { notify: false });
   }
 
   /** Adds a znode as a live change: subscribers are notified, and the row is marked as just created. */
-  create(path: string, overrides: Partial<Row> = {}, data: string | Uint8Array = ""): void {
+  create(path: string, overrides: Partial<ChildRow> = {}, data: string | Uint8Array = ""): void {
     this.insert(path, overrides, data, { notify: true });
   }
 
-  private insert(path: string, overrides: Partial<Row>, data: string | Uint8Array, { notify }: ChangeOptions): void {
+  private insert(
+    path: string,
+    overrides: Partial<ChildRow>,
+    data: string | Uint8Array,
+    { notify }: ChangeOptions,
+  ): void {
     const parent = parentOf(path);
     const name = nameOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
-    const row: Row = {
+    const row: ChildRow = {
       name,
       kind: "persistent",
       sequential: sequenceNumber(name) !== null,
@@ -214,7 +219,7 @@ export class FakeTree {
   private getZnode(path: string): StoredZnode | undefined {
     if (path !== "/") return this.children.get(parentOf(path))?.get(nameOf(path));
     // The root has no parent, so it is not stored.
-    const row: Row = { name: "", kind: "persistent", children: this.children.get("/")?.size ?? 0 };
+    const row: ChildRow = { name: "", kind: "persistent", children: this.children.get("/")?.size ?? 0 };
     return { row, data: new Uint8Array(), creationIndex: 0 };
   }
 }

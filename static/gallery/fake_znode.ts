@@ -1,10 +1,10 @@
 // A znode of the fake tree that stands in for the backend in the gallery and the tests.
 import { sequenceNumber } from "../src/format/sequential_names";
-import type { Row, Znode } from "../src/live/protocol";
+import type { ChildRow, Znode } from "../src/live/protocol";
 
 export interface StoredZnode {
   /** The znode's entry in its parent's list of children. */
-  row: Row;
+  row: ChildRow;
   data: Uint8Array;
   /** Increases with each znode that is added to the tree. */
   creationIndex: number;
@@ -32,7 +32,7 @@ export function describeZnode(path: string, znode: StoredZnode | undefined, now:
     sequential: row.sequential ?? false,
     unreadable: row.unreadable ?? false,
     redacted: row.redacted ?? false,
-    preview: row.redacted ? 0 : preview.length,
+    preview_bytes: row.redacted ? 0 : preview.length,
     data: row.redacted ? "" : btoa(String.fromCharCode(...preview)),
     owner_name: row.owner_name ?? "",
     is_leader: row.is_leader ?? false,

@@ -186,7 +186,7 @@ export const incidentHandler: RequestHandler = ({ pathname }): IncidentReport | 
     const rate = second >= 60 && second < 70 ? 0 : 200 + (second % 7);
     return [Math.floor(since / 1000 + second) * 1000, rate, rate, rate];
   });
-  const charts = { step: 1000, series: [{ kind: "rate" as const, server: "", points }] };
+  const charts = { step_ms: 1000, series: [{ kind: "change_rate" as const, server: "", points }] };
   return { incident: INCIDENT, since, until, events: EVENTS.slice(1).toReversed(), charts };
 };
 

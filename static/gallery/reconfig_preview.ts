@@ -10,9 +10,9 @@ export const VERSION = "0x500001a2d";
 export const MEMBERS: ServerSpec[] = [1, 2, 3].map((n) => ({
   id: String(n),
   host: `zk${n}.example.internal`,
-  quorum: 2888,
-  election: 3888,
-  client: 2181,
+  quorum_port: 2888,
+  election_port: 3888,
+  client_port: 2181,
 }));
 
 const LEADER_ID = "2";
@@ -58,8 +58,11 @@ function getRefusal(refusalCode: string, unreachableIds: string[], force: boolea
 
 function getMemberStatus(id: string, unreachableIds: string[]): object {
   if (unreachableIds.includes(id)) return { message: UNREACHABLE_STATUS };
-  // `counts` means that the server counts toward the quorum.
-  return { message: id === LEADER_ID ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true };
+  return {
+    message: id === LEADER_ID ? "is the leader" : "is a follower, in sync",
+    counts_toward_quorum: true,
+    in_sync: true,
+  };
 }
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
@@ -91,7 +94,7 @@ function buildPreview(request: Reconfigure, refusalCode = ""): object {
             "stop it.",
         ]
       : [],
-    ...(refused ? { refused } : {}),
+    ...(refused ? { refusal: refused } : {}),
   };
 }
 

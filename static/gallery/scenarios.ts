@@ -1,6 +1,6 @@
 // Sample scenario runs in every state. A scenario is a scripted experiment in the demo lab, and a run is one execution
 // of it. A run consists of steps, and each step can have checks, which compare an actual value with an expected one.
-import type { Check, ScenarioRun, Scenarios, Step } from "../src/live/protocol";
+import type { ScenarioCheck, ScenarioRun, Scenarios, Step } from "../src/live/protocol";
 import { NOW } from "./samples";
 import { buildScenarioCatalog } from "./scenario_catalog";
 
@@ -32,7 +32,10 @@ interface CheckOptions {
   passed?: boolean;
 }
 
-const check = (description: string, { stepIndex, actual, expected = actual, passed = true }: CheckOptions): Check => ({
+const check = (
+  description: string,
+  { stepIndex, actual, expected = actual, passed = true }: CheckOptions,
+): ScenarioCheck => ({
   description,
   expected,
   actual,
@@ -70,13 +73,13 @@ const RESET_STEP = step("Reset the lab", {
   result: "Servers, nodes and znodes are back in their initial state.",
 });
 
-const CHECKS_BEFORE_EXPIRY: Check[] = [
+const CHECKS_BEFORE_EXPIRY: ScenarioCheck[] = [
   check("Leader after the graceful stop", { stepIndex: 1, actual: "node-2" }),
   check("Failover time after the graceful stop", { stepIndex: 1, actual: "10 ms", expected: "under 500 ms" }),
   check("Clients notified after the graceful stop", { stepIndex: 1, actual: "1" }),
   check("Leader until the session expires", { stepIndex: 2, actual: "node-2" }),
 ];
-const CHECKS_AFTER_EXPIRY: Check[] = [
+const CHECKS_AFTER_EXPIRY: ScenarioCheck[] = [
   check("Leader after the kill", { stepIndex: 3, actual: "node-3" }),
   check("Time from the kill to the watch event", { stepIndex: 3, actual: "4.3 s", expected: "2.7 to 5.5 s" }),
   check("Clients notified after the kill", { stepIndex: 3, actual: "1" }),
@@ -129,14 +132,14 @@ export const SCENARIO_SAMPLES: Record<string, () => Scenarios> = {
         checks: CHECKS_BEFORE_EXPIRY,
       }),
     }),
-  // The run has finished, and keeps the lab in its end state until the automatic reset at `until`.
+  // The run has finished, and keeps the lab in its end state until the automatic reset at `reset_at`.
   holding: () =>
     withCatalog({
       current: activeRun({
         state: "holding",
         steps: [...FIRST_STEPS, WAIT_STEP],
         message: "7 checks passed.",
-        until: NOW + 582_000,
+        reset_at: NOW + 582_000,
       }),
     }),
   resetting: () =>

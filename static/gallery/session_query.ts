@@ -45,7 +45,9 @@ export function querySessions(
       sessions.length > 5
         ? { [ENDED_SESSION_ID]: { id: ENDED_SESSION_ID, at: NOW - 2000, cause: "ended", user: "ann" } }
         : {},
-    // Without the AdminServer, connections and expiry countdowns are unavailable, and `missing` explains why.
-    ...(hasAdminServer ? {} : { connections: false, countdowns: false, missing: NO_ADMIN_SERVER_MESSAGE }),
+    // Without the AdminServer, connections and expiry countdowns are unavailable, and `limitations` explains why.
+    ...(hasAdminServer
+      ? {}
+      : { lists_connections: false, reports_expiry: false, limitations: NO_ADMIN_SERVER_MESSAGE }),
   };
 }

@@ -25,7 +25,7 @@ export const OWN_SESSION_INDEX = 90_000;
 function getIdentity(index: number): { name: string; roles: GroupRole[] } {
   if (index < CANDIDATE_COUNT) {
     const roles: GroupRole[] = [
-      { group: "/election", kind: "election", path: candidatePath(index), leads: index === 0 },
+      { group: "/election", kind: "election", path: candidatePath(index), is_leader: index === 0 },
       { group: "/service_registry", kind: "registry", path: `/service_registry/n_${pad(index)}` },
     ];
     return { name: candidateName(index), roles };
@@ -34,7 +34,7 @@ function getIdentity(index: number): { name: string; roles: GroupRole[] } {
   if (!usesLock) return { name: "", roles: [] };
   const holdsLock = index % 8 === 0;
   const group = `/locks/shard-${index % 9}`;
-  const lock: GroupRole = { group, kind: "lock", path: `${group}/lock-${pad(index)}`, leads: holdsLock };
+  const lock: GroupRole = { group, kind: "lock", path: `${group}/lock-${pad(index)}`, is_leader: holdsLock };
   return { name: `${clientHost(index)}:9092`, roles: [lock] };
 }
 
@@ -51,13 +51,13 @@ export function session(index: number, overrides: Partial<Session> = {}): Sessio
     client: `${clientHost(index)}:${40_000 + index}`,
     server: String(serverNumber(index)),
     connected: true,
-    timeout,
-    requested_timeout: isCandidate ? 3000 : 0,
+    timeout_ms: timeout,
+    requested_timeout_ms: isCandidate ? 3000 : 0,
     last_seen_at: lastSeenAt,
     // ZooKeeper rounds the expiry time up to its next tick.
     expires_at: lastSeenAt + timeout + 640,
     // The source of `expires_at`, or "" if that time is unknown.
-    expiry: "server",
+    expiry_source: "server",
     ephemeral_count: roles.length,
     ephemerals: roles.map(({ path }) => path),
     role_count: roles.length,
@@ -69,19 +69,19 @@ export function session(index: number, overrides: Partial<Session> = {}): Sessio
 /** Removes the fields that Zooscope reads from ZooKeeper's AdminServer. */
 function withoutAdminServerFields(entry: Session): Session {
   const { last_seen_at: _lastSeenAt, expires_at: _expiresAt, connected: _connected, client: _client, ...rest } = entry;
-  return { ...rest, expiry: "" };
+  return { ...rest, expiry_source: "" };
 }
 
 function ownSession(): Session {
   return session(OWN_SESSION_INDEX, {
     name: "Zooscope",
-    own: true,
+    is_zooscope: true,
     ephemeral_count: 0,
     ephemerals: [],
     role_count: 0,
     roles: [],
     client: "127.0.0.1:51514",
-    timeout: 6000,
+    timeout_ms: 6000,
     expires_at: NOW + 5_200,
   });
 }

@@ -78,7 +78,7 @@ function buildWorkload(view: ViewState, variant: string): Workload {
   if (variant === "") return workload(view.diagram);
   if (variant === "wrong") {
     // Task 741 has two results.
-    return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "twice", at: NOW }] });
+    return workload(view.diagram, { violation_count: 1, violations: [{ task: 741, kind: "repeated", at: NOW }] });
   }
   // The workers are taken from the diagram, and a finished workload has none.
   const tasks = 5_000;
@@ -86,7 +86,7 @@ function buildWorkload(view: ViewState, variant: string): Workload {
     state: "done",
     created: tasks,
     done: tasks,
-    checked: tasks,
+    located: tasks,
     waiting: 0,
     rate: 0,
   });

@@ -50,7 +50,7 @@ export const watchesHandler: RequestHandler = ({ pathname, query }) => {
       : { "/": { count: 1, sessions: [sessionId(OWN_SESSION_INDEX)] }, ...paths },
     sessions: {
       ...sessions,
-      [sessionId(OWN_SESSION_INDEX)]: { count: 1, paths: ["/"], name: "Zooscope", own: true, server: "1" },
+      [sessionId(OWN_SESSION_INDEX)]: { count: 1, paths: ["/"], name: "Zooscope", is_zooscope: true, server: "1" },
     },
     notes: [
       "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren).",

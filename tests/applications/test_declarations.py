@@ -76,7 +76,7 @@ def test_members_leader_and_message_before_and_after_failover(case: Case) -> Non
     detector.refresh(1.0)
     group = detector.get(case.path)
     assert group is not None and group.message == case.message_after
-    assert group.message == " ".join(filter(None, [group.subject, group.description, *group.problems]))
+    assert group.message == " ".join(filter(None, [group.message_subject, group.description, *group.problems]))
     assert format_hex(A) not in {member.session for member in group.members}
     if group.kind == "election":
         leader = next(member for member in group.members if member.path == group.leader)
@@ -236,7 +236,7 @@ def test_patroni_leader_can_appear_after_the_members() -> None:
     detector.refresh(0.0)
     group = detector.get("/svc/db")
     assert group is not None and group.leader_name == "a"
-    assert (group.subject, group.description) == ("a", "is the primary.")
+    assert (group.message_subject, group.description) == ("a", "is the primary.")
 
 
 def test_application_without_sessions_is_recognized_by_its_anchors() -> None:

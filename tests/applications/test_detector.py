@@ -68,7 +68,9 @@ def test_each_recipe_is_recognized(case: tuple[str, str, list[str], bytes, str, 
     assert (group.kind, group.layout) == (kind, layout)
     assert [member.path for member in group.members] == [f"{path}/{name}" for name in names]
     assert group.leader == ("" if leader_index is None else f"{path}/{names[leader_index]}")
-    assert group.certain == (layout not in ("kazoo Lock or Election", "Curator LeaderSelector or InterProcessMutex"))
+    assert group.is_layout_certain == (
+        layout not in ("kazoo Lock or Election", "Curator LeaderSelector or InterProcessMutex")
+    )
 
 
 @pytest.mark.parametrize(
@@ -87,8 +89,8 @@ def test_each_recipe_is_recognized(case: tuple[str, str, list[str], bytes, str, 
 def test_unrecognized_layout_reports_only_the_number_of_sessions(names: list[str]) -> None:
     for path in ("/election", "/app/members"):
         group = detect_group(build_tree(*((f"{path}/{name}", 1 + i, b"{}") for i, name in enumerate(names))), path)
-        assert (group.kind, group.layout, group.leader, group.line) == ("", "", "", False)
-        assert numbers_in(group.reason) == [2]
+        assert (group.kind, group.layout, group.leader, group.is_queue) == ("", "", "", False)
+        assert numbers_in(group.evidence) == [2]
 
 
 def test_kazoo_semaphore_is_recognized_by_its_sibling_lock() -> None:
@@ -149,7 +151,7 @@ def test_application_is_recognized_when_its_last_required_znode_appears() -> Non
         "/app/workers": False,
     }
     group = detector.get("/app")
-    assert group is not None and (group.leader, group.role) == ("/app/master", "master")
+    assert group is not None and (group.leader, group.leader_title) == ("/app/master", "master")
 
 
 PERMANENT = b'{"name":"db","id":"%s","address":"10.0.0.9","port":5432,"serviceType":"PERMANENT"}'
@@ -230,7 +232,7 @@ def test_election_has_no_leader_if_the_first_candidate_is_persistent() -> None:
 
 def test_stray_ephemeral_is_not_a_candidate() -> None:
     tree = build_tree(("/e/c_0000000001", 1, b""), ("/e/c_0000000002", 2, b""), ("/e/hello", 3, b""))
-    assert [member.number for member in detect_group(tree, "/e").members] == [1, 2]
+    assert [member.sequence_number for member in detect_group(tree, "/e").members] == [1, 2]
 
 
 def test_empty_election_is_retained_while_its_parent_znode_exists() -> None:
@@ -330,10 +332,10 @@ def test_members_of_an_unrecognized_group_are_named_after_their_znodes() -> None
 def test_large_group_is_truncated_with_a_message() -> None:
     group = detect_group(build_tree(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
     assert len(group.members) == MAX_MEMBERS
-    assert numbers_in(group.reason)[-2:] == [MAX_MEMBERS, MAX_MEMBERS + 5]
+    assert numbers_in(group.evidence)[-2:] == [MAX_MEMBERS, MAX_MEMBERS + 5]
     unknown = detect_group(build_tree(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
     assert len(unknown.members) == MAX_MEMBERS
-    assert numbers_in(unknown.reason)[0] == MAX_MEMBERS + 5
+    assert numbers_in(unknown.evidence)[0] == MAX_MEMBERS + 5
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 3)), max_size=30))

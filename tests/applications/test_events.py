@@ -54,8 +54,8 @@ def test_failover_is_reported_in_the_terms_of_the_application(case: Case) -> Non
     after = get_group(cluster.advance(20_000), case)
     events = read_events(cluster, "application-leader-lost", "application-leader-elected")
     assert [(event.kind, event.session, event.role) for event in events if event.application == case.path] == [
-        ("application-leader-lost", before.leader_session, before.role),
-        ("application-leader-elected", after.leader_session, after.role),
+        ("application-leader-lost", before.leader_session, before.leader_title),
+        ("application-leader-elected", after.leader_session, after.leader_title),
     ]
 
 
@@ -244,11 +244,11 @@ MISSING_MEMBERS = {"Kafka": (B, "broker 2"), "SolrCloud": (C, "solr-3"), "HBase"
 @pytest.mark.parametrize("case", [case for case in CASES if case.title in MISSING_MEMBERS], ids=lambda case: case.title)
 def test_missing_members_are_inferred_from_the_tree_after_a_bridge_restart(case: Case) -> None:
     session, name = MISSING_MEMBERS[case.title]
-    assert not get_group(start_cluster(case), case).missing
+    assert not get_group(start_cluster(case), case).missing_members
     remaining = {path: (owner, data) for path, (owner, data) in case.before.items() if owner != session}
     parents = {path.rpartition("/")[0]: (0, b"") for path, (owner, _) in case.before.items() if owner == session}
     group = get_group(start_cluster(case._replace(before=parents | remaining)), case)
-    assert [(member.name, member.since) for member in group.missing] == [(name, None)]
+    assert [(member.name, member.since) for member in group.missing_members] == [(name, None)]
     assert f"{capitalize_name(name)} is missing." in group.problems
     assert group.state == ("critical" if case.title == "Kafka" else "warning"), (
         "only Kafka must be broken, because its missing broker still leads two partitions"
@@ -260,7 +260,7 @@ def test_absent_replica_with_a_replication_slot_is_reported_as_missing() -> None
     cluster = start_cluster(patroni)
     cluster.put(f"{patroni.path}/status", b'{"optime": 5, "retain_slots": ["pg1", "pg2", "pg3", "pg_4"]}')
     # The slot pg_4 is ignored, because the member's name could be pg_4, pg-4 or pg.4.
-    assert [member.name for member in get_group(cluster, patroni).missing] == ["pg3"]
+    assert [member.name for member in get_group(cluster, patroni).missing_members] == ["pg3"]
 
 
 def test_unnamed_member_is_named_after_its_host() -> None:

@@ -134,7 +134,8 @@ def test_shared_lock_has_neither_a_term_nor_a_vacancy() -> None:
 
 def get_missing(cluster: SimulatedCluster) -> list[tuple[str, float | None]]:
     return [
-        (member.name, member.since and member.since - START_MS) for member in cluster.value("groups").groups[DB].missing
+        (member.name, member.since and member.since - START_MS)
+        for member in cluster.value("groups").groups[DB].missing_members
     ]
 
 
@@ -170,7 +171,7 @@ def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatc
         patch.setattr("zkbridge.applications.patroni._HEALTHY_STATES", None)
         cluster.put(f"{DB}/members/pg2", b"{}", owner=2)
     group = cluster.value("groups").groups[DB]
-    assert (group.state, group.leader, group.missing) == ("unknown", "", []) and "failed" in group.message
+    assert (group.state, group.leader, group.missing_members) == ("unknown", "", []) and "failed" in group.message
     assert DB not in cluster.value("groups").leader_history
     # The failed analysis had read this znode, so writing to it triggers a retry.
     cluster.put(f"{DB}/members/pg1", b"{}", owner=1)

@@ -39,7 +39,7 @@ def list_names(cluster: SimulatedCluster, case: Case) -> tuple[set[str], set[str
     group: Group | None = cluster.value("groups").groups.get(case.path)
     if group is None:
         return set(), set()
-    return {member.display_name for member in group.members}, {member.name for member in group.missing}
+    return {member.display_name for member in group.members}, {member.name for member in group.missing_members}
 
 
 LEADER_CASES = [case for case in CASES if any(map(is_leader_znode, case.before))]

@@ -155,7 +155,7 @@ def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: 
     brokers = list(range(dependencies.SMALL_COUNTS_BYTES))
     znodes = {TOPIC: to_json(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
     group = get_group(run_detector(build_kafka(znodes)), "/k")
-    assert (group.state, group.missing) == ("unknown", [])
+    assert (group.state, group.missing_members) == ("unknown", [])
 
 
 @pytest.mark.parametrize(

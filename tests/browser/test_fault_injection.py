@@ -29,8 +29,8 @@ TOLERANCE_MS = 50.0 * TIMEOUT_SCALE
 # Maps each kind of fault to its API path and the fields of the request body. "{}" stands for the node's name.
 FAULT_REQUESTS: dict[str, dict[str, Any]] = {
     "cut": {"path": "links/cut", "from": "{}", "to": "ensemble"},
-    "cut outward": {"path": "links/cut", "from": "{}", "to": "ensemble", "both": False},
-    "cut inward": {"path": "links/cut", "from": "ensemble", "to": "{}", "both": False},
+    "cut outward": {"path": "links/cut", "from": "{}", "to": "ensemble", "bidirectional": False},
+    "cut inward": {"path": "links/cut", "from": "ensemble", "to": "{}", "bidirectional": False},
     "pause": {"path": "nodes/{}/pause"},
     "kill": {"path": "nodes/{}/kill"},
 }
@@ -196,7 +196,7 @@ def test_partitioned_follower_stops_serving_until_healed(lab: Lab) -> None:
     page = lab.page
     leader = page.wait_until("a server is the leader", lambda: servers_in_role(page, "quorum leader"))[0]
     follower = servers_in_role(page, "follower")[0]
-    response = lab.post("links/cut", {"from": f"server-{leader}", "to": f"server-{follower}", "both": False})
+    response = lab.post("links/cut", {"from": f"server-{leader}", "to": f"server-{follower}", "bidirectional": False})
     assert response.ok, response
     page.wait_until("the server stops following", lambda: server_roles(page)[follower] != "follower", 20)
     assert servers_in_role(page, "quorum leader") == [leader], "the leader should still have a quorum"
@@ -327,10 +327,10 @@ def test_session_expiry_times_match_node_logs(lab: Lab) -> None:
         TOLERANCE_MS / TIMEOUT_SCALE / 1000,
     )
     elected_ms = lab.wait_for_log_record(candidates[1], "elected", since_ms)
-    assert abs(lab.wait_for_timeline_event(candidates[1], "leads", since_ms) - elected_ms) <= TOLERANCE_MS
+    assert abs(lab.wait_for_timeline_event(candidates[1], "elected", since_ms) - elected_ms) <= TOLERANCE_MS
     lab.page.wait_until("the successor is shown as the leader", lambda: lab.page.leader() == candidates[1])
     entries = lab.fetch_snapshot("summary")["entries"].values()
-    summaries = ["".join(part["text"] for part in entry["parts"] if part.get("kind") != "numeral") for entry in entries]
+    summaries = ["".join(part["text"] for part in entry["parts"] if part.get("kind") != "marker") for entry in entries]
     partition_text = f"{candidates[0]} was partitioned"
     matches = [
         summary

@@ -25,7 +25,7 @@ def test_chart_values_can_be_read_with_the_mouse_with_the_keyboard_and_in_a_tabl
     operator.open("/servers")
     charts = operator.find(".charts")
     expect(charts.locator(".chart canvas").first).to_be_visible()
-    for kind in ("rate", "latency", "lag", "connections"):
+    for kind in ("change_rate", "latency", "lag", "connections"):
         # The latency chart appears only after each server's counters have been polled twice, 5 s apart.
         expect(charts.locator(f".chart[data-kind={kind}] canvas")).to_have_count(1, timeout=20_000 * TIMEOUT_SCALE)
     latency = charts.locator(".chart[data-kind=latency]")

@@ -144,4 +144,4 @@ def test_page_names_the_command_to_whitelist_if_values_are_missing(page: Page) -
     expect(page.find(".chart[data-kind=znodes]")).to_be_visible()
     expect(page.find(".chart[data-kind=watches]")).to_have_count(0)
     (server,) = page.request("GET", "/c/restricted/api/ensemble/servers").value["servers"]
-    assert server["configuration"]["missing"][0]["reason"] == "conf is not in 4lw.commands.whitelist"
+    assert server["configuration"]["missing_sources"][0]["reason"] == "conf is not in 4lw.commands.whitelist"

@@ -63,7 +63,7 @@ class MeasuredCluster(SimulatedCluster):
 
     def cells(self, span: str = "10m") -> list[dict[tuple[str, str], str]]:
         charts = self.charts(span)
-        lines = [(line.kind, line.server) for line in charts.lines]
+        lines = [(line.kind, line.server) for line in charts.series]
         return [dict(zip(lines, row.split(" "), strict=False)) for row in charts.rows.values()]
 
 
@@ -76,14 +76,14 @@ def test_charts_include_server_metrics_and_the_change_rate() -> None:
     for _ in range(3):
         cluster.advance_one_second()
     cells = cluster.cells()
-    assert [row["rate", ""] for row in cells] == ["0", "0", "0", "2", "0"]
+    assert [row["change_rate", ""] for row in cells] == ["0", "0", "0", "2", "0"]
     last = cells[-1]
     assert last["lag", "2"] == "0" and last["lag", "1"] in ("0", "1", "2") and last["connections", "3"] == "3"
     assert 0.4 <= float(last["latency", "1"]) <= 0.5
     assert len(last) == 1 + 5 * 3
     for _ in range(20):
         cluster.advance_one_second()
-    assert "average" not in {line.kind for line in cluster.charts().lines}
+    assert "average" not in {line.kind for line in cluster.charts().series}
 
 
 def test_counters_are_charted_as_rates_with_gaps_for_resets_and_missing_reports() -> None:
@@ -102,7 +102,7 @@ def test_counters_are_charted_as_rates_with_gaps_for_resets_and_missing_reports(
         cluster.inputs.server_metrics.send(report, cluster.now)
         cluster.poll_for(seconds, **UP)
         charts = cluster.value("charts?span=10m")
-        cells = zip(charts.lines, list(charts.rows.values())[-1].split(" "), strict=False)
+        cells = zip(charts.series, list(charts.rows.values())[-1].split(" "), strict=False)
         return {
             line.kind: cell
             for line, cell in cells
@@ -123,7 +123,13 @@ def test_servers_without_latency_totals_get_an_average_series() -> None:
     cluster = MeasuredCluster(3, reports_totals=False)
     for _ in range(3):
         cluster.advance_one_second()
-    assert {line.kind for line in cluster.charts().lines} == {"rate", "average", "lag", "connections", "outstanding"}
+    assert {line.kind for line in cluster.charts().series} == {
+        "change_rate",
+        "average",
+        "lag",
+        "connections",
+        "outstanding",
+    }
 
 
 def test_down_server_and_lost_connection_leave_gaps() -> None:
@@ -135,8 +141,8 @@ def test_down_server_and_lost_connection_leave_gaps() -> None:
     for _ in range(3):
         cluster.advance_one_second()
     cells = cluster.cells()
-    assert cells[1]["latency", "1"] != "-" and cells[1]["rate", ""] != "-"
-    assert cells[-1].get(("latency", "1"), "-") == "-" and cells[-1].get(("rate", ""), "-") == "-"
+    assert cells[1]["latency", "1"] != "-" and cells[1]["change_rate", ""] != "-"
+    assert cells[-1].get(("latency", "1"), "-") == "-" and cells[-1].get(("change_rate", ""), "-") == "-"
     assert cells[-1]["latency", "2"] != "-"
     rows = len(cluster.charts().rows)
     cluster.now += 60_000
@@ -153,8 +159,8 @@ def test_one_second_spike_survives_downsampling() -> None:
             for number in range(500):
                 cluster.put(f"/n{number}")
         cluster.advance_one_second()
-    assert max(float(row["rate", ""].split("/")[-1]) for row in cluster.cells("24h")) == 500
-    assert max(float(row["rate", ""].split("/")[-1]) for row in cluster.cells("2h")) == 500
+    assert max(float(row["change_rate", ""].split("/")[-1]) for row in cluster.cells("24h")) == 500
+    assert max(float(row["change_rate", ""].split("/")[-1]) for row in cluster.cells("2h")) == 500
 
 
 @pytest.mark.parametrize(("servers", "max_bytes"), [(3, 200), (7, 400)])
@@ -197,6 +203,6 @@ def test_time_range_is_read_at_the_best_stored_resolution(age_seconds: int, step
     series = TimeSeries()
     since_ms = 6_000_000
     for second in (*range(-120, 180), age_seconds):
-        series.add({("rate", ""): 1.0}, since_ms + second * 1_000)
+        series.add({("change_rate", ""): 1.0}, since_ms + second * 1_000)
     charts = series.read(since_ms, since_ms + 60_000)
-    assert (charts.step, len(charts.rows), min(map(int, charts.rows)) * step_ms) == (step_ms, row_count, since_ms)
+    assert (charts.step_ms, len(charts.rows), min(map(int, charts.rows)) * step_ms) == (step_ms, row_count, since_ms)

@@ -56,7 +56,7 @@ def test_servers_without_a_certain_address_are_unknown_and_no_problem() -> None:
     cluster.members["3"] = Member("3", "zoo3", 2181, address_certainty="guess")
     cluster.poll_for(20, s2="leader")
     assert (cluster.roles, cluster.verdict) == (["unknown", "leading", "unknown"], "holds")
-    assert cluster.ensemble.quorum.lower_bound and cluster.facts == cluster.notified == []
+    assert cluster.ensemble.quorum.is_lower_bound and cluster.facts == cluster.notified == []
 
 
 def test_leaders_count_of_followers_outweighs_failed_probes() -> None:
@@ -117,7 +117,7 @@ def test_server_is_never_reported_by_its_address() -> None:
     cluster.poll_for(30, **WITHOUT_3)
     assert (cluster.facts, cluster.notified) == ([], ["server-unavailable:3"])
     assert [term.leader for term in cluster.value("servers").terms.values()] == ["2"]
-    assert {line.server for line in cluster.value("charts?span=10m").lines} <= {"", *PORTS}
+    assert {line.server for line in cluster.value("charts?span=10m").series} <= {"", *PORTS}
 
 
 def test_lag_is_a_problem_once_it_lasts() -> None:

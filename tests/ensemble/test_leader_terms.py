@@ -31,8 +31,14 @@ def test_polling_bounds_the_election_and_the_gap() -> None:
     cluster.poll_for(3, s1="looking", s3="looking")
     cluster.poll_for(1, 11, **LED_BY_3)
     old, new = list_terms(cluster)
-    assert (old.first_observed, old.gap_high, old.reason) == (True, None, "connection refused")
-    assert (new.leader, new.epoch, new.since, new.gap_low, new.gap_high) == ("3", 11, cluster.now, 2_000, 5_000)
+    assert (old.first_observed, old.max_leaderless_ms, old.reason) == (True, None, "connection refused")
+    assert (new.leader, new.epoch, new.since, new.min_leaderless_ms, new.max_leaderless_ms) == (
+        "3",
+        11,
+        cluster.now,
+        2_000,
+        5_000,
+    )
     (event,) = cluster.list_events("leader-elected")
     assert (event.earliest, event.at, event.duration_ms) == (cluster.now - 1_000, cluster.now, None)
 
@@ -43,7 +49,7 @@ def test_election_while_zooscope_was_cut_off_has_a_wide_interval() -> None:
     cluster.poll_for(30)
     cluster.poll_for(1, 11, **LED_BY_3)
     (event,) = cluster.list_events("leader-elected")
-    assert (event.earliest, event.at, list_terms(cluster)[1].gap_low) == (last_reply_at, cluster.now, 0)
+    assert (event.earliest, event.at, list_terms(cluster)[1].min_leaderless_ms) == (last_reply_at, cluster.now, 0)
 
 
 def test_reelection_starts_a_new_term() -> None:
@@ -72,7 +78,7 @@ def test_leaders_own_figures_replace_the_estimates(
     cluster.poll_for(1, 11, **LED_BY_3)
     term = list_terms(cluster)[1]
     first, second = cluster.list_events("leader-elected")
-    assert (term.exact, term.since, term.election) == (True, elected_at, election_ms)
+    assert (term.is_since_exact, term.since, term.election_ms) == (True, elected_at, election_ms)
     assert (second.id, second.duration_ms) == (first.id, election_ms)
     assert second.earliest is not None and second.earliest <= elected_at <= second.at
 
@@ -81,7 +87,7 @@ def test_implausible_leader_uptime_is_ignored() -> None:
     cluster = start_cluster()
     cluster.poll_for(1, 11, **LED_BY_3)
     report(cluster, cluster.now - 60_000, MetricSummary(1, 1.0))
-    assert not list_terms(cluster)[1].exact
+    assert not list_terms(cluster)[1].is_since_exact
 
 
 @settings(max_examples=30, deadline=None)

@@ -17,7 +17,7 @@ def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> N
     unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), cluster.now, failure="timeout")
     cluster.inputs.probes.send((reachable, unreachable), cluster.now)
     sessions = cluster.value("sessions")
-    assert not sessions.connections
+    assert not sessions.lists_connections
     assert sessions.sessions["0x7"].connected is None
 
 

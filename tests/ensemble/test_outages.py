@@ -18,7 +18,9 @@ def test_hung_leader_is_one_incident_with_a_new_leader() -> None:
     cluster.can_commit = False
     cluster.poll_for(9, **FOLLOWERS)
     assert (cluster.value("status").state, cluster.notified) == ("no-quorum", [UNAVAILABLE])
-    assert cluster.value("status").since == cluster.value("servers").leaderless_since == cluster.ensemble.lost_since
+    assert (
+        cluster.value("status").since == cluster.value("servers").leaderless_since == cluster.ensemble.quorum_lost_since
+    )
     cluster.set_session_state("stale")
     cluster.poll_for(1, s1="looking", s3="looking")
     cluster.can_commit = True

@@ -23,7 +23,7 @@ IN_SYNC = JoiningServer("follower", 7 << 32 | 5)
 
 
 def spec(number: int, role: Any = "participant", **fields: Any) -> ServerSpec:
-    ports = {"quorum": 3000 + number, "election": 4000 + number, "client": 2000 + number} | fields
+    ports = {"quorum_port": 3000 + number, "election_port": 4000 + number, "client_port": 2000 + number} | fields
     return ServerSpec(str(number), "10.0.0.1", role=role, **ports)
 
 
@@ -65,7 +65,7 @@ def test_parse_config_accepts_zookeepers_formats() -> None:
     assert not config.is_hierarchical
     assert config.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
     assert config.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
-    assert config.specs["10"].host == "a" and config.specs["11"].client == 0
+    assert config.specs["10"].host == "a" and config.specs["11"].client_port == 0
     assert config.voters == ["1", "10", "11"]
     assert format_server_spec(config.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
     assert with_role(config.texts["10"], "observer") == "a:1:2:observer|b:3:4:observer;2183"
@@ -116,11 +116,11 @@ def test_change_lists_joining_and_leaving_servers() -> None:
         ({"remove": ["1", "2", "3"]}, "would-lose-quorum", "the last server"),
         ({"roles": dict.fromkeys("123", "observer")}, "would-lose-quorum", "the last participant"),
         ({"add": [spec(3)]}, "exists", "Server 3 already exists"),
-        ({"add": [spec(4, quorum=4001)]}, "exists", "Server 1 already uses the address 10.0.0.1:4001"),
-        ({"add": [spec(4), spec(5, client=2004)]}, "exists", "Server 4 already uses the address"),
-        ({"add": [spec(4, client=0)]}, "bad-request", "client port cannot be 0"),
-        ({"add": [spec(4, client=70_000)]}, "bad-request", "client port cannot be 70000"),
-        ({"add": [spec(4, client=3004)]}, "bad-request", "one port for two purposes"),
+        ({"add": [spec(4, quorum_port=4001)]}, "exists", "Server 1 already uses the address 10.0.0.1:4001"),
+        ({"add": [spec(4), spec(5, client_port=2004)]}, "exists", "Server 4 already uses the address"),
+        ({"add": [spec(4, client_port=0)]}, "bad-request", "client port cannot be 0"),
+        ({"add": [spec(4, client_port=70_000)]}, "bad-request", "client port cannot be 70000"),
+        ({"add": [spec(4, client_port=3004)]}, "bad-request", "one port for two purposes"),
         ({"add": [ServerSpec("256", "h", 1, 2, 3)]}, "bad-request", "not a valid server ID"),
         ({"add": [ServerSpec("04", "h", 1, 2, 3)]}, "bad-request", "not a valid server ID"),
         ({"add": [ServerSpec("4", "h;x", 1, 2, 3)]}, "bad-request", "not a valid host"),
@@ -144,14 +144,14 @@ def test_unsupported_configurations_are_rejected() -> None:
 
 def test_empty_request_previews_the_current_state() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
-    assert preview.refused is None and preview.before == preview.after
+    assert preview.refusal is None and preview.before == preview.after
     assert preview.quorum_before.message == "needs 2 of 3, has none"
     assert preview.member_status["1"].message == "is down" and preview.notes == []
 
 
 def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)])), ALL_UP, {"4": IN_SYNC})
-    assert preview.refused is None and preview.quorum_after.message == "needs 3 of 4, can lose 1"
+    assert preview.refusal is None and preview.quorum_after.message == "needs 3 of 4, can lose 1"
     assert preview.quorum_before.message == "needs 2 of 3, can lose 1"
     assert preview.member_status["4"].message == "is a follower, in sync"
     assert preview.member_status["2"].message == "is the leader"
@@ -170,12 +170,12 @@ def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
 def test_unsynced_joining_server_is_rejected_unless_forced(probe: JoiningServer, message: str) -> None:
     change = plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)]))
     preview = preview_change(change, ALL_UP, {"4": probe})
-    assert preview.refused is not None
-    assert preview.refused.code == "invalid-state"
+    assert preview.refusal is not None
+    assert preview.refusal.code == "invalid-state"
     assert message in preview.member_status["4"].message
-    assert preview_change(change, ALL_UP, {"4": probe}, force=True).refused is None
+    assert preview_change(change, ALL_UP, {"4": probe}, force=True).refusal is None
     two_up = ensemble(s1="down", s2="leading", s3="following")
-    assert preview_change(change, two_up, {"4": probe}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
+    assert preview_change(change, two_up, {"4": probe}, force=True).refusal.code == "would-lose-quorum"  # type: ignore[union-attr]
 
 
 def test_observer_does_not_count_toward_the_quorum_until_promoted() -> None:
@@ -183,7 +183,7 @@ def test_observer_does_not_count_toward_the_quorum_until_promoted() -> None:
     preview = preview_change(
         plan_change(config, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}
     )
-    assert preview.refused is not None and "does not count until" in preview.refused.message
+    assert preview.refusal is not None and "does not count until" in preview.refusal.message
 
 
 def test_preview_warns_about_removing_or_demoting_the_leader() -> None:
@@ -225,7 +225,7 @@ def test_accepted_change_keeps_a_quorum_even_if_forced(peer_types: list[str], da
         server_id for server_id in change.voters if roles_by_server.get(f"s{server_id}") in ("leading", "following")
     }
     serving |= {server_id for server_id in change.voters if probes.get(server_id) == IN_SYNC}
-    if preview.refused is None and (change.joining or change.leaving):
+    if preview.refusal is None and (change.joining or change.leaving):
         assert 2 * len(serving) > len(change.voters) >= 1
     assert preview.quorum_after.required * 2 > len(change.voters)
     assert {server.id for server in preview.after} == set(preview.member_status)

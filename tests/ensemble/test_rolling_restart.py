@@ -25,22 +25,26 @@ def progress(cluster: SimulatedCluster) -> RollingRestart:
 
 def test_followers_restart_before_the_leader() -> None:
     cluster = start_restart(SimulatedCluster(lab=False))
-    assert (progress(cluster).next, progress(cluster).safe, progress(cluster).message) == (
+    assert (progress(cluster).next_server, progress(cluster).can_restart_next, progress(cluster).message) == (
         "1",
         True,
         "Restart server 1 now.",
     )
     cluster.advance(2_000).probe(s1="")
-    assert not progress(cluster).safe and "server 1 to rejoin" in progress(cluster).message
+    assert not progress(cluster).can_restart_next and "server 1 to rejoin" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
-    assert (progress(cluster).servers["1"].state, progress(cluster).next, progress(cluster).safe) == (
+    assert (
+        progress(cluster).servers["1"].state,
+        progress(cluster).next_server,
+        progress(cluster).can_restart_next,
+    ) == (
         "restarted",
         "3",
         True,
     )
     cluster.advance(2_000).probe(s3="")
     cluster.advance(2_000).probe(s3="follower")
-    assert progress(cluster).next == "2"
+    assert progress(cluster).next_server == "2"
     assert "election" in progress(cluster).message
     cluster.advance(2_000).probe(s2="", s1="looking", s3="looking")
     cluster.advance(2_000).probe(s2="follower", s1="leader", s3="follower", epoch=6)
@@ -50,12 +54,12 @@ def test_followers_restart_before_the_leader() -> None:
 def test_restart_waits_while_another_server_is_not_serving() -> None:
     cluster = start_restart(SimulatedCluster(lab=False))
     cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
-    assert progress(cluster).next == "3"
+    assert progress(cluster).next_server == "3"
     cluster.advance(2_000).probe(s1="mute")
-    assert not progress(cluster).safe and numbers_in(progress(cluster).message) == [1, 3]
+    assert not progress(cluster).can_restart_next and numbers_in(progress(cluster).message) == [1, 3]
     assert "quorum" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
-    assert progress(cluster).safe
+    assert progress(cluster).can_restart_next
     with pytest.raises(CommandError, match="is not pending"):
         cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
     cluster.features.ensemble.restart_plan.end(cluster.now)
@@ -72,11 +76,14 @@ def test_server_that_timed_out_counts_as_restarted_only_if_its_uptime_was_reset(
     cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=False)
     cluster.poll_for(3, s2="leader", s3="follower")
     cluster.poll_for(1, **UP)
-    assert (progress(cluster).servers["1"].state, progress(cluster).safe) == ("restarting", False)
+    assert (progress(cluster).servers["1"].state, progress(cluster).can_restart_next) == ("restarting", False)
     serving_since = None if uptime_ms is None else cluster.now - uptime_ms
     cluster.inputs.server_metrics.send(ServerMetricsReport("1", cluster.now, serving_since=serving_since), cluster.now)
     cluster.poll_for(1, **UP)
-    assert (progress(cluster).servers["1"].state, progress(cluster).next) == (state, "1" if state == "pending" else "3")
+    assert (progress(cluster).servers["1"].state, progress(cluster).next_server) == (
+        state,
+        "1" if state == "pending" else "3",
+    )
 
 
 def start_external_restart() -> ExternalCluster:

@@ -55,8 +55,12 @@ def test_server_metrics_are_published() -> None:
         293,
         46,
     )
-    assert (detail.followers, detail.snapshot_zxid, detail.serving) == (2, "0x300000001", cluster.now - 60_000)
-    (reported,) = detail.missing
+    assert (detail.synced_followers, detail.snapshot_zxid, detail.serving_since) == (
+        2,
+        "0x300000001",
+        cluster.now - 60_000,
+    )
+    (reported,) = detail.missing_sources
     assert (reported.source, reported.reason, reported.setting) == (missing.source, missing.reason, missing.setting)
     assert value.details["1"].source == ""
 
@@ -68,7 +72,7 @@ def test_start_time_ignores_jitter() -> None:
         cluster.inputs.server_metrics.send(
             ServerMetricsReport("2", cluster.now, "mntr", serving_since=cluster.now - 60_000 + jitter_ms), cluster.now
         )
-    assert servers(cluster).details["2"].serving == cluster.now - 60_000
+    assert servers(cluster).details["2"].serving_since == cluster.now - 60_000
 
 
 @pytest.mark.parametrize("failure", ["refused", "timeout"])
@@ -111,8 +115,8 @@ def test_time_without_a_leader_is_measured_from_when_the_leader_was_killed() -> 
     value = servers(cluster)
     old, new = value.terms.values()
     assert (old.leader, old.epoch, old.reason, old.first_observed) == ("2", 5, "its process was killed", True)
-    assert (new.leader, new.epoch, new.since, new.exact) == ("3", 6, killed_at + 900, True)
-    assert (new.election, new.outage, new.gap_low, new.gap_high) == (260, 700, 900, 900)
+    assert (new.leader, new.epoch, new.since, new.is_since_exact) == ("3", 6, killed_at + 900, True)
+    assert (new.election_ms, new.outage_ms, new.min_leaderless_ms, new.max_leaderless_ms) == (260, 700, 900, 900)
     assert value.leaderless_since is None and elected_at > new.since
 
 

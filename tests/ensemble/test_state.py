@@ -51,13 +51,13 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
     cluster.probe()
     cluster.advance(10_000)
     ensemble = cluster.ensemble
-    assert not ensemble.answered
+    assert not ensemble.has_responded
     assert not ensemble.quorum.has_quorum and "not known" in ensemble.quorum.message
     assert cluster.value("status").state == "connecting"
     cluster.probe(s1="leader")
-    assert cluster.ensemble.answered
+    assert cluster.ensemble.has_responded
     cluster.probe(s1="")
-    assert cluster.ensemble.answered, "the flag must stay set once any server has responded"
+    assert cluster.ensemble.has_responded, "the flag must stay set once any server has responded"
 
 
 def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from zkbridge.ensemble.time_series import MAX_SERIES, BucketRing, Row, SeriesKey, TimeSeries, format_number
 
-RATE: SeriesKey = ("rate", "")
+RATE: SeriesKey = ("change_rate", "")
 LATENCY_1: SeriesKey = ("latency", "1")
 LATENCY_2: SeriesKey = ("latency", "2")
 

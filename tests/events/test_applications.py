@@ -91,7 +91,7 @@ async def test_restart_keeps_missing_members_and_an_unchanged_term(tmp_path: Pat
     before = first.value("groups")
     second = (await first.restart()).go_live(1)
     after = second.value("groups")
-    assert after.groups[DB].missing == before.groups[DB].missing != []
+    assert after.groups[DB].missing_members == before.groups[DB].missing_members != []
     assert after.leader_history == before.leader_history
     assert read_application_events(second) == read_application_events(first)
     second.stop()

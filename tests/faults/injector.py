@@ -168,9 +168,9 @@ class Injector:
         await self._post("/api/ensemble/restart")
         while remaining and await self._expect(
             "the rolling restart names the next server",
-            lambda: progress().get("safe") and progress().get("next") in remaining,
+            lambda: progress().get("can_restart_next") and progress().get("next_server") in remaining,
         ):
-            server = progress()["next"]
+            server = progress()["next_server"]
             remaining.remove(server)
             await self._restart(fault, [server])
         if remaining or not await self._expect("the rolling restart ends", lambda: "ended_at" in progress()):

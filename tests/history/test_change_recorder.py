@@ -188,7 +188,7 @@ async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_writ
     harness = Harness(tmp_path)
     await wait_until(harness.is_complete)
     harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
-    harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", certain=False, version=1)])
+    harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", is_zxid_exact=False, version=1)])
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x3", version=2)])
     _, *rows = (await harness.recorder.read(ReadChanges("/a"))).rows
     await harness.stop()
@@ -230,7 +230,7 @@ async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     def disconnect_stream() -> None:
         harness.now += 1_000
         harness.is_streaming = False
-        harness.recorder.on_changes([Change(9, harness.now, "gap", "/", "0x2", until="0x2")])
+        harness.recorder.on_changes([Change(9, harness.now, "gap", "/", "0x2", gap_end_zxid="0x2")])
 
     harness = Harness(tmp_path)
     harness.is_streaming = True

@@ -21,7 +21,7 @@ from zkbridge.lab.frame_recorder import DEFERRABLE_FIELDS, LabFrameRecorder
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.recording import ReadOverview
+from zkbridge.protocol.recording import ReadRecordingOverview
 from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database
@@ -92,7 +92,7 @@ async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
     after = await harness.segment(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
     assert after["gap"] and {frame["topic"] for frame in after["frames"]} == {*LabFrameRecorder.fixed_keys}
-    assert (await harness.recorder.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
+    assert (await harness.recorder.overview(ReadRecordingOverview())).gaps == [(before["end"], after["begin"])]
 
 
 async def test_clock_rewind_is_recorded_as_a_gap(tmp_path: Path) -> None:
@@ -122,7 +122,7 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
         assert segment["end"] > at_ms and not (segment_ends and segment.get("gap"))
         segment_ends.append(at_ms := segment["end"])
     assert len(segment_ends) > 2 and begin < segment_ends[0] < segment_ends[-1] <= harness.cluster.now
-    assert not (await harness.recorder.overview(ReadOverview())).gaps
+    assert not (await harness.recorder.overview(ReadRecordingOverview())).gaps
 
 
 async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> None:
@@ -133,7 +133,7 @@ async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> 
         lambda: cluster.now,
         lambda problem: None,
     )
-    assert not (await disabled.overview(ReadOverview())).enabled
+    assert not (await disabled.overview(ReadRecordingOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
         await disabled.read(cluster.now)
 
@@ -179,7 +179,7 @@ async def test_deferred_frames_are_flushed_by_a_query(tmp_path: Path) -> None:
     cluster.advance(1_000)
     await harness.recorder._record_topics()
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "lab"]
-    assert last["patch"] == {"machine": {"free": 1_000}}
+    assert last["patch"] == {"machine": {"free_memory_bytes": 1_000}}
 
     cluster.report("node-1", "exited", signal=9)
     await harness.recorder._record_topics()
@@ -246,7 +246,7 @@ async def test_recorded_problems_are_withheld_after_the_parent_znode_becomes_unr
     await harness.advance(1_000)
     recorded = repr(await harness.frames(before))
     assert "secret-name" not in recorded and "size:/public" in recorded
-    assert "secret-name" not in repr(await harness.recorder.overview(ReadOverview()))
+    assert "secret-name" not in repr(await harness.recorder.overview(ReadRecordingOverview()))
 
 
 async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_path: Path) -> None:
@@ -301,7 +301,7 @@ async def test_application_problem_does_not_reveal_a_path_that_was_protected_lat
     cluster.protect("/apps")
     await harness.advance(1_000)
     await harness.advance(1_000)
-    overview = await harness.recorder.overview(ReadOverview())
+    overview = await harness.recorder.overview(ReadRecordingOverview())
     for output in (read_events(cluster), overview, await harness.frames(before), await harness.frames(cluster.now - 1)):
         assert "secret-name" not in repr(output)
 
@@ -347,6 +347,6 @@ async def test_failing_recorder_reports_a_problem_and_a_gap(tmp_path: Path, monk
     task = asyncio.create_task(harness.recorder.run())
     await harness.wait_for_status(has_problem=True)
     harness.cluster.advance(5_000)
-    assert (await harness.recorder.overview(ReadOverview())).gaps == [(stopped_at, int(harness.cluster.now))]
+    assert (await harness.recorder.overview(ReadRecordingOverview())).gaps == [(stopped_at, int(harness.cluster.now))]
     task.cancel()
     await asyncio.wait([task])

@@ -15,7 +15,7 @@ import pytest
 
 from zkbridge.history.frame_store import Chunk, FrameStore
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.protocol.recording import ReadOverview
+from zkbridge.protocol.recording import ReadRecordingOverview
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, DAY_MS, HistoryConfig
 from zkbridge.storage.database import DATABASE_FILE, Database
 from zkbridge.storage.directory import StorageError
@@ -70,7 +70,7 @@ def test_restart_leaves_a_gap(store: FrameStore, database: Database, tmp_path: P
     reopened.append([Chunk(50, 60, frame(50), is_first=True, is_contiguous=True)])
     assert read_segment(reopened, 15)["complete"] and read_segment(reopened, 15)["end"] == 20
     assert read_segment(reopened, 30)["begin"] == 50 and read_segment(reopened, 30)["gap"]
-    assert reopened.overview(ReadOverview(0, 100, 10), 100).gaps == [(20, 50)]
+    assert reopened.overview(ReadRecordingOverview(0, 100, 10), 100).gaps == [(20, 50)]
 
 
 def test_segments_stay_readable_after_a_clock_rewind(store: FrameStore) -> None:
@@ -97,8 +97,8 @@ def test_oldest_segments_are_deleted_to_fit_the_budget(store: FrameStore, tmp_pa
     assert NOW < first < NOW + 99_000
     assert (tmp_path / DATABASE_FILE).stat().st_size < 1.2 * MB
     seconds = (NOW + 100_000 - first) // 1_000
-    overview = store.overview(ReadOverview(None, None, seconds), NOW + 100_000)
-    assert overview.first == first and overview.parts == [1] * seconds
+    overview = store.overview(ReadRecordingOverview(None, None, seconds), NOW + 100_000)
+    assert overview.first == first and overview.change_counts == [1] * seconds
 
 
 def test_expired_segments_are_deleted(store: FrameStore) -> None:
@@ -123,7 +123,7 @@ def test_overview_counts_changes_at_every_resolution(store: FrameStore) -> None:
     store.append([Chunk(NOW, NOW + 7_200_000, b"", is_first=True, change_counts=changes)])
     for span, parts in ((10_000, 10), (100_000, 20), (7_200_000, 8)):
         since = NOW + 900_000 if span < 7_200_000 else NOW
-        result = store.overview(ReadOverview(since, since + span, parts), NOW + 7_200_000).parts
+        result = store.overview(ReadRecordingOverview(since, since + span, parts), NOW + 7_200_000).change_counts
         length = span // parts
         expected = [
             sum(n for at, n in changes.items() if since + length * part <= at < since + length * (part + 1))
@@ -144,4 +144,4 @@ def test_full_disk_leaves_a_gap_and_readable_segments(store: FrameStore, databas
     store.append([Chunk(10, 35, frame(31))])
     assert read_segment(store, 33)["end"] == 20, "a segment must not be extended after one of its chunks was lost"
     store.append([Chunk(40, 50, frame(40), is_first=True, is_contiguous=True)])
-    assert read_segment(store, 33)["gap"] and store.overview(ReadOverview(0, 100), 100).gaps == [(20, 40)]
+    assert read_segment(store, 33)["gap"] and store.overview(ReadRecordingOverview(0, 100), 100).gaps == [(20, 40)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.lab.narrative.support import kill, lose_quorum, restore_quorum
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.protocol.classroom import Classroom, Phone
+from zkbridge.protocol.classroom import Classroom, Participant
 
 
 def collect_kinds(cluster: SimulatedCluster) -> list[str]:
@@ -27,11 +27,11 @@ def test_quorum_loss_and_recovery_are_marked() -> None:
 
 def test_each_classroom_leader_is_marked_once() -> None:
     cluster = SimulatedCluster()
-    maple = Phone("in", cluster.now, 0)
-    otter = Phone("in", cluster.now, 1, watches="maple")
+    maple = Participant("active", cluster.now, 0)
+    otter = Participant("active", cluster.now, 1, watches="maple")
     cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
     cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"otter": otter}))
-    successor = Phone("in", cluster.now, 1, fired_at=cluster.now + 4_000, fired_by="maple")
+    successor = Participant("active", cluster.now, 1, fired_at=cluster.now + 4_000, fired_by="maple")
     for _ in range(2):
         cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"otter": successor}, "otter"))
     markers = [

@@ -210,7 +210,7 @@ async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
         ProcessRecord(NOW, "lab", "requested", action="link.cut", actor="ann", to="node-1 and ensemble"),
         ("link.cut", PartitionLink("node-1", "ensemble", actor="ann")),
     ]
-    params = {"from": "server-1", "to": "server-2", "both": False, "seconds": 5, "latency": 200, "loss": 10}
+    params = {"from": "server-1", "to": "server-2", "bidirectional": False, "seconds": 5, "latency": 200, "loss": 10}
     assert (await harness.call("link.slow", **params)).problem is None
     assert harness.actions_log[-1] == (
         "link.slow",
@@ -226,7 +226,7 @@ async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
         {},
         {"from": "node-1"},
         {"from": "node-1", "to": 3},
-        {"from": "node-1", "to": "ensemble", "both": "no"},
+        {"from": "node-1", "to": "ensemble", "bidirectional": "no"},
         {"from": "node-1", "to": "ensemble", "seconds": 0},
         {"from": "node-1", "to": "ensemble", "seconds": 3_601},
         {"from": "node-1", "to": "ensemble", "seconds": float("nan")},
@@ -293,7 +293,7 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
     for link in (
         isolate_leader,
         {"from": "server-1", "to": "server-2"},
-        {"from": "ensemble", "to": "server-2", "both": False},
+        {"from": "ensemble", "to": "server-2", "bidirectional": False},
     ):
         harness.actions_log.clear()
         problem = await harness.expect_problem("link.cut", **link)

@@ -101,7 +101,7 @@ async def wait_for_expiry(supervisor: FakeSupervisor) -> None:
 
 
 async def test_node_is_partitioned_from_all_servers(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=30, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=30, actor="ann")
     assert supervisor.network.states == {
         f"{a}>{b}": PARTITIONED for n in "123" for a, b in (("node-1", f"server-{n}"), (f"server-{n}", "node-1"))
     }
@@ -117,14 +117,14 @@ async def test_node_is_partitioned_from_all_servers(supervisor: FakeSupervisor) 
 
 
 async def test_one_way_partition_affects_one_direction(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("server-2", ENSEMBLE, both=False, seconds=None, actor="ann")
+    await supervisor.faults.cut("server-2", ENSEMBLE, bidirectional=False, seconds=None, actor="ann")
     assert set(supervisor.network.states) == {"server-2>server-1", "server-2>server-3"}
-    await supervisor.faults.cut(ENSEMBLE, "node-2", both=False, seconds=None, actor="ann")
+    await supervisor.faults.cut(ENSEMBLE, "node-2", bidirectional=False, seconds=None, actor="ann")
     assert "server-1>node-2" in supervisor.network.states and "node-2>server-1" not in supervisor.network.states
 
 
 async def test_link_fault_expires(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", "server-1", both=True, seconds=1, actor="ann")
+    await supervisor.faults.cut("node-1", "server-1", bidirectional=True, seconds=1, actor="ann")
     await wait_for_expiry(supervisor)
     assert supervisor.network.states == {} and supervisor.faults.active == []
     assert supervisor.summarize_records() == [("fault", "node-1", "ann"), ("healed", "node-1", TIME_LIMIT)]
@@ -132,32 +132,34 @@ async def test_link_fault_expires(supervisor: FakeSupervisor) -> None:
 
 async def test_partition_and_slow_link_combine(supervisor: FakeSupervisor) -> None:
     slow = LinkState(latency=100)
-    await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=slow)
-    await supervisor.faults.cut("node-1", "server-1", both=False, seconds=None, actor="ann")
+    await supervisor.faults.slow("node-1", "server-1", bidirectional=True, seconds=None, actor="ann", state=slow)
+    await supervisor.faults.cut("node-1", "server-1", bidirectional=False, seconds=None, actor="ann")
     assert supervisor.network.states == {"node-1>server-1": LinkState(cut=True, latency=100), "server-1>node-1": slow}
     with pytest.raises(CommandError, match="at least one nonzero setting"):
-        await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=LinkState())
+        await supervisor.faults.slow(
+            "node-1", "server-1", bidirectional=True, seconds=None, actor="ann", state=LinkState()
+        )
 
 
 async def test_wider_partition_replaces_a_narrower_one(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", "server-1", both=True, seconds=10, actor="ann")
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=20, actor="bob")
+    await supervisor.faults.cut("node-1", "server-1", bidirectional=True, seconds=10, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=20, actor="bob")
     assert [fault.actor for fault in supervisor.faults.active] == ["bob"]
 
 
 async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=30, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=30, actor="ann")
     until = supervisor.faults.active[0].until_ms
-    await supervisor.faults.heal("node-1", "server-2", both=True, actor="ann")
+    await supervisor.faults.heal("node-1", "server-2", bidirectional=True, actor="ann")
     assert not any("server-2" in key for key in supervisor.network.states) and len(supervisor.network.states) == 4
-    assert {(fault.to, fault.both, fault.until_ms) for fault in supervisor.faults.active} == {
+    assert {(fault.to, fault.bidirectional, fault.until_ms) for fault in supervisor.faults.active} == {
         ("server-1", True, until),
         ("server-3", True, until),
     }
-    await supervisor.faults.heal("node-1", "server-1", both=False, actor="ann")
+    await supervisor.faults.heal("node-1", "server-1", bidirectional=False, actor="ann")
     assert set(supervisor.network.states) == {"server-1>node-1", "node-1>server-3", "server-3>node-1"}
     with pytest.raises(CommandError, match="has no fault"):
-        await supervisor.faults.heal("node-2", ENSEMBLE, both=True, actor="ann")
+        await supervisor.faults.heal("node-2", ENSEMBLE, bidirectional=True, actor="ann")
 
 
 @pytest.mark.parametrize(
@@ -172,14 +174,14 @@ async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervi
 )
 async def test_invalid_link_is_rejected(supervisor: FakeSupervisor, origin: str, to: str, code: str) -> None:
     with pytest.raises(CommandError) as refused:
-        await supervisor.faults.cut(origin, to, both=True, seconds=None, actor="ann")
+        await supervisor.faults.cut(origin, to, bidirectional=True, seconds=None, actor="ann")
     assert refused.value.problem.code == code and supervisor.records == []
 
 
 async def test_link_faults_need_a_network() -> None:
     supervisor = FakeSupervisor()
     with pytest.raises(CommandError) as refused:
-        await FaultInjector(supervisor).cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
+        await FaultInjector(supervisor).cut("node-1", ENSEMBLE, bidirectional=True, seconds=None, actor="ann")
     assert refused.value.problem.code == "unsupported"
 
 
@@ -246,7 +248,7 @@ async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSu
 
 
 async def test_ensemble_partition_extends_to_a_new_server(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("server-1", ENSEMBLE, both=True, seconds=60, actor="ann")
+    await supervisor.faults.cut("server-1", ENSEMBLE, bidirectional=True, seconds=60, actor="ann")
     supervisor.network.server_count = 4
     await supervisor.faults.on_server_added()
     assert {"server-1>server-4", "server-4>server-1"} <= set(supervisor.network.states)
@@ -254,7 +256,7 @@ async def test_ensemble_partition_extends_to_a_new_server(supervisor: FakeSuperv
 
 async def test_node_exit_clears_its_faults(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_paused("node-1", seconds=60, actor="ann")
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=60, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=60, actor="ann")
     supervisor.running.discard("node-1")
     supervisor.faults.on_exited("node-1")
     await asyncio.sleep(0)
@@ -263,8 +265,10 @@ async def test_node_exit_clears_its_faults(supervisor: FakeSupervisor) -> None:
 
 
 async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
-    await supervisor.faults.slow("server-1", "server-2", both=True, seconds=None, actor="ann", state=LinkState(rate=1))
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=None, actor="ann")
+    await supervisor.faults.slow(
+        "server-1", "server-2", bidirectional=True, seconds=None, actor="ann", state=LinkState(rate=1)
+    )
     supervisor.faults.on_paused("server-3", seconds=None, actor="ann")
     supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="ann")
     supervisor.running.discard("server-2")
@@ -275,7 +279,7 @@ async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
 
 
 async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=None, actor="ann")
     supervisor.faults.on_paused("node-2", seconds=None, actor="ann")
     supervisor.running -= {"server-2", "server-3"}
     supervisor.network.error_message = "The lab's relay did not answer within 3 s."
@@ -298,8 +302,10 @@ async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor
 
 
 async def test_only_some_kinds_of_fault_expire_by_default(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
-    await supervisor.faults.slow("node-1", ENSEMBLE, both=True, seconds=None, actor="ann", state=LinkState(latency=100))
+    await supervisor.faults.cut("node-1", ENSEMBLE, bidirectional=True, seconds=None, actor="ann")
+    await supervisor.faults.slow(
+        "node-1", ENSEMBLE, bidirectional=True, seconds=None, actor="ann", state=LinkState(latency=100)
+    )
     supervisor.faults.on_paused("node-1", seconds=None, actor="ann")
     supervisor.faults.on_paused("server-1", seconds=None, actor="ann")
     supervisor.faults.on_shut_down("server-2", "server.stop", seconds=None, actor="ann")

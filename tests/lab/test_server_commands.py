@@ -15,7 +15,7 @@ from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError, ErrorInfo, Message
 from zkbridge.protocol.calls import Command
-from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
+from zkbridge.protocol.ensemble import Ensemble, Quorum, ReconfigPreview, Reconfigure, Reconfigured, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
 THREE_SERVERS = "".join(
@@ -48,8 +48,8 @@ class FakeLab:
             raise CommandError("not-live", "The bridge has no live connection.")
         return parse_config(self.config + "version=5\n")
 
-    async def preview(self, request: Reconfigure) -> Preview:
-        return Preview("0x5", [], [], QUORUM, QUORUM, "", {}, refused=self.reconfig_problem)
+    async def preview(self, request: Reconfigure) -> ReconfigPreview:
+        return ReconfigPreview("0x5", [], [], QUORUM, QUORUM, "", {}, refusal=self.reconfig_problem)
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         await asyncio.sleep(0)

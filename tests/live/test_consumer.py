@@ -117,7 +117,7 @@ async def test_topic_frames_reach_browser(live_socket: LiveSocket, bridge: FakeB
     await bridge.send(Delta("status", 1, 2, {"a": 2}))
     assert (await live_socket.receive_frame())["data"] == {"a": 1}
     assert (await live_socket.receive_frame())["patch"] == {"a": 2}
-    await live_socket.send_text('{"op":"ack","n":4}')
+    await live_socket.send_text('{"op":"ack","processed":4}')
     await live_socket.send_text('{"op":"unsubscribe","topic":"status"}')
 
 
@@ -199,11 +199,11 @@ async def test_connections_are_limited_per_user(hub: Hub, bridge: FakeBridge) ->
         "7",
         '{"op":"call","id":1,"method":"node.kill"}',
         '{"op":"subscribe"}',
-        '{"op":"ack","n":-1}',
+        '{"op":"ack","processed":-1}',
         '{"op":"subscribe","topic":"status","more":1}',
-        '{"op":"ack","n":99}',
+        '{"op":"ack","processed":99}',
         '{"a":' * 12_000,
-        '{"op":"ack","n":1e99}',
+        '{"op":"ack","processed":1e99}',
     ],
 )
 async def test_malformed_frame_is_rejected_without_closing_socket(
@@ -238,7 +238,7 @@ async def test_error_for_overlong_topic_contains_full_key(live_socket: LiveSocke
 
 async def test_binary_frames_are_refused(live_socket: LiveSocket) -> None:
     await live_socket.receive_frame()
-    await live_socket.send_to(bytes_data=b'{"op":"ack","n":1}')
+    await live_socket.send_to(bytes_data=b'{"op":"ack","processed":1}')
     assert (await live_socket.receive_frame())["problem"]["code"] == "bad-frame"
 
 

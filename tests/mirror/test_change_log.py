@@ -20,9 +20,9 @@ def test_log_is_bounded_and_ids_are_consecutive() -> None:
 
 def test_delta_is_time_since_previous_change() -> None:
     log = ChangeLog()
-    assert log.append(ChangeEntry("data", "/a", 10.0)).delta is None
-    assert log.append(ChangeEntry("data", "/a", 12.5)).delta == 2.5
-    assert log.append(ChangeEntry("data", "/a", 11.0)).delta == 0.0
+    assert log.append(ChangeEntry("data", "/a", 10.0)).since_previous_ms is None
+    assert log.append(ChangeEntry("data", "/a", 12.5)).since_previous_ms == 2.5
+    assert log.append(ChangeEntry("data", "/a", 11.0)).since_previous_ms == 0.0
 
 
 def test_subtree_filter_matches_whole_segments_and_keeps_gaps() -> None:
@@ -37,7 +37,12 @@ def test_entry_is_converted_to_wire_format() -> None:
     change = ChangeLog().append(
         ChangeEntry("deleted", "/a", 1.0, 0x1_0000_0003, owner=-1, is_zxid_certain=False, writes=3)
     )
-    assert (change.zxid, change.owner, change.certain, change.writes) == ("0x100000003", "0xffffffffffffffff", False, 3)
+    assert (change.zxid, change.owner, change.is_zxid_exact, change.writes) == (
+        "0x100000003",
+        "0xffffffffffffffff",
+        False,
+        3,
+    )
     assert ChangeLog().append(ChangeEntry("deleted", "/a", 1.0)).zxid == ""
 
 

@@ -67,7 +67,7 @@ async def test_late_reply_does_not_resurrect_deleted_znode() -> None:
     await wait_for_requests(session)
     session.reply()
     assert tree.get("/a") is None
-    assert [(change.kind, change.zxid, change.certain) for change in log.latest()] == [
+    assert [(change.kind, change.zxid, change.is_zxid_exact) for change in log.latest()] == [
         ("created", "0x2", False),
         ("deleted", "0x3", True),
     ]
@@ -429,7 +429,7 @@ async def test_change_is_logged_once_if_the_walk_sees_it_before_its_event_is_pro
     session.deliver(session.put("/c", Znode(czxid=9, mzxid=9)))
     session.reply(1)
     gap = log.latest()[0]
-    assert (gap.kind, gap.zxid, gap.until) == ("gap", "0x4", "0x6"), "the gap must not include later events"
+    assert (gap.kind, gap.zxid, gap.gap_end_zxid) == ("gap", "0x4", "0x6"), "the gap must not include later events"
     assert tree.get("/a") == Znode(czxid=2, mzxid=7, version=3)
     await wait_for_requests(session)
     session.reply()

@@ -94,7 +94,7 @@ def test_summary_names_critical_server() -> None:
     assert summary.sentences[0] == "A quorum is 4 of 6 votes: more than half of the weight."
     assert "The quorum depends on server 1 and is lost if it fails." in summary.sentences
     assert "Server 3 has weight 0." in summary.sentences
-    assert summary.worst == ["1"]
+    assert summary.smallest_failure_set == ["1"]
 
 
 @given(ensembles())
@@ -103,5 +103,5 @@ def test_summary_agrees_with_quorum_rule(members: tuple[Member, ...]) -> None:
     summary = summarize(list(members), "".join(voters))
     assert (summary.verdict == "no quorum" or not voters) == (not is_quorum(members, frozenset(voters)))
     assert all(sentence.endswith(".") and not sentence[0].islower() for sentence in summary.sentences)
-    if summary.worst:
-        assert not is_quorum(members, frozenset(voters) - set(summary.worst))
+    if summary.smallest_failure_set:
+        assert not is_quorum(members, frozenset(voters) - set(summary.smallest_failure_set))

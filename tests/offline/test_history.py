@@ -14,7 +14,7 @@ from zkbridge.offline.extension import build_history_config
 from zkbridge.offline.history import HistoryBuilder
 from zkbridge.offline.timeline import FRAMES_PER_SEGMENT, Timeline
 from zkbridge.protocol.editing import OPEN_ACL
-from zkbridge.protocol.recording import ReadOverview
+from zkbridge.protocol.recording import ReadRecordingOverview
 from zkbridge.protocol.status import Status
 
 SESSION = 7
@@ -85,7 +85,7 @@ def test_transactions_after_a_gap_are_retained_even_without_a_later_snapshot() -
     history = History({10: {"/a": make_znode(1)}}, make_write(11), make_write(20, Write("deleted", "/a")))
     assert history.gaps == [(11, 20)]
     assert history.list_changes("a") == [(1, "created", b""), (20, "deleted", None)]
-    assert history.timeline.summarize(ReadOverview()).gaps == [(get_time(11), get_time(20) - 1)]
+    assert history.timeline.summarize(ReadRecordingOverview()).gaps == [(get_time(11), get_time(20) - 1)]
 
 
 def test_close_session_without_a_path_list_deletes_the_ephemerals_found_in_the_snapshot() -> None:

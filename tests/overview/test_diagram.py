@@ -30,7 +30,7 @@ def test_shared_lock_has_no_successor_or_positions() -> None:
     cluster = SimulatedCluster(lab=False)
     create_shared_lock(cluster)
     diagram = cluster.value("diagram?group=%2Frw")
-    assert (diagram.leader, diagram.next, len(diagram.nodes)) == ("", "", 3)
+    assert (diagram.leader, diagram.successor, len(diagram.nodes)) == ("", "", 3)
     assert [node.position for node in diagram.nodes.values()] == [None, None, None]
 
 
@@ -89,21 +89,25 @@ def test_persistent_first_candidate_blocks_the_election() -> None:
     cluster = SimulatedCluster(lab=False)
     _, persistent, *_ = create_contenders(cluster, 7, 0, 8, 9)
     diagram = cluster.value("diagram?group=%2Flocks")
-    assert (diagram.leader, diagram.next, diagram.blocked_by) == ("0x7", "", ""), (
+    assert (diagram.leader, diagram.successor, diagram.blocked_by) == ("0x7", "", ""), (
         "a persistent znode must not be shown as the successor"
     )
     cluster.delete("/locks/lock-0000000000")
     diagram = cluster.value("diagram?group=%2Flocks")
-    assert (diagram.leader, diagram.next, diagram.blocked_by) == ("", "", persistent)
+    assert (diagram.leader, diagram.successor, diagram.blocked_by) == ("", "", persistent)
     blocking = diagram.nodes[persistent]
     assert (blocking.state, blocking.position, blocking.znode, blocking.session) == ("orphaned", 1, persistent, "")
-    assert [(node.position, node.leads) for node in diagram.nodes.values() if node.state == "alive"] == [
+    assert [(node.position, node.is_leader) for node in diagram.nodes.values() if node.state == "alive"] == [
         (2, False),
         (3, False),
     ]
     cluster.delete(persistent)
     diagram = cluster.value("diagram?group=%2Flocks")
-    assert (diagram.leader, diagram.next, diagram.blocked_by) == ("0x8", "0x9", "") and persistent not in diagram.nodes
+    assert (diagram.leader, diagram.successor, diagram.blocked_by) == (
+        "0x8",
+        "0x9",
+        "",
+    ) and persistent not in diagram.nodes
 
 
 def test_cause_changes_to_session_expired_when_a_probe_confirms_the_expiry() -> None:
@@ -143,7 +147,7 @@ def test_read_write_lock_with_only_writers_has_positions() -> None:
     for number in range(2):
         cluster.put(f"/rw/write-{number:010d}", owner=number + 7)
     diagram = cluster.value("diagram?group=%2Frw")
-    assert (diagram.leader, diagram.next) == ("0x7", "0x8")
+    assert (diagram.leader, diagram.successor) == ("0x7", "0x8")
     assert [node.position for node in diagram.nodes.values()] == [1, 2]
 
 
@@ -151,12 +155,12 @@ def test_explicit_leader_znode_overrides_the_queue_order() -> None:
     cluster = SimulatedCluster(lab=False)
     create_solr_with_last_candidate_leading(cluster)
     diagram = cluster.value("diagram?group=%2Fsolr")
-    assert (diagram.leader, diagram.next) == ("0xa", "0x8")
+    assert (diagram.leader, diagram.successor) == ("0xa", "0x8")
     assert [node.position for node in diagram.nodes.values()] == [None, None, None]
     cluster.delete("/solr/overseer_elect/leader")
     cluster.put("/solr/overseer_elect/leader", owner=8)
     diagram = cluster.value("diagram?group=%2Fsolr")
-    assert (diagram.leader, diagram.next) == ("0x8", "0x9")
+    assert (diagram.leader, diagram.successor) == ("0x8", "0x9")
 
 
 def test_departed_member_is_removed_after_the_retention_period() -> None:

@@ -126,8 +126,8 @@ def test_example_session_follows_the_protocol() -> None:
     for line in re.search(r"```text\n(.*?)```", SECTIONS["Example session"], re.DOTALL).group(1).splitlines():  # type: ignore[union-attr]
         if line.startswith("> "):
             frame = msgspec.json.decode(line[2:], type=ClientFrame)
-            if hasattr(frame, "n"):
-                assert frame.n == received
+            if hasattr(frame, "processed"):
+                assert frame.processed == received
             continue
         received += 1
         server_frame = msgspec.json.decode(line[2:], type=Hello | Heartbeat | Snapshot | Delta | ErrorFrame)

@@ -122,8 +122,8 @@ async def test_server_sends_hello_snapshot_delta_and_heartbeats(harness: ServerH
         '{"op":"subscribe","topic":7}',
         "",
         b"\xff\xfe",
-        '{"op":"ack","n":1}',
-        '{"op":"present","viewers":1000000000}',
+        '{"op":"ack","processed":1}',
+        '{"op":"presence","viewers":1000000000}',
         '{"a":' * 12_000,
     ],
 )

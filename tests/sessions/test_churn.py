@@ -65,7 +65,7 @@ def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     for _ in range(11):
         poll(cluster, closed=9_250)
     assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
-    assert "sessions" in {line.kind for line in cluster.value("charts").lines}
+    assert "ended_sessions" in {line.kind for line in cluster.value("charts").series}
     poll(cluster, closed=9_250)
     assert not cluster.rule_problems and not cluster.is_rule_skipped
 

@@ -34,7 +34,7 @@ from zkbridge.zookeeper.close_session import (
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.watches import ServerWatches, WatchListing
 
-LEADER_IMPACT = GroupImpact("/election", "election", ["/election/c_1"], 2, led=True)
+LEADER_IMPACT = GroupImpact("/election", "election", ["/election/c_1"], 2, is_leader=True)
 
 A = 0x100000000000001
 B = 0x200000000000002
@@ -80,7 +80,7 @@ class FakeRegistry:
         return ExpiryPreview(
             hex_id,
             True,
-            Session(hex_id, server=self.client_server, timeout=4_000),
+            Session(hex_id, server=self.client_server, timeout_ms=4_000),
             refusal=refusal,
             fingerprint=self.fingerprint,
         )

@@ -280,13 +280,13 @@ def test_lab_node_is_listed_with_its_name_and_roles() -> None:
     sessions = session_list(cluster)
     assert [sessions.sessions[hex_id].name for hex_id in sessions.order] == ["node-1", "node-2", "node-3"]
     first = sessions.sessions[sessions.order[0]]
-    assert (first.node, first.timeout, first.requested_timeout, first.ephemeral_count) == (
+    assert (first.node, first.timeout_ms, first.requested_timeout_ms, first.ephemeral_count) == (
         "node-1",
         SESSION_TIMEOUT_MS,
         SESSION_TIMEOUT_MS,
         1,
     )
-    assert [(role.group, role.leads) for role in first.roles] == [("/election", True)]
+    assert [(role.group, role.is_leader) for role in first.roles] == [("/election", True)]
     assert sessions.total == sessions.matching == 3 and sessions.ephemerals == 5
 
 
@@ -306,7 +306,7 @@ def test_own_session_is_listed_and_cannot_be_expired() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
     own = session_list(cluster).sessions[format_hex(C)]
-    assert own.own and own.name == "Zooscope" and own.connected and own.timeout == 6_000
+    assert own.is_zooscope and own.name == "Zooscope" and own.connected and own.timeout_ms == 6_000
     refusal = expiry_preview(cluster, C).refusal
     assert refusal is not None and "own session" in refusal.message
 
@@ -352,13 +352,13 @@ def test_invalid_parameters_are_rejected(topic: str) -> None:
 def test_preview_names_the_successor_of_a_leader() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     impacts = expiry_preview(cluster, cluster.sessions["node-1"]).impacts
-    assert [(impact.group, impact.led, impact.successor, impact.successor_name) for impact in impacts] == [
+    assert [(impact.group, impact.is_leader, impact.successor, impact.successor_name) for impact in impacts] == [
         ("/election", True, cluster.candidates["node-2"], "node-2")
     ]
     assert "node-2 (c_0000000001)" in impacts[0].message
     second = {impact.group: impact for impact in expiry_preview(cluster, cluster.sessions["node-2"]).impacts}
-    assert not second["/election"].led and "does not change" in second["/election"].message
-    assert second["/service_registry"].left == 1
+    assert not second["/election"].is_leader and "does not change" in second["/election"].message
+    assert second["/service_registry"].remaining_count == 1
 
 
 def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
@@ -397,7 +397,7 @@ def test_preview_names_no_successor_for_a_sole_member_or_a_leader_znode() -> Non
     cluster.put("/locks/a/lock-0000000001", owner=A)
     cluster.advance(500)
     (only_impact,) = expiry_preview(cluster, A).impacts
-    assert only_impact.led and only_impact.successor == "" and "it is the only member" in only_impact.message
+    assert only_impact.is_leader and only_impact.successor == "" and "it is the only member" in only_impact.message
     cluster.put("/app/leader", b"b", owner=B)
     cluster.put("/app/workers/w-1", b"a", owner=A)
     cluster.put("/app/workers/w-2", b"b", owner=B)

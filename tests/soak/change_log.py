@@ -60,7 +60,7 @@ class ChangeLogCollector:
         """Check the topic's current value, and store the entries listed in ``updated_ids``."""
         run = self.runs[-1]
         changes = value["changes"]
-        newest_ids = range(1, value["last"] + 1)[-TOPIC_LIMIT:]
+        newest_ids = range(1, value["last_id"] + 1)[-TOPIC_LIMIT:]
         if wrong_ids := set(map(int, changes)).symmetric_difference(newest_ids):
             self.violations.append(
                 f"change log: the topic does not list exactly {newest_ids}: see change {min(wrong_ids)}"
@@ -87,7 +87,7 @@ class ChangeLogCollector:
         names of that session and of the owner, and the zxid if it was uncertain.
         """
         mutable_fields = {"session", "session_name", "owner_name"}
-        if not earlier.get("certain", True):
+        if not earlier.get("is_zxid_exact", True):
             mutable_fields |= {"zxid", "certain"}
         if any(earlier.get(field) != later.get(field) for field in {*earlier, *later} - mutable_fields):
             self.violations.append(f"change log: change {earlier['id']} of run {run.name} was {earlier}, then {later}")

@@ -301,7 +301,7 @@ class _Segment:
         highest = 0
         violations = []
         for entry in self.observed():
-            if entry.get("certain", True):
+            if entry.get("is_zxid_exact", True):
                 zxid = _zxid(entry)
                 if zxid < highest:
                     violations.append(
@@ -317,7 +317,7 @@ class _Segment:
             kind = entry["kind"]
             path = entry["path"]
             zxid = _zxid(entry)
-            if kind not in _CHANGE_KINDS or not record.covers(path) or not entry.get("certain", True):
+            if kind not in _CHANGE_KINDS or not record.covers(path) or not entry.get("is_zxid_exact", True):
                 continue
             if not record.has(kind, path, zxid):
                 violations.append(f"change log: {self.name}: change {entry['id']} never happened: {entry}")
@@ -328,7 +328,9 @@ class _Segment:
         logged: dict[str, list[_LoggedChange]] = defaultdict(list)
         for entry in self.observed():
             earlier_write = _LoggedChange(entry["kind"], MAX_ZXID, is_exact=False, version=None)
-            last_write = _LoggedChange(entry["kind"], _zxid(entry), entry.get("certain", True), entry.get("version"))
+            last_write = _LoggedChange(
+                entry["kind"], _zxid(entry), entry.get("is_zxid_exact", True), entry.get("version")
+            )
             earlier_count = entry.get("writes", 1) - 1
             logged[entry["path"]] += [earlier_write] * earlier_count + [last_write]
         committed: dict[str, list[Op]] = defaultdict(list)
@@ -376,8 +378,8 @@ def _split_segments(run: BridgeRun) -> list[_Segment]:
         if entry["kind"] == "gap":
             if current is not None:
                 current.high = _zxid(entry)
-                current.max_zxid = int(entry["until"], 16)
-            current = _Segment(run, _zxid(entry), int(entry["until"], 16))
+                current.max_zxid = int(entry["gap_end_zxid"], 16)
+            current = _Segment(run, _zxid(entry), int(entry["gap_end_zxid"], 16))
             segments.append(current)
         elif current is None:  # The log begins with the first change that the bridge observed.
             current = _Segment(run, 0, _zxid(entry))
@@ -387,7 +389,7 @@ def _split_segments(run: BridgeRun) -> list[_Segment]:
             current.entries.append(entry)
     if run.ended and current is not None:
         # The bridge was killed, so the log is known to be complete only before its last transaction.
-        exact_zxids = [_zxid(entry) for entry in current.observed() if entry.get("certain", True)]
+        exact_zxids = [_zxid(entry) for entry in current.observed() if entry.get("is_zxid_exact", True)]
         current.high = max(exact_zxids, default=current.low + 1) - 1
     return segments
 
@@ -396,7 +398,7 @@ def _check_unique(run: BridgeRun) -> list[str]:
     observed: dict[tuple[str, str, str], int] = {}
     violations = []
     for number, entry in run.entries.items():
-        if entry["kind"] in _CHANGE_KINDS and entry.get("certain", True):
+        if entry["kind"] in _CHANGE_KINDS and entry.get("is_zxid_exact", True):
             key = entry["kind"], entry["path"], entry["zxid"]
             if key in observed:
                 violations.append(

@@ -41,7 +41,7 @@ def make_entries() -> list[dict[str, Any]]:
         {"id": 3, "kind": "data", "path": "/b/w0/a", "zxid": "0xc", "writes": 2},
         {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xe"},
         {"id": 5, "kind": "created", "path": "/b/w0/b", "zxid": "0x10"},
-        {"id": 6, "kind": "gap", "path": "/", "zxid": "0x12", "until": "0x19"},
+        {"id": 6, "kind": "gap", "path": "/", "zxid": "0x12", "gap_end_zxid": "0x19"},
         {"id": 7, "kind": "created", "path": "/b/w0/c", "zxid": "0x14", "inferred": True},
         {"id": 8, "kind": "created", "path": "/b/w0/d", "zxid": "0x1a"},
     ]
@@ -87,8 +87,8 @@ def test_wrong_order_or_version_is_detected() -> None:
     entries = [
         {"id": 1, "kind": "created", "path": "/b", "zxid": "0x9"},
         {"id": 2, "kind": "created", "path": "/b/w0/a", "zxid": "0xa"},
-        {"id": 3, "kind": "data", "path": "/b/w0/a", "zxid": "0xd", "certain": False, "version": 1},
-        {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xd", "certain": False},
+        {"id": 3, "kind": "data", "path": "/b/w0/a", "zxid": "0xd", "is_zxid_exact": False, "version": 1},
+        {"id": 4, "kind": "deleted", "path": "/b/w0/a", "zxid": "0xd", "is_zxid_exact": False},
         {"id": 5, "kind": "created", "path": "/b/w0/a", "zxid": "0xe"},
     ]
 
@@ -159,7 +159,7 @@ def test_topic_must_list_exactly_the_newest_changes(ids: Sequence[int], last: in
     collector = ChangeLogCollector()
     collector.begin("r")
     changes = {str(number): {"id": number} for number in ids}
-    collector.add({"changes": changes, "last": last}, changes)
+    collector.add({"changes": changes, "last_id": last}, changes)
     assert (not collector.violations) == is_valid
 
 
@@ -220,9 +220,9 @@ def test_differences_in_the_children_topic_are_detected() -> None:
 def test_conflicting_versions_of_a_change_are_detected() -> None:
     collector = ChangeLogCollector()
     collector.begin("r")
-    collector.add({"changes": {"1": {"id": 1, "kind": "data"}}, "last": 1}, ["1"])
+    collector.add({"changes": {"1": {"id": 1, "kind": "data"}}, "last_id": 1}, ["1"])
     assert not collector.violations
-    collector.add({"changes": {"1": {"id": 1, "kind": "created"}}, "last": 1}, ["1"])
+    collector.add({"changes": {"1": {"id": 1, "kind": "created"}}, "last_id": 1}, ["1"])
     assert collector.violations
 
 

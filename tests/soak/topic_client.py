@@ -135,7 +135,7 @@ class TopicClient:
             frame = msgspec.json.decode(text)
             if frame["type"] == "heartbeat" or self._received_count - self._acked_count >= 8:
                 self._acked_count = self._received_count
-                await self._send({"op": "ack", "n": self._received_count})
+                await self._send({"op": "ack", "processed": self._received_count})
             self._handle_frame(frame)
 
     def _handle_frame(self, frame: dict[str, Any]) -> None:

@@ -31,7 +31,7 @@ def is_complete(value: Mapping[str, Any] | None) -> bool:
     """
     if value is None:
         return False
-    return "stat" not in value or value.get("preview", 0) >= value["stat"]["data_length"]
+    return "stat" not in value or value.get("preview_bytes", 0) >= value["stat"]["data_length"]
 
 
 async def read_all_rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:

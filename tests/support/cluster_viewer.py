@@ -54,7 +54,7 @@ class Viewer:
             async for text in socket:
                 self.received_text += str(text)
                 received += 1
-                await socket.send(f'{{"op": "ack", "n": {received}}}')
+                await socket.send(f'{{"op": "ack", "processed": {received}}}')
                 frame: dict[str, Any] = msgspec.json.decode(text)
                 if predicate(frame):
                     return frame

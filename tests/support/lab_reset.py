@@ -79,7 +79,9 @@ class LabReset:
         if difference := self._repair_classroom(topics["classroom"]) or self._repair_nodes(topics["diagram"]):
             return difference
         # An open summary entry would absorb the next test's events, so wait until every entry has been closed.
-        if open_entries := [entry for entry in topics["summary"].get("entries", {}).values() if entry.get("open")]:
+        if open_entries := [
+            entry for entry in topics["summary"].get("entries", {}).values() if entry.get("is_ongoing")
+        ]:
             return f"the summary has open entries: {open_entries}"
         return ""
 

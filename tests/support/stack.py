@@ -222,7 +222,7 @@ class LiveClient:
                 self.frames.append(frame)
                 self._apply(frame)
                 if len(self.frames) % 8 == 0 or frame["type"] == "heartbeat":
-                    await self.send({"op": "ack", "n": len(self.frames)})
+                    await self.send({"op": "ack", "processed": len(self.frames)})
         except ConnectionClosed:
             pass
         self.close_code = self._socket.close_code

@@ -166,7 +166,7 @@ class RawClient:
         if unacked_count >= ACK_INTERVAL_FRAMES or (is_interval_over and unacked_count > 0):
             self.acked_count = self.received_count
             self.last_ack_time = now
-            self.send_text(b'{"op":"ack","n":%d}' % self.received_count)
+            self.send_text(b'{"op":"ack","processed":%d}' % self.received_count)
 
 
 def _parse_content_length(head: bytes) -> int:

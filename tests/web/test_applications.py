@@ -22,12 +22,12 @@ ORDERS = Group(
     ],
     leader=f"{PATRONI_PATH}/members/pg1",
     leader_session="0x1",
-    role="primary",
+    leader_title="primary",
     name="orders-db",
     state="warning",
     message="pg1 is the primary. pg2 lags by 3 GB.",
     problems=["pg2 lags by 3 GB."],
-    missing=[MissingMember("pg3")],
+    missing_members=[MissingMember("pg3")],
 )
 LEADERLESS = Group(
     "/election", "election", "Curator LeaderLatch", [], name="election", state="critical", message="There is no leader."
@@ -68,11 +68,11 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
         "state": "warning",
         "message": "pg1 is the primary. pg2 lags by 3 GB.",
         "problems": ["pg2 lags by 3 GB."],
-        "missing": ["pg3"],
-        "since": 7.0,
+        "missing_members": ["pg3"],
+        "leader_since": 7.0,
         "has_tables": False,
     }
-    assert leaderless["since"] is hive["since"] is None
+    assert leaderless["leader_since"] is hive["leader_since"] is None
     assert (leaderless["leader"], leaderless["members"], leaderless["state"]) == ("", [], "critical")
     assert (hive["leader"], hive["members"]) == ("", ["h1"])
 

@@ -142,7 +142,7 @@ async def test_path_filter_matches_copy_and_move_destinations(database: None, op
 
 
 async def test_page_does_not_repeat_the_endpoints_of_a_network_link(operator: SignedInUser) -> None:
-    endpoints = {"from": "node-3", "to": "ensemble", "both": True}
+    endpoints = {"from": "node-3", "to": "ensemble", "bidirectional": True}
     create_entries = sync_to_async(create_entry)
     await create_entries(1, action="link.cut", target="node-3 and ensemble", parameters=endpoints)
     page = (await operator.browser.get("/audit")).content.decode()

@@ -22,7 +22,7 @@ from zkbridge.protocol.frames import Result
 
 PREVIEW_URL = "/api/ensemble/preview"
 RECONFIG_URL = "/api/ensemble/reconfig"
-NEW_SERVER = {"id": "4", "host": "zk4", "quorum": 2888, "election": 3888, "client": 2181}
+NEW_SERVER = {"id": "4", "host": "zk4", "quorum_port": 2888, "election_port": 3888, "client_port": 2181}
 REQUEST_BODY = {"version": "0x100000000", "remove": ["3"]}
 
 
@@ -91,7 +91,7 @@ async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
         ({"remove": ["3"]}, "bad-request"),
         (REQUEST_BODY | {"version": "7"}, "bad-request"),
         (REQUEST_BODY | {"remove": ["x"]}, "bad-request"),
-        (REQUEST_BODY | {"add": [NEW_SERVER | {"client": 65_536}]}, "bad-request"),
+        (REQUEST_BODY | {"add": [NEW_SERVER | {"client_port": 65_536}]}, "bad-request"),
         (REQUEST_BODY | {"add": [NEW_SERVER | {"more": 1}]}, "bad-request"),
         (REQUEST_BODY | {"roles": {"2": "king"}}, "bad-request"),
         (REQUEST_BODY | {"remove": ["1"] * 51}, "bad-request"),

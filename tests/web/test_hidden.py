@@ -73,7 +73,7 @@ async def get_partial_flag(client: SignedInUser, hub: FakeHub) -> Any:
         "ephemerals": 0,
         "sessions": {},
         "unreadable": 0,
-        "deepest": 0,
+        "max_depth": 0,
         "zxid": "0x1",
         "items": [],
     }

@@ -56,7 +56,7 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
         "client": "10.0.0.7:5",
         "version": 0,
         "writes": 1,
-        "certain": True,
+        "is_zxid_exact": True,
         "data": "AA==",
         "missing_reason": "",
         "acl": None,

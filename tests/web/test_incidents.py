@@ -9,7 +9,7 @@ from dashboard.api.incident_markdown import escape
 from dashboard.api.incidents import MARGIN_MS
 from tests.health.fake_monitor import make_problem
 from tests.web.support import FakeHub, SignedInUser, problem
-from zkbridge.protocol.charts import Charts, Line
+from zkbridge.protocol.charts import Charts, ChartSeries
 from zkbridge.protocol.events import Event, Events
 from zkbridge.protocol.problems import Incident, Incidents
 from zkbridge.protocol.sessions import EndedSession, EndedSessions
@@ -33,7 +33,7 @@ def hub() -> FakeHub:
         {
             "incidents.read": Incidents([INCIDENT]),
             "events.read": Events(EVENTS),
-            "charts.read": Charts("10m", 1_000, 3_000, [Line("latency", "2")], rows),
+            "charts.read": Charts("10m", 1_000, 3_000, [ChartSeries("latency", "2")], rows),
             "sessions.ended": EndedSessions([SESSION], has_more=False),
         }
     )

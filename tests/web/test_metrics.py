@@ -31,8 +31,8 @@ STATUS = {
     "epoch": 1,
     "zxid": "0x500000a2f",
     "znodes": 31,
-    "rate": 4.0,
-    "overhead": {"watches": 1, "requests": 1.8, "received_bytes": 11_000, "checked": 640},
+    "change_rate": 4.0,
+    "overhead": {"watches": 1, "requests_per_second": 1.8, "received_bytes_per_second": 11_000, "checked": 640},
 }
 ENSEMBLE = {
     "servers": {
@@ -42,7 +42,7 @@ ENSEMBLE = {
             "role": "leading",
             "since": 1.0,
             "zxid": "0x500000a2f",
-            "latency": 0.5,
+            "latency_ms": 0.5,
             "connections": 3,
             "outstanding": 0,
         },
@@ -53,13 +53,13 @@ ENSEMBLE = {
             "since": 1.0,
             "zxid": "0x500000a2d",
             "lag": 2,
-            "latency": 1.5,
-            "recent_latency": 250.0,
-            "requests": 8,
+            "latency_ms": 1.5,
+            "recent_latency_ms": 250.0,
+            "recent_requests": 8,
             "connections": 2,
             "outstanding": 7,
         },
-        'odd "id"\\\n': {"id": "3", "address": "a:3", "role": "down", "since": 1.0, "latency": 9.0},
+        'odd "id"\\\n': {"id": "3", "address": "a:3", "role": "down", "since": 1.0, "latency_ms": 9.0},
     },
     "quorum": {
         "size": 3,
@@ -71,7 +71,15 @@ ENSEMBLE = {
     },
     "leader": "1",
 }
-SESSIONS = {"sessions": {}, "order": [], "offset": 0, "matching": 4, "total": 4, "ephemerals": 9, "connections": False}
+SESSIONS = {
+    "sessions": {},
+    "order": [],
+    "offset": 0,
+    "matching": 4,
+    "total": 4,
+    "ephemerals": 9,
+    "lists_connections": False,
+}
 ALERTS = {"receivers": {"webhook": {"state": "failing", "queued": 2, "dropped": 3}}}
 
 
@@ -250,7 +258,7 @@ async def test_each_bridge_address_has_its_own_state(operator: SignedInUser, hub
 
 
 async def test_stale_values_are_omitted(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.topics |= {"status": {**STATUS, "state": "stale"}, "ensemble": {**ENSEMBLE, "answered": False}}
+    hub.topics |= {"status": {**STATUS, "state": "stale"}, "ensemble": {**ENSEMBLE, "has_responded": False}}
     samples = parse_samples(await operator.browser.get("/metrics"))
     assert get_sample(samples, "zooscope_cluster_state", state="stale") == 1
     for name in ("zooscope_znodes", "zooscope_sessions", "zooscope_has_quorum"):

@@ -9,7 +9,7 @@ import json
 import msgspec
 
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
-from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
+from zkbridge.protocol.recording import EncodedSegment, RecordedMarker, RecordingOverview
 
 BODY = json.dumps({"begin": 10, "end": 20, "complete": True, "frames": []}).encode()
 
@@ -31,12 +31,14 @@ async def test_concurrent_segment_requests_share_one_bridge_call(viewer: SignedI
 
 
 async def test_overview_is_returned_and_cached(viewer: SignedInUser, hub: FakeHub) -> None:
-    overview = Overview(1, 9, [0, 3], [(2, 4)], [RecordedMarker(5, "leader", "node-1 leads /election", "/election")])
+    overview = RecordingOverview(
+        1, 9, [0, 3], [(2, 4)], [RecordedMarker(5, "leader", "node-1 leads /election", "/election")]
+    )
     hub.outcome = msgspec.to_builtins(overview)
-    response = await viewer.browser.get("/api/recording/overview?from=1&to=9&parts=2")
-    assert msgspec.convert(response.json(), Overview) == overview
-    await viewer.browser.get("/api/recording/overview?from=1&to=9&parts=2")
-    assert hub.get_calls("recording.overview") == [{"since": 1, "until": 9, "parts": 2}]
+    response = await viewer.browser.get("/api/recording/overview?from=1&to=9&buckets=2")
+    assert msgspec.convert(response.json(), RecordingOverview) == overview
+    await viewer.browser.get("/api/recording/overview?from=1&to=9&buckets=2")
+    assert hub.get_calls("recording.overview") == [{"since": 1, "until": 9, "buckets": 2}]
 
 
 async def test_recording_rejects_anonymous_and_invalid_requests(
@@ -44,7 +46,7 @@ async def test_recording_rejects_anonymous_and_invalid_requests(
 ) -> None:
     assert problem(await anonymous.get("/api/recording?at=1")) == "not-authenticated"
     assert problem(await anonymous.get("/api/recording/overview")) == "not-authenticated"
-    for invalid in ("", "?at=-1", "?at=noon", "/overview?parts=0", "/overview?parts=1001", "/overview?from=x"):
+    for invalid in ("", "?at=-1", "?at=noon", "/overview?buckets=0", "/overview?buckets=1001", "/overview?from=x"):
         assert problem(await viewer.browser.get(f"/api/recording{invalid}")) == "bad-request"
     assert not hub.calls
     hub.fail_with("no-recording")

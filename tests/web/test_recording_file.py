@@ -17,9 +17,9 @@ from tests.health.fake_monitor import make_problem, make_session_problem
 from tests.web.support import FakeHub, SignedInUser, problem
 from zkbridge.protocol.events import Event, Events
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
-from zkbridge.protocol.narrative import Part, Summary, SummaryEntry
+from zkbridge.protocol.narrative import SentencePart, Summary, SummaryEntry
 from zkbridge.protocol.problems import Health, Silence
-from zkbridge.protocol.recording import EncodedSegment, Overview, RecordedMarker
+from zkbridge.protocol.recording import EncodedSegment, RecordedMarker, RecordingOverview
 from zkbridge.protocol.recording_export import FIELDS, TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
@@ -62,7 +62,7 @@ def recording_hub(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     marks = [RecordedMarker(11, "leader", "a leads", path, path) for path in ("/secret", "/app")]
     hub.outcomes = {
         "recording.read": msgspec.to_builtins(EncodedSegment(10, 20, False, compress(segment))),
-        "recording.overview": msgspec.to_builtins(Overview(-1_000, 20, [1], [], marks, 1_000)),
+        "recording.overview": msgspec.to_builtins(RecordingOverview(-1_000, 20, [1], [], marks, 1_000)),
         "recording.tree": msgspec.to_builtins(RecordedTree(compress({"frames": []}), [], SCOPE)),
     }
     return hub
@@ -78,7 +78,7 @@ async def test_file_contains_only_allowed_topics_fields_and_records(
     assert response["Zooscope-Omitted-Count"] == "1"
     assert end == recording_file.END_MARKER
     assert decode_line(tree) == {"frames": []}
-    assert [(mark["group"], mark["message"]) for mark in decode_line(header_line)["overview"]["marks"]] == [
+    assert [(mark["group"], mark["message"]) for mark in decode_line(header_line)["overview"]["markers"]] == [
         ("/app", recording_file.OMITTED_TEXT)
     ]
     snapshot, patch = decode_line(segment_line)["frames"]
@@ -96,7 +96,7 @@ async def test_download_requires_export_permission_and_limits_size(
     assert problem(await viewer.browser.get(url)) == "not-permitted"
     assert not recording_hub.calls
     recording_hub.outcomes["recording.overview"] = msgspec.to_builtins(
-        Overview(0, 36_000_000, [1], [], [], 300_000_000)
+        RecordingOverview(0, 36_000_000, [1], [], [], 300_000_000)
     )
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(rejected) == "too-large" and "60 minutes" in rejected.json()["problem"]["hint"]
@@ -108,11 +108,11 @@ def export(topic: str, value: object) -> Any:
 
 def test_summary_entry_is_exported_only_if_its_parts_and_the_whole_tree_are_public() -> None:
     parts = {
-        "path": Part("1", "znode", "/app/1"),
-        "name": Part("A", "node", "0x1"),
-        "lab node": Part("node-1", "node", "node-1"),
-        "unknown path": Part("earlier", "znode", "/earlier"),
-        "unknown name": Part("b", "node", "0x2"),
+        "path": SentencePart("1", "znode", "/app/1"),
+        "name": SentencePart("A", "node", "0x1"),
+        "lab node": SentencePart("node-1", "node", "node-1"),
+        "unknown path": SentencePart("earlier", "znode", "/earlier"),
+        "unknown name": SentencePart("b", "node", "0x2"),
     }
     summary = Summary({key: SummaryEntry(key, 0, [part]) for key, part in parts.items()}, list(parts))
     exporter = TopicExporter(msgspec.structs.replace(SCOPE, excluded_roots=frozenset()))
@@ -138,7 +138,7 @@ def test_names_are_removed_if_their_source_znode_has_an_unknown_acl() -> None:
         [member],
         name="secret",
         message="secret",
-        subject="secret",
+        message_subject="secret",
         description="secret",
         problems=["secret"],
     )
@@ -191,7 +191,7 @@ def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
         "Silence.reason",
         "SkippedChecks.reason",
         "SkippedChecks.scan",
-        "Diagram.followed_leader",
+        "Diagram.default_group_leader",
         "Node.problem",
         "Classroom.follow_url",
     }

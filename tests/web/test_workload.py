@@ -16,7 +16,7 @@ WORKLOAD_URLS = {
 
 
 def get_body(method: str) -> dict[str, int] | None:
-    return {"tasks": 1_000, "work": 5} if method == "workload.start" else None
+    return {"tasks": 1_000, "task_duration_ms": 5} if method == "workload.start" else None
 
 
 async def post(client: SignedInUser, method: str):  # type: ignore[no-untyped-def]
@@ -29,7 +29,7 @@ def test_every_workload_call_has_a_url() -> None:
 
 @pytest.mark.parametrize("method", WORKLOAD_METHODS)
 async def test_operator_call_is_forwarded_and_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
-    hub.outcome = {"tasks": 1_000, "first" if method == "workload.start" else "deleted": 20}
+    hub.outcome = {"tasks": 1_000, "first_task" if method == "workload.start" else "deleted": 20}
     response = await post(operator, method)
     assert response.status_code == (201 if method == "workload.start" else 200)
     assert response.json() == {"result": "ok", **hub.outcome}

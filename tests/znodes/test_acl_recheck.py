@@ -17,7 +17,7 @@ class FakeSource:
         return 1
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        return Znode(topic.parameters["path"], True, data="eA==", preview=1)
+        return Znode(topic.parameters["path"], True, data="eA==", preview_bytes=1)
 
 
 def topic_for(path: str, name: str = "znode") -> Topic:

@@ -22,7 +22,7 @@ class FakeSource:
             "/a",
             True,
             data=b64encode(data[:mirrored_bytes]).decode(),
-            preview=min(mirrored_bytes, len(data)),
+            preview_bytes=min(mirrored_bytes, len(data)),
             stat=stat,
         )
 
@@ -42,7 +42,7 @@ def make_loader() -> tuple[FakeSource, PreviewLoader, list[str]]:
 def published_preview(loader: PreviewLoader) -> tuple[str, int]:
     value = loader.value(TOPIC, 0)
     assert isinstance(value, Znode)
-    return value.data, value.preview
+    return value.data, value.preview_bytes
 
 
 def test_missing_data_is_requested_and_then_published_when_it_arrives() -> None:

@@ -328,7 +328,7 @@ def test_data_search_covers_the_cached_prefix_of_the_data() -> None:
     harness.value("value 7", in_="data")
     harness.finish()
     value = harness.value("value 7", in_="data")
-    assert value.preview == 1_024 and len(value.hits) == 11
+    assert value.preview_bytes == 1_024 and len(value.hits) == 11
     assert value.hits["0"].text == "value 7" and value.hits["0"].start == 0
 
 
@@ -388,7 +388,7 @@ def test_search_restarts_after_the_tree_is_reloaded() -> None:
 def test_search_waits_for_the_initial_load() -> None:
     harness = SearchHarness(Tree())
     assert harness.value("n") == Search({}) and not harness.step()
-    harness.tree.replace(FreshTree(pack(Znode()), {"/": {"n": pack(Znode())}}), 1, 1)
+    harness.tree.replace(FreshTree(pack(Znode()), {"/": {"processed": pack(Znode())}}), 1, 1)
     harness.finish()
     assert harness.value("n").done and hit_paths(harness.value("n")) == ["/n"]
 

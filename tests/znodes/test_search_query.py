@@ -65,7 +65,7 @@ async def test_search_covers_names_and_currently_readable_data() -> None:
     results = await search(client := FakeClient(), q="orders")
     assert hit_locations(results) == [("name", "/orders"), ("data", "/limits")]
     assert (results.hits[1].text, results.hits[1].start, results.hits[1].end) == ('{"orders": 100}', 2, 8)
-    assert (results.partial_count, results.preview, results.truncated) == (1, PREVIEW_BYTES, False)
+    assert (results.partial_count, results.preview_bytes, results.truncated) == (1, PREVIEW_BYTES, False)
     assert "/long" not in client.read_paths
 
 

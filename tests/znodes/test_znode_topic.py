@@ -118,7 +118,7 @@ def test_data_is_truncated_to_the_preview_size() -> None:
     cluster.put("/big", b"x" * 70_000)
     value = cluster.topics.value(parse_topic("znode?path=%2Fbig"), cluster.now)
     assert isinstance(value, Znode)
-    assert (value.preview, len(b64decode(value.data))) == (65_536, 65_536)
+    assert (value.preview_bytes, len(b64decode(value.data))) == (65_536, 65_536)
 
 
 def test_out_of_range_stat_values_do_not_raise() -> None:

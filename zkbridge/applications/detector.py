@@ -447,7 +447,7 @@ class ApplicationDetector:
         state = "unknown" if group.state == "healthy" else group.state
         message = sanitize_name(" ".join([_DEFERRED_MESSAGE, *group.problems]), _MAX_SENTENCE_CHARS * 2)
         self._groups[path] = msgspec.structs.replace(
-            group, state=state, message=message, subject="", description=_DEFERRED_MESSAGE, incomplete=True
+            group, state=state, message=message, message_subject="", description=_DEFERRED_MESSAGE, incomplete=True
         )
 
     @property
@@ -495,7 +495,7 @@ class ApplicationDetector:
         group = self._groups.get(path)
         if group is None or len(group.members) >= MAX_MEMBERS:
             return len(self._ephemerals.get(path, ()))
-        return sum(bool(member.session) for member in group.members) if group.line else len(group.members)
+        return sum(bool(member.session) for member in group.members) if group.is_queue else len(group.members)
 
     def main_group(self) -> str:
         """Return the path of the group that the diagram shows by default, or ''. Elections take precedence."""
@@ -504,7 +504,7 @@ class ApplicationDetector:
             self._groups.values(),
             key=lambda group: (
                 order[group.kind],
-                not group.certain,
+                not group.is_layout_certain,
                 not group.members,
                 -len(group.members),
                 group.path,
@@ -622,7 +622,7 @@ class ApplicationDetector:
             kind="",
             layout="",
             members=members,
-            reason=reason,
+            evidence=reason,
             name=name_of(path),
             message=message,
             description=message,
@@ -664,7 +664,7 @@ class ApplicationDetector:
                 name=name,
                 message=_FAILED_MESSAGE,
                 description=_FAILED_MESSAGE,
-                failed=True,
+                analysis_failed=True,
                 incomplete=True,
             )
 
@@ -704,16 +704,16 @@ class ApplicationDetector:
             members=members[:MAX_MEMBERS],
             leader=leader.path if leader is not None else "",
             leader_session=leader.session if leader is not None else "",
-            since=_term_start(status.leader),
-            certain=declaration.is_unambiguous,
-            reason=reason,
-            line=declaration.is_ordered,
-            role=declaration.role or ("holder" if declaration.kind == "lock" else ""),
+            leader_since=_term_start(status.leader),
+            is_layout_certain=declaration.is_unambiguous,
+            evidence=reason,
+            is_queue=declaration.is_ordered,
+            leader_title=declaration.role or ("holder" if declaration.kind == "lock" else ""),
             name=sanitize_name(status.name or _default_name(path) or declaration.title),
-            next=successors[0].path if len(successors) == 1 else "",
-            no_failover=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
+            successor=successors[0].path if len(successors) == 1 else "",
+            no_failover_reason=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
             stable_names=declaration.stable_names,
-            missing=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
+            missing_members=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
             has_tables=bool(declaration.tables),
         )
         incomplete_reason = self._explain_incomplete(path, declaration, context)
@@ -727,7 +727,7 @@ class ApplicationDetector:
             state=health,
             problems=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in problems[:_MAX_PROBLEMS]],
             message=sanitize_name(message, _MAX_SENTENCE_CHARS * 2),
-            subject=subject,
+            message_subject=subject,
             description=sanitize_name(description, _MAX_SENTENCE_CHARS * 2),
             incomplete=bool(incomplete_reason),
         )
@@ -867,7 +867,7 @@ class OrderedGroupDetector(ApplicationDetector):
 
     def get(self, path: str) -> Group | None:
         group = super().get(path)
-        return group if group is not None and group.line else None
+        return group if group is not None and group.is_queue else None
 
     def group_for_children(self, parent: str) -> Group | None:
         return self.get(parent)
@@ -892,7 +892,7 @@ def _find_leader(declaration: Declaration, status: ApplicationStatus, members: l
     """Return the leader, which need not be among the members that the declaration returned."""
     if status.leader is None:
         first = members[0] if declaration.is_ordered and members else None
-        return first if first is not None and first.session and not first.shares else None
+        return first if first is not None and first.session and not first.is_reader else None
     if not status.leader.owner:
         return None
     session = format_hex(status.leader.owner)
@@ -921,7 +921,7 @@ def _find_successors(
         return []
     if declaration.is_ordered:
         next_members = members[1:2] if members[0] is leader else []
-        return [member for member in next_members if member.session and not member.shares]
+        return [member for member in next_members if member.session and not member.is_reader]
     standby_sessions = {format_hex(view.owner) for view in status.standby} - {leader.session}
     return [member for member in members if member.session in standby_sessions]
 
@@ -1015,7 +1015,7 @@ def _make_member(view: ZnodeView, name: str, declaration: Declaration, notes: Ma
 
 def has_role(group: Group) -> bool:
     """Return whether the application has its own term for the leader."""
-    return group.kind == "election" and bool(group.role)
+    return group.kind == "election" and bool(group.leader_title)
 
 
 def is_succession_order(members: Sequence[Member], leader: str) -> bool:
@@ -1023,6 +1023,6 @@ def is_succession_order(members: Sequence[Member], leader: str) -> bool:
 
     The order does not matter if the lock is shared, or if the leader is not the first member.
     """
-    if any(member.shares for member in members):
+    if any(member.is_reader for member in members):
         return False
     return not leader or (bool(members) and leader == members[0].path)

@@ -117,7 +117,7 @@ class ApplicationsFeature:
     def _detect_groups(self, now_ms: Ms) -> None:
         changes = self.detector.refresh(now_ms)
         for old, new in changes.values():
-            if new is not None and not new.failed:
+            if new is not None and not new.analysis_failed:
                 sources = (path for path in self.detector.get_data_sources(new.path) if path in self._context.tree)
                 self.names.update(new, find_changed_members(old, new), sources)
         for path, (_, new) in changes.items():

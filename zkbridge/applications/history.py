@@ -118,9 +118,9 @@ class GroupHistory:
     def add_missing_members(self, group: Group, now_ms: Ms) -> Group:
         """Add the members that left and have not returned to those that the application itself lists as missing."""
         absences = self._histories[group.path].missing if group.path in self._histories else {}
-        if group.failed or not (absences or group.missing):
+        if group.analysis_failed or not (absences or group.missing_members):
             return group
-        missing = {stable_name(member.name): member for member in group.missing}
+        missing = {stable_name(member.name): member for member in group.missing_members}
         for name, absence in absences.items():
             if absence.noticed_at > now_ms - RETENTION_MS:
                 missing[name] = absence.member
@@ -134,7 +134,7 @@ class GroupHistory:
         message = f"{names} {'is' if len(missing) == 1 else 'are'} missing."
         return replace(
             group,
-            missing=list(missing.values()),
+            missing_members=list(missing.values()),
             state="warning" if group.state in ("healthy", "unknown") else group.state,
             message=f"{group.message} {message}".strip(),
             problems=[*group.problems, message],
@@ -142,7 +142,7 @@ class GroupHistory:
 
     def update(self, path: Path, group: Group | None, now_ms: Ms) -> None:
         """Compare a group's new state with its history. ``group`` is None if the group no longer exists."""
-        if (group is not None and group.failed) or self._context.profile.is_data_directory:
+        if (group is not None and group.analysis_failed) or self._context.profile.is_data_directory:
             return  # The members of a failed group are unknown, not gone. A data directory has only one state.
         if group is None or not group.kind:
             if path not in self._histories:
@@ -151,7 +151,7 @@ class GroupHistory:
         at = self._changed_at or now_ms
         interval = _Interval(min(at, self._changed_since or at, self._pending_since.get(path, at)), at)
         old = self._histories.get(path) or self._build_initial_history(group, interval)
-        new = replace(old, is_lock=group.kind == "lock", role=group.role) if group.kind else old
+        new = replace(old, is_lock=group.kind == "lock", role=group.leader_title) if group.kind else old
 
         members = self._list_members(group)
         left: list[Member] = []
@@ -214,8 +214,8 @@ class GroupHistory:
         established = replace(group, members=[member for member in group.members if is_established(member)])
         terms = []
         if established.leader_name:
-            term = self._build_term(group, min(group.since or interval.at, interval.at))
-            terms.append(replace(term, since_or_earlier=group.since is None))
+            term = self._build_term(group, min(group.leader_since or interval.at, interval.at))
+            terms.append(replace(term, since_or_earlier=group.leader_since is None))
         return _History(self._list_members(established), terms=terms)
 
     def _list_members(self, group: Group) -> dict[str, Member] | None:
@@ -252,7 +252,9 @@ class GroupHistory:
         has_term = bool(group.leader) or _expects_leader(group)
         if current and has_term and _identify(current) == _identify(new):
             # The same session may have lost and regained the role while Zooscope was not looking.
-            is_new_znode = not interval.is_observed and (group.since or 0) > max(interval.earliest, current.since)
+            is_new_znode = not interval.is_observed and (group.leader_since or 0) > max(
+                interval.earliest, current.since
+            )
             if not is_new_znode:
                 return [*terms, replace(current, leader=new.leader)]
 
@@ -261,7 +263,7 @@ class GroupHistory:
             terms.append(replace(current, until=max(ended_at, current.since)))
         previous = next((term for term in reversed(terms) if term.leader), None)
         previous_length_ms = (previous.until or 0) - previous.since if previous else 0
-        if (group.certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
+        if (group.is_layout_certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
             if current and current.leader:
                 self._report("application-leader-lost", group, interval, current.leader, current.session, history.role)
             if new.leader:
@@ -269,8 +271,8 @@ class GroupHistory:
 
         if not interval.is_observed:
             # The ctime of a dedicated leader znode shows when the term began, but on the server's clock.
-            since = min(max(group.since or interval.at, interval.earliest), interval.at)
-            new = replace(new, since=since, since_or_earlier=group.since is None)
+            since = min(max(group.leader_since or interval.at, interval.earliest), interval.at)
+            new = replace(new, since=since, since_or_earlier=group.leader_since is None)
         elif new.leader and previous and previous.until and previous.until >= self._observed_since:
             new = replace(new, failover=FailoverTiming(round(max(0.0, new.since - previous.until), 1), "unknown"))
         return [*terms, new][-MAX_TERMS_PER_GROUP:] if has_term else terms
@@ -326,8 +328,8 @@ class GroupHistory:
 
 def _expects_leader(group: Group) -> bool:
     """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
-    is_exclusive = group.kind == "election" or (group.kind == "lock" and group.line)
-    return is_exclusive and not any(member.shares for member in group.members)
+    is_exclusive = group.kind == "election" or (group.kind == "lock" and group.is_queue)
+    return is_exclusive and not any(member.is_reader for member in group.members)
 
 
 def _identify(term: Leadership) -> str:

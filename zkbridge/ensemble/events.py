@@ -107,7 +107,7 @@ class EnsembleEvents:
         if not term.leader.isdigit() or not term.epoch:
             return
         earliest, at = election.earliest, term.since
-        if term.exact:
+        if term.is_since_exact:
             earliest, at = at - REPORTED_TIME_ERROR_MS, min(at + REPORTED_TIME_ERROR_MS, max(at, election.observed_at))
         event = Event(
             "leader-elected",
@@ -117,7 +117,7 @@ class EnsembleEvents:
             id=f"leader-{election.observed_at:.0f}",
             server=term.leader,
             epoch=term.epoch,
-            duration_ms=term.election,
+            duration_ms=term.election_ms,
         )
         if event != self._leader_event:
             self._leader_event = event

@@ -24,8 +24,8 @@ from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.ensemble import (
     Ensemble,
     MemberStatus,
-    Preview,
     Quorum,
+    ReconfigPreview,
     Reconfigure,
     Reconfigured,
     ServerSpec,
@@ -152,7 +152,7 @@ def plan_change(config: DynamicConfig, request: Reconfigure) -> MembershipChange
 
 def preview_change(
     change: MembershipChange, ensemble: Ensemble, joining_servers: Mapping[str, JoiningServer], force: bool = False
-) -> Preview:
+) -> ReconfigPreview:
     """Describe how the change would affect the quorum, given the current state of members and joining servers."""
     before = change.before.voters
     after = change.voters
@@ -161,9 +161,9 @@ def preview_change(
         for server_id, spec in change.after.items()
     }
     voters_up = [server_id for server_id in before if _server_role(server_id, ensemble) in _VOTING_ROLES]
-    synced_voters = [server_id for server_id in after if statuses[server_id].counts]
+    synced_voters = [server_id for server_id in after if statuses[server_id].counts_toward_quorum]
     has_leader = bool(ensemble.leader)
-    preview = Preview(
+    preview = ReconfigPreview(
         change.before.version_hex,
         list(change.before.specs.values()),
         list(change.after.values()),
@@ -180,7 +180,7 @@ def preview_change(
         if not force:
             _check_joining(change, joining_servers, statuses)
     except InvalidChangeError as error:
-        return msgspec.structs.replace(preview, refused=error.problem)
+        return msgspec.structs.replace(preview, refusal=error.problem)
     return preview
 
 
@@ -208,7 +208,7 @@ def _validate_request(config: DynamicConfig, request: Reconfigure) -> None:
             raise InvalidChangeError(
                 "invalid-state", f"Server {server_id} is already {_with_article(role)}.", "There is nothing to do."
             )
-        if not config.specs[server_id].client:
+        if not config.specs[server_id].client_port:
             raise InvalidChangeError(
                 "unsupported",
                 f"The configuration has no client port for server {server_id}, which ZooKeeper requires to change a "
@@ -232,7 +232,7 @@ def _validate_spec(spec: ServerSpec, others: Mapping[str, ServerSpec]) -> None:
             raise InvalidChangeError(
                 "bad-request", f"{host[:80]!r} is not a valid host.", "A host is a name or an IP address."
             )
-    ports = {"quorum port": spec.quorum, "election port": spec.election, "client port": spec.client}
+    ports = {"quorum port": spec.quorum_port, "election port": spec.election_port, "client port": spec.client_port}
     for label, port in ports.items():
         if not 0 < port < 65_536:
             raise InvalidChangeError(
@@ -308,9 +308,9 @@ def _member_status(
         description = {"following": "is a follower", "observing": "is an observer"}[server.role]
         lag_text = f"{server.lag:,} transactions behind" if is_lagging else "in sync"
         counts = server.role == "following" and not is_lagging
-        return MemberStatus(f"{description}, {lag_text}", counts=counts, in_sync=not is_lagging)
+        return MemberStatus(f"{description}, {lag_text}", counts_toward_quorum=counts, in_sync=not is_lagging)
     if server.role in ("leading", "standalone"):
-        return MemberStatus("is the leader", counts=True)
+        return MemberStatus("is the leader", counts_toward_quorum=True)
     state = "in an unknown state" if server.role == "unknown" else server.role
     return MemberStatus(f"is {state}: {server.reason}" if server.reason else f"is {state}")
 
@@ -335,7 +335,7 @@ def _joining_status(spec: ServerSpec, ensemble: Ensemble, probe: JoiningServer) 
         if leader_epoch == joining_epoch and lag > MAX_RECONFIG_LAG_TXNS:
             return MemberStatus(f"{description}, {lag:,} transactions behind")
     counts = probe.mode == "follower" and spec.role == "participant"
-    return MemberStatus(f"{description}, in sync", counts=counts, in_sync=True)
+    return MemberStatus(f"{description}, in sync", counts_toward_quorum=counts, in_sync=True)
 
 
 def _generate_warnings(change: MembershipChange, ensemble: Ensemble) -> Iterator[str]:
@@ -376,11 +376,11 @@ def _server_role(server_id: str, ensemble: Ensemble) -> str:
 
 def _addresses(spec: ServerSpec) -> Iterator[tuple[str, int]]:
     """Yield the addresses that a server listens on, without resolving hostnames."""
-    yield spec.host.lower(), spec.quorum
-    yield spec.host.lower(), spec.election
-    if spec.client:
+    yield spec.host.lower(), spec.quorum_port
+    yield spec.host.lower(), spec.election_port
+    if spec.client_port:
         is_wildcard = spec.client_host in _WILDCARD_HOSTS
-        yield (spec.host if is_wildcard else spec.client_host).lower(), spec.client
+        yield (spec.host if is_wildcard else spec.client_host).lower(), spec.client_port
 
 
 def _is_host(host: str) -> bool:
@@ -428,12 +428,12 @@ class ReconfigCommands:
             )
         return parse_config(unpack(reply.value).data.decode(errors="replace"))
 
-    async def preview(self, request: Reconfigure) -> Preview:
+    async def preview(self, request: Reconfigure) -> ReconfigPreview:
         """Preview a change, or describe the current state if the request is empty."""
         change, preview = await self._plan_and_preview(request)
         is_disabled = await self._is_disabled(change.before)
         refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
-        return preview if refusal is None else msgspec.structs.replace(preview, refused=refusal.problem)
+        return preview if refusal is None else msgspec.structs.replace(preview, refusal=refusal.problem)
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         """Apply a membership change. The request to ZooKeeper is never retried.
@@ -448,8 +448,8 @@ class ReconfigCommands:
                 "Specify servers to add or remove, or new roles.",
             )
         change, preview = await self._plan_and_preview(request)
-        if preview.refused is not None:
-            raise CommandError(preview.refused.code, preview.refused.message, preview.refused.hint)
+        if preview.refusal is not None:
+            raise CommandError(preview.refusal.code, preview.refusal.message, preview.refusal.hint)
         reconfig_request = Reconfig(change.joining, change.leaving, change.before.version)
         try:
             reply = await self._client.write(reconfig_request)
@@ -461,7 +461,7 @@ class ReconfigCommands:
             return await self._reconcile(change, error)
         return _build_result(change, parse_config(reply.value))
 
-    async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, Preview]:
+    async def _plan_and_preview(self, request: Reconfigure) -> tuple[MembershipChange, ReconfigPreview]:
         config = await self.read_configuration()
         try:
             change = plan_change(config, request)
@@ -479,9 +479,9 @@ class ReconfigCommands:
         """
         host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
         try:
-            status = await query_srvr(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
+            status = await query_srvr(host, spec.client_port, PROBE_TIMEOUT_SECONDS, tls=self._tls)
         except FourLetterWordError as error:
-            return JoiningServer(reason=f"{error} at its client port {spec.client}")
+            return JoiningServer(reason=f"{error} at its client port {spec.client_port}")
         return JoiningServer(status.mode, status.zxid, f"it is {status.mode}")
 
     async def _probe_untrusted(self, spec: ServerSpec) -> JoiningServer:
@@ -497,7 +497,9 @@ class ReconfigCommands:
             return status
         logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, status.reason)
         await asyncio.sleep(respond_at - loop.time())
-        return JoiningServer(reason=f"no ZooKeeper server on client port {spec.client}; see Zooscope's log for details")
+        return JoiningServer(
+            reason=f"no ZooKeeper server on client port {spec.client_port}; see Zooscope's log for details"
+        )
 
     async def _is_disabled(self, config: DynamicConfig) -> bool:
         """Return whether reconfigEnabled is false.

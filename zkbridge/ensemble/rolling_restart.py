@@ -167,15 +167,15 @@ class RestartPlan:
             message = blocker
         else:
             return msgspec.structs.replace(
-                progress, next=next_id, safe=True, message=self._instruction(next_id, ensemble)
+                progress, next_server=next_id, can_restart_next=True, message=self._instruction(next_id, ensemble)
             )
-        return msgspec.structs.replace(progress, next=next_id, safe=False, message=message)
+        return msgspec.structs.replace(progress, next_server=next_id, can_restart_next=False, message=message)
 
     def _finish(self, progress: RollingRestart, message: str, now: Ms) -> RollingRestart:
         count = sum(entry.state == "restarted" for entry in progress.servers.values())
         event = Event("rolling-restart-finished", now, "probe", duration_ms=now - progress.started_at, count=count)
         self._send_event(msgspec.structs.replace(event, user=progress.user, detail=message[0].lower() + message[1:]))
-        return msgspec.structs.replace(progress, next="", safe=False, message=message, ended_at=now)
+        return msgspec.structs.replace(progress, next_server="", can_restart_next=False, message=message, ended_at=now)
 
     def _instruction(self, server_id: str, ensemble: Ensemble) -> str:
         if self.is_automatic:

@@ -246,7 +246,7 @@ class EnsembleState:
             return quorum
         needs = f"needs {format_requirement(rule)}"
         bound = replace(
-            quorum, has_quorum=self.verdict == "holds", uncertain=self.verdict == "unknown", lower_bound=True
+            quorum, has_quorum=self.verdict == "holds", uncertain=self.verdict == "unknown", is_lower_bound=True
         )
         # Until the configuration has been read, the addresses may be aliases of one server, separate installations, or
         # a part of a larger ensemble. Counting them would be misleading.
@@ -295,7 +295,7 @@ class EnsembleState:
     def value(self, now: Ms) -> Ensemble:
         quorum = self._quorum
         critical: tuple[str, ...] = ()
-        if quorum.has_quorum and not quorum.lower_bound and not quorum.fault_tolerance:
+        if quorum.has_quorum and not quorum.is_lower_bound and not quorum.fault_tolerance:
             critical = self.rule.critical_servers(self.serving())
         return Ensemble(
             {
@@ -307,9 +307,9 @@ class EnsembleState:
             self.epoch(),
             self.tick,
             next((probe.missing_hint for probe in self.probes if probe.missing_hint), ""),
-            answered=self.has_responded,
-            lost_since=self.quorum_lost_at,
-            foreign=self.foreign_addresses,
+            has_responded=self.has_responded,
+            quorum_lost_since=self.quorum_lost_at,
+            foreign_addresses=self.foreign_addresses,
         )
 
     def leader_loss_reason(self, server_id: str, now: Ms) -> str:
@@ -377,7 +377,7 @@ class EnsembleState:
         return Server(
             id=server_id,
             address=member.address if member.address_certainty != "nowhere" else "",
-            guessed=member.address_certainty == "guess",
+            is_address_guessed=member.address_certainty == "guess",
             role=role,
             since=since,
             voter=member.voter,
@@ -387,12 +387,12 @@ class EnsembleState:
             version=probe.version,
             zxid=zxid,
             lag=self._lag(probe, leader.probe) if leader is not None and role in ("following", "observing") else None,
-            latency=probe.latency,
+            latency_ms=probe.latency,
             connections=probe.connections,
             outstanding=probe.outstanding,
             znodes=probe.znodes,
-            recent_latency=latency.mean if latency is not None else None,
-            requests=latency.requests if latency is not None else None,
+            recent_latency_ms=latency.mean if latency is not None else None,
+            recent_requests=latency.requests if latency is not None else None,
             reason=self._explain_role(server_id, now),
             since_or_earlier=server_id in self._unobserved_role_changes,
             contact=record.contact,

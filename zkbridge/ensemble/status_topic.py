@@ -88,12 +88,12 @@ def build_status(
         zxid=format_hex(session_status.zxid) if session_status.zxid else "",
         server=session_status.server if session_status.state != "stale" and not is_quorum_lost else "",
         session=format_hex(session_status.session) if session_status.session else "",
-        timeout=session_status.timeout_ms,
+        timeout_ms=session_status.timeout_ms,
         znodes=znodes,
-        rate=float(recent_counts[-1]) if recent_counts else 0.0,
-        rates=recent_counts,
-        read=session_status.znodes_read,
-        transactions=session_status.uses_transaction_stream,
+        change_rate=float(recent_counts[-1]) if recent_counts else 0.0,
+        change_rates=recent_counts,
+        znodes_read=session_status.znodes_read,
+        has_transaction_stream=session_status.uses_transaction_stream,
         overhead=overhead,
         problem=problem,
         data_directory=session_status.data_directory,
@@ -141,8 +141,10 @@ class OverheadMeter:
             return False
         value = Overhead(
             watches=counters.watches,
-            requests=round((counters.requests - previous.requests) * MS_PER_SECOND / elapsed_ms, 1),
-            received_bytes=round((counters.received_bytes - previous.received_bytes) * MS_PER_SECOND / elapsed_ms),
+            requests_per_second=round((counters.requests - previous.requests) * MS_PER_SECOND / elapsed_ms, 1),
+            received_bytes_per_second=round(
+                (counters.received_bytes - previous.received_bytes) * MS_PER_SECOND / elapsed_ms
+            ),
             checked=counters.checked,
             mismatches=counters.mismatches,
             last_mismatch_at=counters.last_mismatch,

@@ -106,14 +106,19 @@ class LeaderHistory:
         since = details.leading_since
         is_new = election.earliest is not None or len(self.terms) == 1
         earliest, latest = (election.earliest or 0) - TOLERANCE_MS, election.observed_at + TOLERANCE_MS
-        if since is not None and is_new and earliest <= since <= latest and not self.terms[election.number].exact:
-            self._change_term(since=since, exact=True)
+        if (
+            since is not None
+            and is_new
+            and earliest <= since <= latest
+            and not self.terms[election.number].is_since_exact
+        ):
+            self._change_term(since=since, is_since_exact=True)
             self._set_gap(election, since, since)
         if election.loss_bounds is not None and not election.is_measured and details.elections is not None:
             election.is_measured = True
             self._change_term(
-                election=_last_duration_ms(previous_elections, details.elections),
-                outage=_last_duration_ms(previous_outages, details.outages),
+                election_ms=_last_duration_ms(previous_elections, details.elections),
+                outage_ms=_last_duration_ms(previous_outages, details.outages),
             )
 
     def restore(self, stored: Mapping[str, LeaderTerm], ended_at: Ms) -> None:
@@ -183,8 +188,10 @@ class LeaderHistory:
     def _set_gap(self, election: Election, earliest_start: Ms, latest_start: Ms) -> None:
         if election.loss_bounds is not None:
             earliest_loss, latest_loss = election.loss_bounds
-            gap_low = max(0.0, earliest_start - latest_loss)
-            self._change_term(gap_low=gap_low, gap_high=max(gap_low, latest_start - earliest_loss))
+            shortest_ms = max(0.0, earliest_start - latest_loss)
+            self._change_term(
+                min_leaderless_ms=shortest_ms, max_leaderless_ms=max(shortest_ms, latest_start - earliest_loss)
+            )
 
     def _change_term(self, **changes: object) -> None:
         assert self.election is not None

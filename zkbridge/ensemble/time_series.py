@@ -14,7 +14,7 @@ import msgspec
 from zkbridge.ensemble.latency import MAX_LATENCY_AGE_MS, MAX_REPORT_GAP_MS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport
 from zkbridge.protocol.base import ErrorInfo, Ms
-from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, Line
+from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, ChartSeries
 from zkbridge.protocol.ensemble import Server
 from zkbridge.storage.records import Collection, Record, RecordStore
 
@@ -226,13 +226,13 @@ class TimeSeries:
 
     def value(self, span: str) -> Charts:
         ring = self.rings[span]
-        lines = [Line(kind, server) for kind, server in ring.lines]  # type: ignore[arg-type]
+        lines = [ChartSeries(kind, server) for kind, server in ring.lines]  # type: ignore[arg-type]
         has_older_data = any(other.has_row_before(ring.start_ms) for other in self.rings.values())
         return Charts(
             span=span,  # type: ignore[arg-type]
-            step=ring.step_ms,
-            length=DURATION_MS_BY_SPAN[span],
-            lines=lines,
+            step_ms=ring.step_ms,
+            duration_ms=DURATION_MS_BY_SPAN[span],
+            series=lines,
             rows=ring.rows(),
             persistent=self._is_persisted,
             problem=self.problem,
@@ -243,11 +243,13 @@ class TimeSeries:
         """Return the rows that overlap a time range, at the best resolution that reaches back to its start."""
         charts = self.value(next((span for span, ring in self.rings.items() if ring.start_ms <= since_ms), SPANS[-1]))
         rows = {
-            key: row for key, row in charts.rows.items() if since_ms - charts.step < int(key) * charts.step <= until_ms
+            key: row
+            for key, row in charts.rows.items()
+            if since_ms - charts.step_ms < int(key) * charts.step_ms <= until_ms
         }
         has_older_data = any(ring.has_row_before(since_ms) for ring in self.rings.values())
         return msgspec.structs.replace(
-            charts, length=int(until_ms - since_ms), rows=rows, has_older_data=has_older_data
+            charts, duration_ms=int(until_ms - since_ms), rows=rows, has_older_data=has_older_data
         )
 
 
@@ -326,9 +328,9 @@ def server_samples(
         if server.role in UNMEASURED_ROLES or server.id in provisional_ids:
             continue
         lag = 0 if server.role == "leading" else server.lag
-        average = server.latency if server.id in without_latency_totals else None
+        average = server.latency_ms if server.id in without_latency_totals else None
         metrics = (
-            ("latency", server.recent_latency),
+            ("latency", server.recent_latency_ms),
             ("average", average),
             ("lag", lag),
             ("connections", server.connections),

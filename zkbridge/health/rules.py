@@ -152,11 +152,11 @@ class RuleMonitor:
         )
 
     def _measure_latency(self, server: Server) -> _Reading | None:
-        latency_ms, period = server.recent_latency, "on average"
-        if server.requests == 0 and server.outstanding == 0:
+        latency_ms, period = server.recent_latency_ms, "on average"
+        if server.recent_requests == 0 and server.outstanding == 0:
             latency_ms = 0
         elif server.id in self._ensemble.latencies.without_totals:
-            latency_ms, period = server.latency, "on average since its role last changed"
+            latency_ms, period = server.latency_ms, "on average since its role last changed"
         if latency_ms is None:
             return None
         text = f"Server {sanitize_name(server.id)} has a latency of {_format_number(latency_ms)} ms {period}"

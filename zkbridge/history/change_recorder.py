@@ -325,9 +325,9 @@ class ChangeRecorder:
         if not is_streaming:
             self._row_source = RowSource.WATCHES
         for gap in (change for change in changes if change.kind == "gap"):
-            was_restored_from_backup = 0 < parse_hex(gap.until) < parse_hex(gap.zxid)
+            was_restored_from_backup = 0 < parse_hex(gap.gap_end_zxid) < parse_hex(gap.zxid)
             if was_restored_from_backup:
-                self._rewind(parse_hex(gap.until))
+                self._rewind(parse_hex(gap.gap_end_zxid))
             elif not is_streaming:
                 # Reconcile with the tree, because the mirror's change log may be too small to hold every missed change.
                 self._state = RecordingState.HAS_GAP

@@ -55,12 +55,12 @@ class ChartSampler:
     def _on_second(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
         samples = self._sample_servers(ensemble, now_ms) if ensemble is not None else {}
         if self._context.session.state in CURRENT_STATES:
-            samples["rate", ""] = float(self._ensemble.change_rates.last_second(now_ms))
+            samples["change_rate", ""] = float(self._ensemble.change_rates.last_second(now_ms))
             if self._sessions.topics.coverage:
                 samples["session_count", ""] = float(len(self._sessions.registry.sessions))
         churn = self._sessions.churn.value
         if churn is not None and churn.complete:
-            samples["sessions", ""] = float(churn.ended)
+            samples["ended_sessions", ""] = float(churn.ended)
         self._invalidate(self.series.add(samples, now_ms))
 
     def _on_storage_problem(self, problem: ErrorInfo | None) -> None:

@@ -22,7 +22,7 @@ from zkbridge.history.change_recorder import NOT_RECORDED_CODE, NOT_RECORDED_HIN
 from zkbridge.history.frame_store import Chunk, FrameStore
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.patch import Json, create_patch
-from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMarker
+from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, RecordedMarker, RecordingOverview
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE
 from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH, Topic, parse_topic
 from zkbridge.protocol.znodes import Change
@@ -45,19 +45,22 @@ METRICS_INTERVAL_MS = 10_000
 
 # Metrics of the load on a process or a machine.
 LOAD_FIELDS = frozenset(
-    ("cpu", "memory", "free", "open_files", "received_bytes", "checked", "requests", "recent_latency", "outstanding")
-    + ("latency", "latency_min", "latency_max")
+    ("cpu_cores", "memory_bytes", "free_memory_bytes", "open_files", "checked", "outstanding")
+    + ("received_bytes_per_second", "requests_per_second", "recent_requests")
+    + ("latency_ms", "recent_latency_ms", "min_latency_ms", "max_latency_ms")
 )
 
-METRIC_FIELDS = LOAD_FIELDS | frozenset(
-    ("zxid", "lag", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
+RATE_FIELDS = frozenset(("rate", "rates", "change_rate", "change_rates"))
+
+METRIC_FIELDS = (
+    LOAD_FIELDS | RATE_FIELDS | {"zxid", "lag", "znodes", "watches", "ephemerals", "data_size", "connections"}
 )
 
 # Fields that are stale within a second, and are therefore not recorded. Maps a topic name to a pair: the
 # key of a collection in the topic's value, and the fields to omit from each item of that collection.
 TRANSIENT_FIELDS = {
     "diagram": ("nodes", {"last_seen_at"}),
-    "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"}),
+    "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry_source"}),
 }
 
 FLUSH_INTERVAL_SECONDS = 0.5
@@ -186,14 +189,14 @@ class FrameRecorder:
             raise CommandError(NOT_RECORDED_CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
         return segment
 
-    async def overview(self, request: ReadOverview) -> Overview:
+    async def overview(self, request: ReadRecordingOverview) -> RecordingOverview:
         """Summarize the recording for the time bar.
 
         Every page requests this summary, so return an empty one instead of raising an error if recording is disabled.
         """
         now = self._clock()
         if not self._config:
-            return Overview(now, now, [0] * request.parts, gaps=[], marks=[], enabled=False)
+            return RecordingOverview(now, now, [0] * request.buckets, gaps=[], markers=[], enabled=False)
         return await self._query(self._store.overview, request, now, self._problem is not None)
 
     async def _query(self, function: Callable[..., T], *arguments: object) -> T:

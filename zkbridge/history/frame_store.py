@@ -24,9 +24,9 @@ from zkbridge.protocol.recording import (
     MAX_OVERVIEW_MARKERS,
     EncodedSegment,
     MarkerKind,
-    Overview,
-    ReadOverview,
+    ReadRecordingOverview,
     RecordedMarker,
+    RecordingOverview,
 )
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.storage.database import Database
@@ -169,22 +169,22 @@ class FrameStore:
                     return EncodedSegment(begin, until, complete, body)
         return None
 
-    def overview(self, request: ReadOverview, now: float, has_stopped: bool = False) -> Overview:
+    def overview(self, request: ReadRecordingOverview, now: float, has_stopped: bool = False) -> RecordingOverview:
         """Summarize the recording. If it ``has_stopped``, the time since its end is a gap."""
         self._save_revocations()
         with self._transaction() as database:
             (first,) = database.execute("SELECT coalesce(min(begin), ?) FROM segments", [now]).fetchone()
             since = first if request.since is None else request.since
             until = max(now if request.until is None else request.until, since + 1)
-            part_ms = (until - since) / request.parts
+            part_ms = (until - since) / request.buckets
             values = {"first": first, "since": since, "until": until}
             step = max((step for step in BUCKET_SIZES_MS if step <= part_ms), default=BUCKET_SIZES_MS[0])
-            parts = [0] * request.parts
+            parts = [0] * request.buckets
             # A bucket that starts before the requested range is added to the first bar of the histogram.
             query = """SELECT max(0, CAST((at * :step - :since) / :part AS INTEGER)) AS part, sum(changes) FROM counts
                 WHERE step = :step AND at >= CAST(:since / :step AS INTEGER) AND at * :step < :until GROUP BY 1"""
             for number, changes in database.execute(query, {**values, "step": step, "part": part_ms}):
-                parts[min(number, request.parts - 1)] += changes
+                parts[min(number, request.buckets - 1)] += changes
             query = f"""SELECT gap, begin FROM segments WHERE gap IS NOT NULL AND gap < begin
                 AND begin > max(:since, :first) AND gap < :until ORDER BY begin - gap DESC LIMIT {MAX_OVERVIEW_GAPS}"""
             gaps = sorted(database.execute(query, values).fetchall())
@@ -197,7 +197,7 @@ class FrameStore:
                 msgspec.json.decode(mark, type=RecordedMarker) for (mark,) in database.execute(query, values).fetchall()
             ]
             (size,) = database.execute(_ESTIMATE_SIZE, values).fetchone()
-        return Overview(first, now, parts, gaps, sorted(marks, key=lambda mark: mark.at), int(size or 0))
+        return RecordingOverview(first, now, parts, gaps, sorted(marks, key=lambda mark: mark.at), int(size or 0))
 
     @staticmethod
     def _close_segments(database: sqlite3.Connection, until: int | None) -> None:

@@ -106,7 +106,7 @@ class PointInTimeCommands:
             path, zxid, result.protected_until, missing=past_znode.missing, is_live=is_live
         )
         if missing_reason:
-            return msgspec.structs.replace(value, data="", preview=0, missing_reason=missing_reason)
+            return msgspec.structs.replace(value, data="", preview_bytes=0, missing_reason=missing_reason)
         return value
 
     async def _build_changes(self, topic: Topic, at_ms: int) -> Message:

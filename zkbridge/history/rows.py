@@ -40,7 +40,7 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
     assert kind != "children" and kind != "gap"
     is_write = kind in ("created", "data")
     # If the zxid is uncertain, it is only an upper bound. A matching mzxid could then belong to a later write.
-    reflects_this_write = znode is not None and change.certain and znode.mzxid == zxid
+    reflects_this_write = znode is not None and change.is_zxid_exact and znode.mzxid == zxid
     readable = None
     leader_time_ms = 0
     size = -1
@@ -50,7 +50,7 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
         if is_write and reflects_this_write:
             leader_time_ms = znode.mtime
             size = znode.data_length
-        elif kind == "created" and change.certain and znode.czxid == zxid:
+        elif kind == "created" and change.is_zxid_exact and znode.czxid == zxid:
             leader_time_ms = znode.ctime
     creator = parse_hex(change.owner) if kind == "created" else 0
     row = Row(
@@ -63,7 +63,7 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
         version=-1 if change.version is None else change.version,
         writes=change.writes,
         session=creator,
-        is_exact=change.certain,
+        is_exact=change.is_zxid_exact,
         readable=readable,
         # Servers report containers and TTL znodes as persistent, so only ephemerals can be identified.
         znode_kind="ephemeral" if creator else "",

@@ -114,7 +114,7 @@ class SessionActivityCommands:
             past.first_ms or None,
             past.last_ms or None,
             past.opened_ms or None,
-            past.timeout_ms or (live_session.timeout if live_session is not None else 0),
+            past.timeout_ms or (live_session.timeout_ms if live_session is not None else 0),
             past.closed_ms or None,
             cause,  # type: ignore[arg-type]
             past.ended_by,

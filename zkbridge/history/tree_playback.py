@@ -471,7 +471,7 @@ class _TreeReplayer:
     def _emit_znode(self, path: Path) -> None:
         value = znode_topic.build_znode(path, self._tree, self._detector, self._owner_name)
         if value.exists and (missing := get_last_write(self._states[path]).missing):
-            value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
+            value = msgspec.structs.replace(value, data="", preview_bytes=0, missing_reason=missing)
         self._emit(format_topic("znode", path=path), msgspec.to_builtins(value))
 
     def _emit_children(self, path: Path, names: Collection[str]) -> None:
@@ -493,7 +493,7 @@ class _TreeReplayer:
         merged = {**previous["changes"], **msgspec.to_builtins(new.changes)}
         for old in list(merged)[:-CHANGES_TOPIC_LIMIT]:
             del merged[old]
-        self._emit(CHANGES_TOPIC, {**previous, "changes": merged, "last": new.last, "writes": new.writes})
+        self._emit(CHANGES_TOPIC, {**previous, "changes": merged, "last_id": new.last_id, "writes": new.writes})
 
     def _emit(self, key: str, value: Json, field_patches: Json | None = None) -> None:
         """Emit a frame if the topic's value has changed.

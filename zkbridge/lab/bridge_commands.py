@@ -175,7 +175,7 @@ class LabCommands:
 
     async def partition_link(self, request: PartitionLink) -> InjectedFault:
         if not request.force:
-            self._check_quorum_after_partition(request.origin, request.to, request.both)
+            self._check_quorum_after_partition(request.origin, request.to, request.bidirectional)
         self._record_link_request("link.cut", request)
         return await self._lab.call(calls.LINK_CUT, request)
 
@@ -257,12 +257,12 @@ class LabCommands:
                 "Start another server first, or confirm to proceed anyway.",
             )
 
-    def _check_quorum_after_partition(self, origin: str, to: str, both: bool) -> None:
+    def _check_quorum_after_partition(self, origin: str, to: str, bidirectional: bool) -> None:
         """Raise `CommandError` if partitioning this link would cause a loss of quorum."""
         ensemble = self._read_ensemble()
         rule = QuorumRule.from_members(ensemble.servers.values())
         servers = [f"server-{server_id}" for server_id in ensemble.servers]
-        new_partitions = server_pairs(directed_links(origin, to, both, servers))
+        new_partitions = server_pairs(directed_links(origin, to, bidirectional, servers))
         warning = describe_quorum_loss(
             rule, self._serving_voters(ensemble), ensemble.leader, self._partitioned_pairs(), new_partitions
         )

@@ -182,17 +182,19 @@ class SupervisorCommands:
 
     async def _cut(self, request: PartitionLink) -> InjectedFault:
         faults = self._supervisor.faults
-        return InjectedFault(await faults.cut(request.origin, request.to, request.both, request.seconds, request.actor))
+        return InjectedFault(
+            await faults.cut(request.origin, request.to, request.bidirectional, request.seconds, request.actor)
+        )
 
     async def _slow(self, request: SlowLink) -> InjectedFault:
         state = LinkState(latency=request.latency, jitter=request.jitter, rate=request.rate, loss=request.loss)
         faults = self._supervisor.faults
         return InjectedFault(
-            await faults.slow(request.origin, request.to, request.both, request.seconds, request.actor, state)
+            await faults.slow(request.origin, request.to, request.bidirectional, request.seconds, request.actor, state)
         )
 
     async def _heal(self, request: LinkTarget) -> Message:
-        await self._supervisor.faults.heal(request.origin, request.to, request.both, request.actor)
+        await self._supervisor.faults.heal(request.origin, request.to, request.bidirectional, request.actor)
         return Message()
 
     async def _heal_all(self, request: HealAll) -> HealedFaults:

@@ -44,7 +44,7 @@ class Fault(msgspec.Struct, frozen=True):
     until_ms: float | None
     actor: str
     to: str = ""
-    both: bool = True
+    bidirectional: bool = True
     state: LinkState = LinkState()
 
     @property
@@ -99,25 +99,27 @@ class FaultInjector:
 
     # Links
 
-    async def cut(self, origin: str, target: str, both: bool, seconds: float | None, actor: str) -> str:
-        """Block traffic from ``origin`` to ``target``, or in ``both`` directions, and return the fault's ID."""
-        return await self._add_link_fault("link.cut", origin, target, both, seconds, actor, LinkState(cut=True))
+    async def cut(self, origin: str, target: str, bidirectional: bool, seconds: float | None, actor: str) -> str:
+        """Block traffic from ``origin`` to ``target``, or in both directions, and return the fault's ID."""
+        return await self._add_link_fault(
+            "link.cut", origin, target, bidirectional, seconds, actor, LinkState(cut=True)
+        )
 
     async def slow(
-        self, origin: str, target: str, both: bool, seconds: float | None, actor: str, state: LinkState
+        self, origin: str, target: str, bidirectional: bool, seconds: float | None, actor: str, state: LinkState
     ) -> str:
-        """Slow traffic from ``origin`` to ``target``, or in ``both`` directions, and return the fault's ID."""
+        """Slow traffic from ``origin`` to ``target``, or in both directions, and return the fault's ID."""
         if not state.is_slow:
             raise CommandError(
                 "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
             )
         state = msgspec.structs.replace(state, cut=False)
-        return await self._add_link_fault("link.slow", origin, target, both, seconds, actor, state)
+        return await self._add_link_fault("link.slow", origin, target, bidirectional, seconds, actor, state)
 
-    async def heal(self, origin: str, target: str, both: bool, actor: str) -> None:
+    async def heal(self, origin: str, target: str, bidirectional: bool, actor: str) -> None:
         """Heal one link and leave the others as they are. Raise `CommandError` if the link has no fault."""
         self._validate_link(origin, target)
-        directions = set(self.directions(origin, target, both))
+        directions = set(self.directions(origin, target, bidirectional))
         affected = [fault for fault in self._link_faults() if directions & set(self._directions_of(fault))]
         if not affected:
             raise CommandError("invalid-state", f"The link from {origin} to {target} has no fault.")
@@ -127,7 +129,7 @@ class FaultInjector:
                 self._activate(remainder)
         await self._apply()
 
-    def directions(self, origin: str, target: str, both: bool) -> list[str]:
+    def directions(self, origin: str, target: str, bidirectional: bool) -> list[str]:
         """Return the keys of the one-way links between two endpoints. Either endpoint can be the whole ensemble."""
         pairs = [
             (sender, receiver)
@@ -135,7 +137,7 @@ class FaultInjector:
             for receiver in self._expand_endpoint(target)
             if sender != receiver
         ]
-        if both:
+        if bidirectional:
             pairs += [(receiver, sender) for sender, receiver in pairs]
         return list(dict.fromkeys(link_key(sender, receiver) for sender, receiver in pairs))
 
@@ -223,10 +225,17 @@ class FaultInjector:
         return {"links": len(links), "resumed": resumed_count, "started": started_count}
 
     async def _add_link_fault(
-        self, kind: FaultKind, origin: str, target: str, both: bool, seconds: float | None, actor: str, state: LinkState
+        self,
+        kind: FaultKind,
+        origin: str,
+        target: str,
+        bidirectional: bool,
+        seconds: float | None,
+        actor: str,
+        state: LinkState,
     ) -> str:
         self._validate_link(origin, target)
-        fault = self._create_fault(kind, origin, seconds or DEFAULT_FAULT_SECONDS, actor, target, both, state)
+        fault = self._create_fault(kind, origin, seconds or DEFAULT_FAULT_SECONDS, actor, target, bidirectional, state)
         directions = set(self._directions_of(fault))
         if not directions:
             message = f"There is no link from {origin} to {target}."
@@ -274,7 +283,7 @@ class FaultInjector:
         return [fault for fault in self.active if fault.is_link_fault]
 
     def _directions_of(self, fault: Fault) -> list[str]:
-        return self.directions(fault.subject, fault.to, fault.both)
+        return self.directions(fault.subject, fault.to, fault.bidirectional)
 
     def _split_remaining(self, fault: Fault, healed: set[str]) -> list[Fault]:
         """Return the faults that replace a partially healed ``fault``: one for each link that is still affected."""
@@ -282,10 +291,14 @@ class FaultInjector:
         remaining = []
         while directions:
             origin, _, target = directions.pop(0).partition(">")
-            both = link_key(target, origin) in directions
-            if both:
+            bidirectional = link_key(target, origin) in directions
+            if bidirectional:
                 directions.remove(link_key(target, origin))
-            remaining.append(msgspec.structs.replace(fault, id=self._next_id(), subject=origin, to=target, both=both))
+            remaining.append(
+                msgspec.structs.replace(
+                    fault, id=self._next_id(), subject=origin, to=target, bidirectional=bidirectional
+                )
+            )
         return remaining
 
     async def _apply(self) -> None:
@@ -313,12 +326,12 @@ class FaultInjector:
         seconds: float | None,
         actor: str,
         to: str = "",
-        both: bool = True,
+        bidirectional: bool = True,
         state: LinkState = LinkState(),  # noqa: B008 - frozen
     ) -> Fault:
         now_ms = _now_ms()
         until_ms = None if seconds is None else now_ms + seconds * 1000
-        return Fault(self._next_id(), kind, subject, now_ms, until_ms, actor, to, both, state)
+        return Fault(self._next_id(), kind, subject, now_ms, until_ms, actor, to, bidirectional, state)
 
     def _next_id(self) -> str:
         self._last_id += 1
@@ -335,7 +348,7 @@ class FaultInjector:
                 action=fault.kind,
                 actor=fault.actor,
                 to=fault.to,
-                both=fault.both,
+                bidirectional=fault.bidirectional,
                 since=fault.since_ms,
                 until=fault.until_ms or 0,
                 latency=fault.state.latency,
@@ -408,7 +421,7 @@ class FaultInjector:
                     action=fault.kind,
                     actor=actor,
                     to=fault.to,
-                    both=fault.both,
+                    bidirectional=fault.bidirectional,
                 )
             )
 

@@ -16,7 +16,7 @@ from zkbridge.lab.partitions import ENSEMBLE, describe_quorum_loss, directed_lin
 from zkbridge.lab.records import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LinkFault
-from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
+from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, ProcessUsage
 
 # Only the most recently exited nodes are listed.
 MAX_EXITED_NODES = 40
@@ -70,7 +70,7 @@ class LabTopicState:
 
     def list_directions(self, fault: ProcessRecord) -> list[tuple[str, str]]:
         """Return the one-way links that a fault affects."""
-        return directed_links(fault.process_id, fault.to, fault.both, self.servers())
+        return directed_links(fault.process_id, fault.to, fault.bidirectional, self.servers())
 
     def links(self) -> dict[tuple[str, str], Link]:
         """Return the faulty links. A link that is both partitioned and slow is reported as partitioned."""
@@ -142,10 +142,12 @@ class LabTopicState:
         return Lab(
             {fault.id: fault for fault in self._iter_faults()},
             {f"{link.origin}>{link.to}": link for link in links.values()},
-            {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
+            {name: ProcessUsage(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()}
+            if usage
+            else {},
             nodes=sum(lab_process.is_running for lab_process in nodes),
             max_nodes=self._lab.max_nodes,
-            network=self._lab.has_network_faults,
+            supports_link_faults=self._lab.has_network_faults,
             machine=Machine(usage.total_bytes, usage.free_bytes, usage.cores) if usage else None,
             ended={name: ended[name] for name in newest},
             quorum_warnings=self.get_quorum_warnings(),
@@ -195,7 +197,7 @@ class LabTopicState:
                 record.since or record.at,
                 _UNDO_METHODS.get(kind, "server.start"),
                 record.to,
-                record.both,
+                record.bidirectional,
                 record.until or None,
                 record.actor,
                 format_record_slowdown(record) if kind == "link.slow" else "",

@@ -107,7 +107,7 @@ class LabFeature:
             narrative.changed.send()
 
     def _on_classroom(self, classroom: Classroom) -> None:
-        participant = classroom.phones.get(classroom.leader)
+        participant = classroom.participants.get(classroom.leader)
         if participant is not None and classroom.leader != self._classroom.leader:
             elected_at = participant.since if participant.fired_at is None else participant.fired_at
             if elected_at >= self._features.context.started_at:

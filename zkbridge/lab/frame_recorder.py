@@ -9,17 +9,18 @@ from typing import Any
 from zkbridge.history.frame_recorder import (
     FLUSH_INTERVAL_SECONDS,
     LOAD_FIELDS,
+    RATE_FIELDS,
     RECORDED_TOPICS,
     FrameRecorder,
     has_non_metric_change,
 )
 from zkbridge.protocol.patch import Json
-from zkbridge.protocol.recording import Overview, ReadOverview
+from zkbridge.protocol.recording import ReadRecordingOverview, RecordingOverview
 from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS
 from zkbridge.storage.directory import StorageError
 
 # These fields change every second, so a frame that changes nothing else is not worth a write to disk.
-DEFERRABLE_FIELDS = LOAD_FIELDS | {"last_seen_at", "expires_at", "watches_counted_at", "rate", "rates"}
+DEFERRABLE_FIELDS = LOAD_FIELDS | RATE_FIELDS | {"last_seen_at", "expires_at", "watches_counted_at"}
 
 # The recorder polls at least this often. This interval must be much shorter than MAX_POLL_GAP_MS.
 IDLE_POLL_SECONDS = 1.5
@@ -36,7 +37,7 @@ class LabFrameRecorder(FrameRecorder):
         super().__init__(*args, **kwargs)
         self._values.computed.connect(self._record_value)
 
-    async def overview(self, request: ReadOverview) -> Overview:
+    async def overview(self, request: ReadRecordingOverview) -> RecordingOverview:
         if self._recorded_until_ms and self._frames:
             with contextlib.suppress(StorageError):
                 await self._flush()

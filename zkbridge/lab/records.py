@@ -82,8 +82,8 @@ class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
     - fenced (the node learned that its write was refused): ``path`` of its candidate znode, ``token``,
       ``highest_token``.
     - fault: ``fault`` (its id), ``action``, ``actor``, ``since``, ``until`` (0 if there is no time limit). A fault on
-      a network link also has ``to``, ``both``, ``latency``, ``jitter``, ``rate`` and ``loss``.
-    - healed: ``fault``, ``action``, ``actor``, ``to``, ``both``.
+      a network link also has ``to``, ``bidirectional``, ``latency``, ``jitter``, ``rate`` and ``loss``.
+    - healed: ``fault``, ``action``, ``actor``, ``to``, ``bidirectional``.
     - inherited: ``path`` of the leader's candidate znode, ``count``.
     - reassigned: ``path`` of the dead worker's assignments, ``count``.
     - scenario-started: ``action`` (the scenario's name), ``actor``, ``run``, ``before``.
@@ -110,7 +110,7 @@ class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
     highest_token: Hex = ""  # The highest token that the storage has seen.
     fault: str = ""
     to: str = ""  # The other end of a link: 'server-1', 'node-2', or 'ensemble' for all servers.
-    both: bool = True  # If false, only traffic from ``process_id`` to ``to`` is affected.
+    bidirectional: bool = True  # If false, only traffic from ``process_id`` to ``to`` is affected.
     since: Ms = 0
     until: Ms = 0
     latency: float = 0  # Milliseconds.

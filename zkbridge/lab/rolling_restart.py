@@ -48,9 +48,9 @@ class ServerRestarter:
                     server_id = stopped_id
                     stopped_id = ""
                     await self._call_lab("server.start", server_id, progress)
-                elif not stopped_id and progress.ended_at is None and progress.safe:
-                    await self._call_lab("server.stop", progress.next, progress)
-                    stopped_id = progress.next
+                elif not stopped_id and progress.ended_at is None and progress.can_restart_next:
+                    await self._call_lab("server.stop", progress.next_server, progress)
+                    stopped_id = progress.next_server
             except CommandError as error:
                 if self._plan.in_progress:
                     self._plan.end(self._clock(), error.problem.message)

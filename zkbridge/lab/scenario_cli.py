@@ -21,7 +21,7 @@ from zkbridge.protocol import patch
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
-from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
+from zkbridge.protocol.scenarios import ScenarioCheck, ScenarioRun, Scenarios, ScenarioTable, Step
 
 TOPIC = "scenario"
 ACTIVE_STATES = ("running", "holding", "resetting")
@@ -212,14 +212,14 @@ def _format_step(number: int, step: Step) -> list[str]:
     return [*lines, f"      {step.result}"] if step.result else lines
 
 
-def _format_check(check: Check) -> str:
+def _format_check(check: ScenarioCheck) -> str:
     if check.passed:
         expectation = "" if check.expected == check.actual else f" (expected {check.expected})"
         return f"      ✓ {check.description}: {check.actual}{expectation}"
     return f"      ✗ {check.description}: {check.actual}, but expected {check.expected}"
 
 
-def _format_table(table: Table) -> list[str]:
+def _format_table(table: ScenarioTable) -> list[str]:
     rows = [table.columns, *table.rows]
     widths = [max(len(row[column]) for row in rows) for column in range(len(table.columns))]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]

@@ -78,7 +78,7 @@ class LabServerCommands:
             result = None
             if server_id in config.specs:
                 request = Reconfigure(config.version_hex, remove=[server_id])
-                problem = (await self._reconfig_commands.preview(request)).refused
+                problem = (await self._reconfig_commands.preview(request)).refusal
                 if problem is not None:
                     raise CommandError(problem.code, problem.message, problem.hint)
                 record_request()

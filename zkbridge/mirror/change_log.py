@@ -82,14 +82,14 @@ class ChangeLog:
             kind=entry.kind,
             path=entry.path,
             zxid=format_hex(entry.zxid) if entry.zxid else "",
-            certain=entry.is_zxid_certain,
+            is_zxid_exact=entry.is_zxid_certain,
             version=entry.version,
             writes=entry.writes,
             owner=format_hex(entry.owner) if entry.owner else "",
-            delta=None if self._last_at is None else max(0.0, entry.at - self._last_at),
+            since_previous_ms=None if self._last_at is None else max(0.0, entry.at - self._last_at),
             inferred=entry.is_inferred,
             gap_ms=entry.gap_ms,
-            until=format_hex(entry.until_zxid) if entry.until_zxid else "",
+            gap_end_zxid=format_hex(entry.until_zxid) if entry.until_zxid else "",
             overloaded=entry.is_overload,
         )
         self._last_at = entry.at

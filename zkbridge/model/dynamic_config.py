@@ -62,8 +62,8 @@ def parse_config(text: str) -> DynamicConfig:
 
 def format_server_spec(spec: ServerSpec) -> str:
     """Return the text that follows ``server.N=``."""
-    client = format_address(spec.client_host, spec.client) if spec.client_host else spec.client
-    return f"{format_address(spec.host, spec.quorum)}:{spec.election}:{spec.role};{client}"
+    client = format_address(spec.client_host, spec.client_port) if spec.client_host else spec.client_port
+    return f"{format_address(spec.host, spec.quorum_port)}:{spec.election_port}:{spec.role};{client}"
 
 
 def with_role(text: str, role: PeerType) -> str:

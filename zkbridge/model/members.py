@@ -80,7 +80,7 @@ def with_admin_port(members: Sequence[Member], port: int | None) -> tuple[Member
 
 def _to_endpoint(spec: ensemble.ServerSpec, secure: bool) -> Endpoint:
     host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
-    client_port = spec.client if spec.client and not secure else None
+    client_port = spec.client_port if spec.client_port and not secure else None
     return Endpoint(spec.id, host, peer_host=spec.host, port=client_port, voter=spec.role == "participant")
 
 

@@ -207,7 +207,7 @@ def summarize_quorum(
         has_foreign: Whether the connect string also lists servers of other ZooKeeper installations.
     """
     groups = rule.groups or (VotingGroup("", dict.fromkeys(rule.voters, 1), rule.voters),)
-    blocking_set = rule.smallest_blocking_set(serving) if quorum.has_quorum and not quorum.lower_bound else ()
+    blocking_set = rule.smallest_blocking_set(serving) if quorum.has_quorum and not quorum.is_lower_bound else ()
     sentences = _describe_requirement(rule, quorum)
     if quorum.has_quorum:
         sentences += _describe_tolerance(rule, quorum, serving, blocking_set)
@@ -249,7 +249,7 @@ def _format_headline(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -> t
         return f"{len(up)} of {len(rule.voters)} responding", "quorum unknown"
     if not quorum.has_quorum:
         return counts, "no quorum"
-    if quorum.lower_bound:
+    if quorum.is_lower_bound:
         if quorum.unknown and quorum.membership_known:
             return "Quorum holds", f"state of {quorum.unknown} of {format_count(len(rule.voters), 'voter')} unknown"
         return "Quorum holds", "not every voter is confirmed"
@@ -277,7 +277,7 @@ def _describe_tolerance(
 ) -> list[str]:
     if not quorum.membership_known:
         return []
-    if quorum.lower_bound:
+    if quorum.is_lower_bound:
         proof = ["There is a quorum, because the ensemble serves requests."] if quorum.up < quorum.required else []
         if quorum.fault_tolerance:
             return [f"The ensemble can lose at least {format_count(quorum.fault_tolerance, 'server')}."]

@@ -26,7 +26,7 @@ from zkbridge.protocol import calls
 from zkbridge.protocol import status as protocol
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import RETENTION_DAYS_RANGE
-from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, ReadSegment
+from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, ReadSegment, RecordingOverview
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.services import Services
@@ -207,7 +207,7 @@ class OfflineExtension:
             status = features.context.topics.read("status", protocol.Status, services.clock())
             return connection.timeline.read_segment(request.at, status)
 
-        async def read_overview(request: ReadOverview) -> Overview:
+        async def read_overview(request: ReadRecordingOverview) -> RecordingOverview:
             importer.require_history()
             return connection.timeline.summarize(request)
 

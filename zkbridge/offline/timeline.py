@@ -23,9 +23,9 @@ from zkbridge.protocol.recording import (
     MAX_OVERVIEW_MARKERS,
     EncodedSegment,
     MarkerKind,
-    Overview,
-    ReadOverview,
+    ReadRecordingOverview,
     RecordedMarker,
+    RecordingOverview,
 )
 from zkbridge.protocol.status import Status
 
@@ -109,13 +109,13 @@ class Timeline:
         body = gzip.compress(msgspec.json.encode(segment), compresslevel=1, mtime=0)
         return EncodedSegment(begin_ms, end_ms, True, body)
 
-    def summarize(self, request: ReadOverview) -> Overview:
+    def summarize(self, request: ReadRecordingOverview) -> RecordingOverview:
         first_ms = self.exact_ranges[0][0]
         since = first_ms if request.since is None else request.since
         until = max(self.last_ms + 1 if request.until is None else request.until, since + 1)
         indexes = [
-            bisect_left(self._times_ms, since + (until - since) * part / request.parts)
-            for part in range(request.parts + 1)
+            bisect_left(self._times_ms, since + (until - since) * part / request.buckets)
+            for part in range(request.buckets + 1)
         ]
         totals = [self._change_totals[index - 1] if index else 0 for index in indexes]
         gaps = [
@@ -129,7 +129,7 @@ class Timeline:
         markers = nlargest(
             MAX_OVERVIEW_MARKERS, markers, key=lambda marker: (MARKER_KINDS_BY_SEVERITY.index(marker.kind), marker.at)
         )
-        return Overview(
+        return RecordingOverview(
             first_ms,
             self.last_ms,
             [after - before for before, after in pairwise(totals)],

@@ -71,14 +71,14 @@ class DiagramRenderer:
         group_slots = self._slots.get(path or self.followed_group, now)
         group = self._detector.get(group_slots.path)
         watches = self._find_watch_targets(group_slots, now)
-        is_ordered = group is not None and group.line and is_succession_order(group.members, group.leader)
+        is_ordered = group is not None and group.is_queue and is_succession_order(group.members, group.leader)
         queue = [member.path for member in group.members] if group is not None and is_ordered else []
         nodes = {
             member_id: self._render_node(member_id, slot, group_slots.path, queue, watches.get(member_id, []), now)
             for member_id, slot in self._list_members(group_slots)
         }
-        timeout_ms = max((node.timeout for node in nodes.values() if node.state != "dead"), default=0)
-        successor_path = group.next if group else ""
+        timeout_ms = max((node.timeout_ms for node in nodes.values() if node.state != "dead"), default=0)
+        successor_path = group.successor if group else ""
         successors = (member_id for member_id, slot in group_slots.slots.items() if slot.path == successor_path)
         # A persistent znode at the head of the queue has no session, so nothing will ever delete it.
         is_blocked = bool(queue) and group is not None and not (group.members[0].session or group.leader)
@@ -90,17 +90,17 @@ class DiagramRenderer:
             nodes,
             group=group_slots.path,
             layout=group.layout if group else "",
-            leader=next((node.id for node in nodes.values() if node.leads), ""),
-            role=group.role if group else "",
-            next=next(successors, "") if successor_path else "",
-            slots=group_slots.width,
-            expiry_low=round(timeout_ms * _SILENCE_TIMEOUT_FRACTION),
-            expiry_high=round(timeout_ms + 1.5 * self._sessions.tick) if timeout_ms else 0,
+            leader=next((node.id for node in nodes.values() if node.is_leader), ""),
+            leader_title=group.leader_title if group else "",
+            successor=next(successors, "") if successor_path else "",
+            slot_count=group_slots.width,
+            min_detection_ms=round(timeout_ms * _SILENCE_TIMEOUT_FRACTION),
+            max_detection_ms=round(timeout_ms + 1.5 * self._sessions.tick) if timeout_ms else 0,
             blocked_by=queue[0] if is_blocked else "",
             watches_listed_at=self.listed_watches.at if shows_stale_watches else None,
             leaderless=not self._sessions.has_quorum,
-            followed=self.followed_group,
-            followed_leader=self.get_leader_name(self.followed_group),
+            default_group=self.followed_group,
+            default_group_leader=self.get_leader_name(self.followed_group),
         )
 
     def get_leader_name(self, path: Path) -> str:
@@ -145,26 +145,26 @@ class DiagramRenderer:
             id=member_id,
             name=self._get_name(member_id, slot),
             slot=slot.number,
-            numeral="",
+            short_label="",
             state=state,
             since=since,
             joined_at=self._get_join_time(slot),
             session=hex_id,
-            timeout=timeout_ms,
+            timeout_ms=timeout_ms,
             server=tracked.server if tracked.connected and state != "dead" else "",
             last_seen_at=tracked.last_seen_at if state != "dead" else None,
             group=path,
             znode=slot.path,
-            number=slot.member.number if slot.member is not None else None,
+            sequence_number=slot.member.sequence_number if slot.member is not None else None,
             position=queue.index(slot.path) + 1 if slot.is_present and slot.path in queue else None,
-            leads=is_leader,
-            leads_since=group.since if group is not None and is_leader else None,
+            is_leader=is_leader,
+            leader_since=group.leader_since if group is not None and is_leader else None,
             watches=watches,
             traced=self._get_traced_watches(session, ()) is not None,
             problem=self._tracing.describe_mistake(session, path) if slot.is_present else "",
             ephemerals=sorted(self._tree.owners.get(session, ())) if session else [],
             expires_at=expires_at,
-            expiry=expiry,
+            expiry_source=expiry,
             cause=self._format_cause(member_id, slot, state) if state in ("dead", "unresponsive") else "",
         )
 

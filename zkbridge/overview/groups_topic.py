@@ -53,7 +53,9 @@ class GroupsTopic:
     def _build(self, topic: Topic, now_ms: Ms) -> Groups:
         detected = self._applications.detector.value().groups
         groups = {path: self._applications.add_missing_members(group, now_ms) for path, group in detected.items()}
-        histories = {path: self._list_terms(path, now_ms) for path, group in groups.items() if not group.failed}
+        histories = {
+            path: self._list_terms(path, now_ms) for path, group in groups.items() if not group.analysis_failed
+        }
         return truncate_groups(groups, {path: terms for path, terms in histories.items() if terms})
 
     def _list_terms(self, path: Path, now_ms: Ms) -> list[Leadership]:
@@ -77,12 +79,14 @@ class GroupsTopic:
             return replace(timing, reason="released")
         stopped_at = self._applications.names.get_managed(previous.session).stopped_at
         # A new leader of the ensemble restarts every session's timeout, so detection may then have taken longer.
-        is_bounded = ended.timeout and not any(event.kind in _TIMER_RESETS for event in self._ended.list_events(ended))
+        is_bounded = ended.timeout_ms and not any(
+            event.kind in _TIMER_RESETS for event in self._ended.list_events(ended)
+        )
         return replace(
             timing,
             reason="expired" if ended.cause == "expired" else "unknown",
             detection_ms=round(ended_at - stopped_at, 1) if stopped_at and stopped_at < ended_at else None,
-            session_timeout_ms=ended.timeout if is_bounded else None,
+            session_timeout_ms=ended.timeout_ms if is_bounded else None,
         )
 
 

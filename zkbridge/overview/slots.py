@@ -95,7 +95,7 @@ class GroupSlots:
         for member in group.members if group is not None else ():
             if member.session:
                 present.setdefault(get_member_id(member.session), member)
-            elif group is not None and group.line:
+            elif group is not None and group.is_queue:
                 # A persistent znode gets a slot only in a queue, where it blocks the members behind it.
                 present[member.path] = member
         for member_id, member in present.items():

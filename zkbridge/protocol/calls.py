@@ -106,7 +106,7 @@ HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.P
 HISTORY_DIFF = _declare("history.diff", history.ReadDiff, history.DiffPage, timeout_seconds=60)
 HISTORY_TOPIC = _declare("history.topic", history.ReadTopic, history.PastTopic)
 RECORDING_READ = _declare("recording.read", recording.ReadSegment, recording.EncodedSegment)
-RECORDING_OVERVIEW = _declare("recording.overview", recording.ReadOverview, recording.Overview)
+RECORDING_OVERVIEW = _declare("recording.overview", recording.ReadRecordingOverview, recording.RecordingOverview)
 RECORDING_TREE = _declare("recording.tree", tree_playback.ReadTree, tree_playback.RecordedTree, timeout_seconds=120)
 USAGE_READ = _declare("usage.read", usage.ReadUsage, usage.Usage, timeout_seconds=60)
 SESSION_ACTIVITY_LIST = _declare(
@@ -125,7 +125,7 @@ SESSION_EXPIRE = _declare(
 WATCHES_READ = _declare("watches.read", sessions.ReadWatches, sessions.Watches, "watches.read")
 
 # Ensemble
-ENSEMBLE_PREVIEW = _declare("ensemble.preview", ensemble.Reconfigure, ensemble.Preview, "ensemble.reconfig")
+ENSEMBLE_PREVIEW = _declare("ensemble.preview", ensemble.Reconfigure, ensemble.ReconfigPreview, "ensemble.reconfig")
 ENSEMBLE_RECONFIG = _declare(
     "ensemble.reconfig",
     ensemble.Reconfigure,

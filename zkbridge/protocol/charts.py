@@ -7,13 +7,13 @@ from typing import Literal
 from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
 
 SeriesKind = Literal[
-    "rate",
+    "change_rate",
     "latency",
     "average",
     "lag",
     "connections",
     "outstanding",
-    "sessions",
+    "ended_sessions",
     "session_count",
     "fsync",
     "request_rate",
@@ -29,10 +29,10 @@ BUCKET_MS_BY_SPAN: dict[str, int] = {"10m": 1_000, "2h": 10_000, "24h": 60_000}
 DURATION_MS_BY_SPAN: dict[str, int] = {"10m": 600_000, "2h": 7_200_000, "24h": 86_400_000}
 
 
-class Line(Message, frozen=True):
+class ChartSeries(Message, frozen=True):
     """A time series, which is one column of `Charts.rows`.
 
-    - ``rate``: changes per second.
+    - ``change_rate``: changes per second.
     - ``latency``: the average request latency of the last few seconds, in ms.
     - ``average``: the average latency since the server started, in ms. Used if the server reports no recent latency.
     - ``lag``: the number of transactions by which the server is behind the leader.
@@ -41,7 +41,7 @@ class Line(Message, frozen=True):
     - ``request_rate``: client requests per second, including pings.
     - ``connection_rate``: connection requests per second, for new and resumed sessions.
     - ``session_count``: open sessions. It is unknown if the servers do not list their connections.
-    - ``sessions``: sessions that ended in the preceding minute.
+    - ``ended_sessions``: sessions that ended in the preceding minute.
     """
 
     kind: SeriesKind
@@ -56,15 +56,15 @@ class Charts(Message, frozen=True):
     """
 
     span: ChartSpan
-    step: int
+    step_ms: int
     """The length of a bucket in ms."""
-    length: int
+    duration_ms: int
     """The length of the whole span in ms."""
-    lines: list[Line] = []
+    series: list[ChartSeries] = []
     rows: dict[str, str] = {}
-    """Maps bucket numbers to rows. Bucket N starts at Unix time N × ``step`` ms.
+    """Maps bucket numbers to rows. Bucket N starts at Unix time N × ``step_ms`` ms.
 
-    A row has one space-separated cell for each entry of ``lines``. A cell has one of three forms: ``3.5`` is a single
+    A row has one space-separated cell for each entry of ``series``. A cell has one of three forms: ``3.5`` is a single
     value, ``1/2.5/9`` is minimum/average/maximum, and ``-`` means unknown. Trailing unknown cells are omitted.
     """
     persistent: bool = False
@@ -76,19 +76,19 @@ class Charts(Message, frozen=True):
 
     def to_series(self) -> MetricSeriesList:
         """Convert the compact rows to one list of points per line."""
-        all_series = [MetricSeries(line.kind, line.server, []) for line in self.lines]
+        all_series = [MetricSeries(line.kind, line.server, []) for line in self.series]
         for bucket in sorted(self.rows, key=int):
             for series, cell in zip(all_series, self.rows[bucket].split(), strict=False):
                 if cell != "-":
                     values = [float(value) for value in cell.split("/")]
-                    series.points.append((int(bucket) * self.step, values[0], values[len(values) // 2], values[-1]))
-        return MetricSeriesList(self.step, all_series)
+                    series.points.append((int(bucket) * self.step_ms, values[0], values[len(values) // 2], values[-1]))
+        return MetricSeriesList(self.step_ms, all_series)
 
 
 class ReadCharts(Request, frozen=True):
     """``charts.read``: return the buckets that overlap a time range, from the shortest span that reaches back to it.
 
-    In the result, ``length`` is the length of the range.
+    In the result, ``duration_ms`` is the length of the range.
     """
 
     since: Ms
@@ -96,7 +96,7 @@ class ReadCharts(Request, frozen=True):
 
 
 class MetricSeries(Message, frozen=True):
-    """The values of one `Line`."""
+    """The values of one `ChartSeries`."""
 
     kind: SeriesKind
     server: str
@@ -105,7 +105,7 @@ class MetricSeries(Message, frozen=True):
 
 
 class MetricSeriesList(Message, frozen=True):
-    """The response to ``GET /api/ensemble/metrics``. ``step`` is the length of a bucket in ms."""
+    """The response to ``GET /api/ensemble/metrics``. ``step_ms`` is the length of a bucket in ms."""
 
-    step: int
+    step_ms: int
     series: list[MetricSeries]

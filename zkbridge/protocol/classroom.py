@@ -14,20 +14,20 @@ MAX_PARTICIPANTS = 350
 DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 
 
-class Phone(Message, frozen=True):
+class Participant(Message, frozen=True):
     """A participant in the classroom's election: one student, who takes part from a phone."""
 
-    state: Literal["in", "unresponsive", "gone"]
+    state: Literal["active", "unresponsive", "gone"]
     """The participant's state in the election.
 
     Values:
-        in: The participant has a znode and a live session.
+        active: The participant has a znode and a live session.
         unresponsive: The znode still exists, but the session sends no pings and will expire.
         gone: The znode was deleted.
     """
     since: Ms
     """When ``state`` began."""
-    number: int
+    sequence_number: int
     """The sequence number of the participant's current or last znode, which determines the position in the election."""
     reason: DepartureReason = ""
     """Why the participant is unresponsive or gone. For a participant who has rejoined, why the last znode was deleted.
@@ -51,7 +51,7 @@ class Departure(Message, frozen=True):
     """The deletion of a participant's znode, and the watches that it fired."""
 
     name: str
-    number: int
+    sequence_number: int
     at: Ms
     """When the znode was deleted."""
     reason: DepartureReason
@@ -65,7 +65,7 @@ class Departure(Message, frozen=True):
     """The number of candidates that remained."""
 
 
-class Wave(Message, frozen=True):
+class DepartureWave(Message, frozen=True):
     """A group of departures that happened at about the same time."""
 
     departed_count: int
@@ -112,18 +112,18 @@ class Classroom(Message, frozen=True):
 
     Empty if there is no lab or the state is unknown.
     """
-    timeout: int = 0
+    timeout_ms: int = 0
     """The participants' session timeout in ms."""
-    phones: dict[str, Phone] = {}
+    participants: dict[str, Participant] = {}
     """The participants by nickname.
 
     A participant who has left is still listed for 10 seconds, or for as long as their page stays open.
     """
     leader: str = ""
     """The nickname of the leader. A participant stays the leader until its znode is deleted, even if unresponsive."""
-    last: Departure | None = None
+    last_departure: Departure | None = None
     """The latest departure."""
-    wave: Wave | None = None
+    departure_wave: DepartureWave | None = None
     """The group of near-simultaneous departures that the latest departure belongs to, if any."""
     question: Question | None = None
     unreachable: bool = False

@@ -199,11 +199,11 @@ class SubtreeCount(Message, frozen=True):
     ephemerals: int = 0
     unreadable: int = 0
     """The number of znodes that the bridge cannot read."""
-    largest: int = 0
+    max_data_bytes: int = 0
     """The size of the largest value in bytes."""
     unlisted: int = 0
     """The number of children that the bridge cannot list. They and their descendants are not counted."""
-    deepest: int = 0
+    max_depth: int = 0
     """The depth of the subtree, in levels under ``path``."""
     sessions: dict[Hex, int] = {}
     zxid: Hex = ""
@@ -338,9 +338,9 @@ class ApplyBatch(Request, frozen=True):
 
 
 class OperationFailure(Message, frozen=True):
-    """Why one operation of a batch failed. ``at`` is the operation's zero-based index."""
+    """Why one operation of a batch failed. ``index`` is the operation's zero-based index."""
 
-    at: int
+    index: int
     problem: ErrorInfo
 
 

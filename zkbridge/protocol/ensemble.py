@@ -63,7 +63,7 @@ class Server(Message, frozen=True):
     If the server's zxid is from an earlier epoch, the lag is known only if another server confirms that this zxid was
     the last one of that epoch.
     """
-    latency: float | None = None
+    latency_ms: float | None = None
     """The average request latency in ms since the server took its role, as the server reports it."""
     connections: int | None = None
     outstanding: int | None = None
@@ -73,15 +73,15 @@ class Server(Message, frozen=True):
     pid: int | None = None
     reason: str = ""
     """Why the server is down or unknown, or why a running server does not respond to Zooscope's probes."""
-    guessed: bool = False
+    is_address_guessed: bool = False
     """Whether ``address`` is only a guess. If so, a lack of response does not show that the server has failed."""
-    recent_latency: float | None = None
+    recent_latency_ms: float | None = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
-    requests: int | None = None
+    recent_requests: int | None = None
     """The number of requests between the last two ``mntr`` or ``monitor`` responses."""
-    link: LinkFault = ""
+    link_fault: LinkFault = ""
     """The fault that a lab has injected into this server's links to other servers, if any."""
-    link_since: Ms | None = None
+    link_fault_since: Ms | None = None
     """When the earliest of the active link faults began."""
     actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
@@ -116,7 +116,7 @@ class Quorum(Message, frozen=True):
     """Whether the existence of a quorum is unknown. ``has_quorum`` is then false."""
     unknown: int = 0
     """The number of voters whose role is ``unknown``."""
-    lower_bound: bool = False
+    is_lower_bound: bool = False
     """Whether ``up`` and ``fault_tolerance`` may be too low, because Zooscope cannot see every voter."""
     membership_known: bool = True
     """Whether the voters are known. If not, ``size`` and ``required`` describe only the known addresses."""
@@ -129,17 +129,17 @@ class Ensemble(Message, frozen=True):
     """The leader's server ID."""
     epoch: int | None = None
     """The leader's epoch, which is the upper 32 bits of its zxid. It is unrelated to a frame's ``epoch``."""
-    tick: int = 0
+    tick_time_ms: int = 0
     """tickTime in ms; 0 if it is not known."""
-    missing: str = ""
+    limitations: str = ""
     """A description of the information that the servers do not report, and of the setting that would enable it."""
     processes: dict[str, ProcessState] = {}
     """Process states by server ID, for the lab servers that have not joined the ensemble yet or have been removed."""
-    answered: bool = True
+    has_responded: bool = True
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
-    lost_since: Ms | None = None
+    quorum_lost_since: Ms | None = None
     """When the quorum was lost. Set only while there is no quorum. All pages and alerts report this same time."""
-    foreign: list[str] = []
+    foreign_addresses: list[str] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
 
@@ -159,28 +159,28 @@ class MissingMetrics(Message, frozen=True):
 class ServerDetail(Message, frozen=True):
     """The metrics of one server beyond those in `Server`."""
 
-    latency_min: float | None = None
+    min_latency_ms: float | None = None
     """The minimum request latency in ms since the server took its role."""
-    latency_max: float | None = None
+    max_latency_ms: float | None = None
     """The maximum request latency in ms since the server took its role."""
     source: Literal["", "mntr", "AdminServer"] = ""
-    """Where the fields from ``watches`` to ``observers`` come from."""
+    """Where the fields from ``watches`` to ``synced_observers`` come from."""
     watches: int | None = None
     ephemerals: int | None = None
     data_size: int | None = None
     """The approximate size of all paths and data, in bytes."""
-    serving: Ms | None = None
+    serving_since: Ms | None = None
     """When the server started serving in its current role. Each election resets this."""
     open_files: int | None = None
-    max_files: int | None = None
-    followers: int | None = None
+    max_open_files: int | None = None
+    synced_followers: int | None = None
     """The number of synced followers. Only the leader reports this."""
-    observers: int | None = None
+    synced_observers: int | None = None
     """The number of synced observers. Only the leader reports this."""
     snapshot_zxid: Hex = ""
     snapshot_at: Ms | None = None
     """When the snapshot with ``snapshot_zxid`` was written, by the server's clock."""
-    missing: list[MissingMetrics] = []
+    missing_sources: list[MissingMetrics] = []
 
 
 class ServerConfiguration(Message, frozen=True):
@@ -190,7 +190,7 @@ class ServerConfiguration(Message, frozen=True):
     """Maps the name of each setting, as the ``conf`` command reports it, to its value."""
     at: Ms
     """When the settings were read."""
-    missing: list[MissingMetrics] = []
+    missing_sources: list[MissingMetrics] = []
     """Why the ``conf`` command is unavailable.
 
     If this list is not empty, ``values`` comes from the AdminServer, which reports fewer settings.
@@ -225,7 +225,7 @@ class QuorumSummary(Message, frozen=True):
     groups: list[QuorumGroup]
     required: int
     """How many groups must have a majority."""
-    worst: list[str] = []
+    smallest_failure_set: list[str] = []
     """The smallest set of servers whose failure would cause the loss of the quorum. Empty if there is no such set."""
 
 
@@ -235,7 +235,7 @@ class LeaderTerm(Message, frozen=True):
     epoch: int
     leader: str
     since: Ms
-    exact: bool = False
+    is_since_exact: bool = False
     """Whether ``since`` was reported by the leader. If not, it is the time when Zooscope first observed the term."""
     first_observed: bool = False
     """Whether this is the first term that Zooscope observed after startup. The term may predate ``since``."""
@@ -243,13 +243,13 @@ class LeaderTerm(Message, frozen=True):
     """When Zooscope observed the end of the term."""
     reason: str = ""
     """Why the term ended, if that is known."""
-    gap_low: float | None = None
+    min_leaderless_ms: float | None = None
     """A lower bound, in ms, for how long the ensemble had no leader before this term."""
-    gap_high: float | None = None
+    max_leaderless_ms: float | None = None
     """An upper bound, in ms, for how long the ensemble had no leader before this term."""
-    election: float | None = None
+    election_ms: float | None = None
     """How long the election that started this term took, in ms, as the new leader measured it."""
-    outage: float | None = None
+    outage_ms: float | None = None
     """How long the new leader could not serve clients before this term, in ms, by its own measurement."""
     last_observed: bool = False
     """Whether ``until`` is the time when Zooscope was stopped. The term may then have lasted longer."""
@@ -275,10 +275,10 @@ class RollingRestart(Message, frozen=True):
     servers: dict[str, RestartedServer]
     message: str
     """An instruction for the user: what to do now, or what to wait for."""
-    next: str = ""
+    next_server: str = ""
     """The ID of the server to restart next."""
-    safe: bool = False
-    """Whether the ``next`` server can be restarted now."""
+    can_restart_next: bool = False
+    """Whether the ``next_server`` server can be restarted now."""
     ended_at: Ms | None = None
     forced: bool = False
     """Whether the user accepted the risk of losing the quorum."""
@@ -336,7 +336,7 @@ class AcceptDataLoss(Request, frozen=True):
 
 # Dynamic reconfiguration:
 #
-# - ``ensemble.preview`` takes `Reconfigure`, returns a `Preview`, and changes nothing.
+# - ``ensemble.preview`` takes `Reconfigure`, returns a `ReconfigPreview`, and changes nothing.
 # - ``ensemble.reconfig`` takes `Reconfigure` and returns `Reconfigured`. It is never retried.
 # - ``ensemble.outcome`` takes `ResolveReconfigOutcome` and returns the outcome of a change whose reply was lost.
 
@@ -358,11 +358,11 @@ class ServerSpec(Request, frozen=True):
 
     id: str
     host: str
-    quorum: Port
+    quorum_port: Port
     """The port on which the server accepts followers while it is the leader."""
-    election: Port
+    election_port: Port
     """The port for leader elections."""
-    client: Port
+    client_port: Port
     """The port for client connections."""
     role: PeerType = "participant"
     client_host: str = ""
@@ -388,14 +388,14 @@ class MemberStatus(Message, frozen=True):
 
     message: str
     """A description, such as "is a follower, in sync"."""
-    counts: bool = False
+    counts_toward_quorum: bool = False
     """Whether the server would count toward the new configuration's quorum immediately."""
     in_sync: bool = False
     """Whether the server is a follower or an observer that has caught up with the leader."""
 
 
-class Preview(Message, frozen=True):
-    """The preview of a reconfiguration. ``refused`` is set if the reconfiguration would be rejected."""
+class ReconfigPreview(Message, frozen=True):
+    """The preview of a reconfiguration. ``refusal`` is set if the reconfiguration would be rejected."""
 
     version: Hex
     before: list[ServerSpec]
@@ -407,7 +407,7 @@ class Preview(Message, frozen=True):
     member_status: dict[str, MemberStatus]
     notes: list[str] = []
     """Side effects, such as a new election or a removed server that keeps running."""
-    refused: ErrorInfo | None = None
+    refusal: ErrorInfo | None = None
 
 
 class Reconfigured(Message, frozen=True):

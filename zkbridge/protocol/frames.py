@@ -64,7 +64,7 @@ class Ack(Request, frozen=True, tag_field="op", tag="ack"):
     The browser must send this at least every 16 frames, and every 500 ms while any frame is unacknowledged.
     """
 
-    n: int
+    processed: int
     """The total number of frames processed."""
 
 
@@ -77,7 +77,7 @@ class Call(Request, frozen=True, tag_field="op", tag="call"):
     actor: str = ""
 
 
-class Presence(Request, frozen=True, tag_field="op", tag="present"):
+class Presence(Request, frozen=True, tag_field="op", tag="presence"):
     """Report a hub's browser connections. The bridge forwards the totals to the other hubs."""
 
     viewers: Annotated[int, msgspec.Meta(ge=0, le=100_000)]

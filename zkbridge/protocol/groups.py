@@ -19,11 +19,11 @@ class Member(Message, frozen=True):
     path: Path
     session: Hex = ""
     """The session that owns the znode. Empty for a persistent znode, such as a service entry or orphaned candidate."""
-    number: int | None = None
+    sequence_number: int | None = None
     """The sequence number of the member's znode, if it has one."""
     label: str = ""
     """The application's name for the member, at most 200 characters."""
-    shares: bool = False
+    is_reader: bool = False
     """Whether the member is a reader in a read-write lock. Readers share the lock, and wait only for writers."""
     note: str = ""
     """A short status from the application, such as "replica, 0 bytes behind"."""
@@ -66,46 +66,46 @@ class Group(Message, frozen=True):
     """The path of the leader's znode. Empty if there is no leader, for example if the first candidate is persistent."""
     leader_session: Hex = ""
     """The leader's session. It distinguishes successive leaders that use the same path."""
-    since: Ms | None = None
+    leader_since: Ms | None = None
     """When the leader took over, according to the ``ctime`` of the dedicated leader znode.
 
     None if the layout has no dedicated leader znode.
     """
-    certain: bool = True
+    is_layout_certain: bool = True
     """False if the layout is ambiguous, for example because both elections and locks use it."""
-    reason: str = ""
+    evidence: str = ""
     """How the layout was recognized."""
-    line: bool = False
+    is_queue: bool = False
     """Whether the members form a queue ordered by sequence number.
 
     In such a queue, the first member is the leader or holds the lock, and the others wait.
     """
-    role: str = ""
+    leader_title: str = ""
     """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
     name: str = ""
     """The group's name in the application's own configuration, such as the name of a database cluster."""
     state: HealthStatus = "unknown"
     """The severity of ``problems``. Without any, ``unknown`` means that there is too little data to rule them out."""
     message: str = ""
-    """A plain-text summary of the state. It joins ``subject``, ``description`` and ``problems``, up to a size limit."""
-    subject: str = ""
+    """The state as plain text: ``message_subject``, ``description`` and ``problems``, up to a size limit."""
+    message_subject: str = ""
     """The leader's name, if ``message`` starts with it. Otherwise empty."""
     description: str = ""
-    """The part of ``message`` between ``subject`` and ``problems``."""
+    """The part of ``message`` between ``message_subject`` and ``problems``."""
     problems: list[str] = []
     """What is wrong, in sentences, the most severe first. The ``application`` check reports them as one problem."""
-    next: Path = ""
+    successor: Path = ""
     """The path of the member that would become the next leader, if that is known."""
-    no_failover: str = ""
+    no_failover_reason: str = ""
     """The reason why no member can take over from the leader. Empty if failover is possible."""
     stable_names: bool = False
     """Whether members keep their names when they rejoin."""
-    missing: list[MissingMember] = []
+    missing_members: list[MissingMember] = []
     """The members that left and have not returned. They also affect ``state`` and ``message``.
 
     Missing members are tracked only if ``stable_names`` is true.
     """
-    failed: bool = False
+    analysis_failed: bool = False
     """True if Zooscope's analysis of this application raised an exception. The leader is then unknown."""
     incomplete: bool = False
     """True if some data has not been read, is malformed or is too large. ``problems`` may then be incomplete."""
@@ -177,21 +177,21 @@ class Node(Message, frozen=True):
     - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
       candidates. The node's ID is the path of that znode.
 
-    ``znode``, ``position`` and ``leads`` are derived from the tree. What the node itself believes is in ``lab``.
+    ``znode``, ``position`` and ``is_leader`` are derived from the tree. What the node itself believes is in ``lab``.
     """
 
     id: str
     name: str
     slot: int
     """The node's fixed position in the diagram, starting at 0."""
-    numeral: str
+    short_label: str
     """The number that labels a lab node in the diagram, such as "3" for ``node-3``. Empty for other nodes."""
     state: NodeState
     since: Ms
     """When the node entered its current state."""
     joined_at: Ms | None = None
     session: Hex = ""
-    timeout: int = 0
+    timeout_ms: int = 0
     """The negotiated session timeout in ms."""
     server: str = ""
     """The ID of the server that the node is connected to."""
@@ -200,15 +200,15 @@ class Node(Message, frozen=True):
     group: Path = ""
     znode: Path = ""
     """The node's znode in the displayed group. A dead node keeps the path of its last znode."""
-    number: int | None = None
+    sequence_number: int | None = None
     """The sequence number of ``znode``."""
     position: int | None = None
     """The node's position in the election, where 1 is the leader.
 
     None if the order does not determine the leader, as with read locks or a dedicated leader znode.
     """
-    leads: bool = False
-    leads_since: Ms | None = None
+    is_leader: bool = False
+    leader_since: Ms | None = None
     watches: list[str] = []
     """The IDs of up to 8 nodes whose znodes this node watches.
 
@@ -222,7 +222,7 @@ class Node(Message, frozen=True):
     ephemerals: list[Path] = []
     expires_at: Ms | None = None
     """When the session of an unresponsive or paused node will expire."""
-    expiry: Literal["", "server", "estimated"] = ""
+    expiry_source: Literal["", "server", "estimated"] = ""
     """The source of ``expires_at``: ``server`` if the ensemble's leader reported it, or ``estimated`` otherwise."""
     cause: str = ""
     """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
@@ -237,8 +237,8 @@ class Failover(Message, frozen=True):
     """The last change of the application's leader."""
 
     at: Ms
-    before: str
-    after: str
+    previous_leader: str
+    new_leader: str
     detection_ms: float | None = None
     """The time from the previous leader's failure until the deletion of its znode."""
     election_ms: float | None = None
@@ -253,15 +253,15 @@ class Diagram(Message, frozen=True):
     layout: str = ""
     """The name of the group's layout, such as "course" or "Curator LeaderLatch"."""
     leader: str = ""
-    role: str = ""
+    leader_title: str = ""
     """The application's term for its leader. Can be empty."""
-    next: str = ""
-    slots: int = 0
+    successor: str = ""
+    slot_count: int = 0
     """The highest slot in use, plus one."""
     failover: Failover | None = None
-    expiry_low: int = 0
+    min_detection_ms: int = 0
     """The shortest time, in ms, from killing a node until the deletion of its znodes."""
-    expiry_high: int = 0
+    max_detection_ms: int = 0
     """The longest time, in ms, from killing a node until the deletion of its znodes."""
     blocked_by: Path = ""
     """The path of the first candidate, if that znode is persistent. There is no leader until it is deleted."""
@@ -269,10 +269,10 @@ class Diagram(Message, frozen=True):
     """When the displayed watches were fetched from the servers. Set only if they are more than 5 s old."""
     leaderless: bool = False
     """Whether the ensemble has no leader. Without a leader, sessions neither expire nor close."""
-    followed: Path = ""
+    default_group: Path = ""
     """The group that is shown by default. Each of its members has a lane on the timeline."""
-    followed_leader: str = ""
-    """The name of the leader of the ``followed`` group."""
+    default_group_leader: str = ""
+    """The name of the leader of the ``default_group`` group."""
 
 
 def get_application_root(group_path: Path) -> Path:

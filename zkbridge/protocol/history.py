@@ -64,7 +64,7 @@ class PastChange(Message, frozen=True):
     """The data version after the change. If ``kind`` is ``acl``, this is the ACL version instead."""
     writes: int = 1
     """The number of writes that were coalesced into this change. Only the data of the last one is known."""
-    certain: bool = True
+    is_zxid_exact: bool = True
     """False if ``zxid`` is only an upper bound."""
     data: bytes | None = None
     """The data after the change. If this is None and ``missing_reason`` is empty, the znode's data was null."""
@@ -95,14 +95,14 @@ class ReadDiff(Request, frozen=True):
 
 
 class ZnodeDiff(Message, frozen=True):
-    """The state of one znode at the start (``then``) and at the end (``now``) of the compared period.
+    """The state of one znode at the start (``before``) and at the end (``after``) of the compared period.
 
     A field is None if the znode did not exist at that time. The entries' ``czxid`` and ``aversion`` are unknown.
     """
 
     path: Path
-    then: SubtreeEntry | None = None
-    now: SubtreeEntry | None = None
+    before: SubtreeEntry | None = None
+    after: SubtreeEntry | None = None
 
 
 class DiffPage(Message, frozen=True):

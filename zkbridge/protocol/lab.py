@@ -46,11 +46,11 @@ class Fault(Message, frozen=True):
     For a link fault, this is one end of the link. The value ``ensemble`` stands for all servers.
     """
     since: Ms
-    undo: str
+    undo_command: str
     """The command that reverts the fault."""
     to: str = ""
     """The other end of a link."""
-    both: bool = True
+    bidirectional: bool = True
     """Whether a link fault affects both directions, or only the traffic from ``subject`` to ``to``."""
     until: Ms | None = None
     """When the lab will revert the fault automatically."""
@@ -70,12 +70,12 @@ class Link(Message, frozen=True):
     """The settings of a slow link."""
 
 
-class Process(Message, frozen=True):
+class ProcessUsage(Message, frozen=True):
     """The resource usage of a process."""
 
-    memory: int
+    memory_bytes: int
     """Memory in bytes."""
-    cpu: float = 0.0
+    cpu_cores: float = 0.0
     """CPU usage as a fraction of one core."""
 
 
@@ -118,9 +118,9 @@ class EndedNode(Message, frozen=True):
 
 
 class Machine(Message, frozen=True):
-    total: int
+    total_memory_bytes: int
     """The total memory in bytes."""
-    free: int
+    free_memory_bytes: int
     """Available memory in bytes."""
     cores: int
 
@@ -130,12 +130,12 @@ class Lab(Message, frozen=True):
     """Active faults by ID, oldest first."""
     links: dict[str, Link]
     """Faulty links by direction, such as ``node-3>server-1``."""
-    processes: dict[str, Process]
+    processes: dict[str, ProcessUsage]
     """The running processes by name, measured every 2 s."""
     nodes: int = 0
     """The number of running nodes."""
     max_nodes: int = 0
-    network: bool = False
+    supports_link_faults: bool = False
     """Whether this operating system supports network fault injection."""
     machine: Machine | None = None
     ended: dict[str, EndedNode] = {}
@@ -213,19 +213,19 @@ class RemovedServer(Message, frozen=True):
 
 
 class LinkTarget(Request, frozen=True):
-    """The link that a command acts on. Unless ``both`` is set, only traffic from ``from`` to ``to`` is affected.
+    """The link that a command acts on: the traffic from ``from`` to ``to``, and back if ``bidirectional`` is set.
 
     Each end is a node such as 'node-3', a server such as 'server-1', or 'ensemble' for all servers.
     """
 
     origin: Endpoint = msgspec.field(name="from")
     to: Endpoint
-    both: bool = True
+    bidirectional: bool = True
     actor: Actor = ""
 
     @property
     def label(self) -> str:
-        return f"{self.origin} {'and' if self.both else 'to'} {self.to}"
+        return f"{self.origin} {'and' if self.bidirectional else 'to'} {self.to}"
 
 
 class PartitionLink(LinkTarget, frozen=True):

@@ -12,25 +12,25 @@ INITIAL_ENTRY_ID = "c0"
 MarkerTarget = Literal["node", "server", "znode", "session", "storage"]
 
 
-class Part(Message, frozen=True):
-    """A piece of a summary sentence: plain text, a reference, or the number of a `Mark` (kind ``numeral``)."""
+class SentencePart(Message, frozen=True):
+    """A piece of a summary sentence: plain text, a reference, or the number of a `SummaryMarker` (kind ``marker``)."""
 
     text: str
-    kind: Literal["text", "node", "server", "znode", "numeral"] = "text"
+    kind: Literal["text", "node", "server", "znode", "marker"] = "text"
     ref: str = ""
     """What the part refers to: the ID of a node or server, or the path of a znode."""
 
 
-class Mark(Message, frozen=True):
+class SummaryMarker(Message, frozen=True):
     """A numbered marker, which links a clause of a summary sentence to an element of the diagram."""
 
-    n: int
+    number: int
     """The number that the marker shows. The markers of each sentence are numbered from 1."""
     at: Ms
     """When the marked event happened."""
-    on: MarkerTarget
+    target_kind: MarkerTarget
     """The type of element on which the marker is drawn."""
-    ref: str
+    target: str
     """The ID or path of the element on which the marker is drawn."""
     event: str = ""
     """The ID of the corresponding `TimelineEvent`, if there is one."""
@@ -38,18 +38,18 @@ class Mark(Message, frozen=True):
     """The znode whose row in the tree shows the marker."""
     label: str = ""
     """A description, such as "session expired"."""
-    also: list[str] = []
+    other_targets: list[str] = []
     """The IDs of other nodes or servers that the event affected. Each of them shows the same marker."""
 
 
 class SummaryEntry(Message, frozen=True):
-    """A chain of related events. ``open`` is true while further events, such as a session expiry, are expected."""
+    """A chain of related events. It ``is_ongoing`` while further events, such as a session expiry, are expected."""
 
     id: str
     at: Ms
-    parts: list[Part]
-    marks: list[Mark] = []
-    open: bool = False
+    parts: list[SentencePart]
+    markers: list[SummaryMarker] = []
+    is_ongoing: bool = False
     end: Ms | None = None
 
 
@@ -69,7 +69,7 @@ TimelineEventKind = Literal[
     "deleted",
     "data",
     "watch",
-    "leads",
+    "elected",
     "acknowledged",
     "expired",
     "started",
@@ -100,7 +100,7 @@ class TimelineEvent(Message, frozen=True):
     kind: TimelineEventKind
     label: str
     zxid: Hex = ""
-    delta: float | None = None
+    delay_ms: float | None = None
     """The time in ms since the event's cause.
 
     For an event without a cause, this is the time since the first in a series of closely spaced events.

@@ -35,14 +35,14 @@ class EncodedSegment(Message, frozen=True):
     body: bytes
 
 
-class ReadOverview(Request, frozen=True):
-    """Summarize a time range, divided into ``parts`` buckets of equal length."""
+class ReadRecordingOverview(Request, frozen=True):
+    """Summarize a time range, divided into ``buckets`` buckets of equal length."""
 
     since: UnixMs | None = None
     """Defaults to the start of the recording."""
     until: UnixMs | None = None
     """Defaults to the current time."""
-    parts: Annotated[int, Meta(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
+    buckets: Annotated[int, Meta(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
 
 
 MarkerKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quorum"]
@@ -61,18 +61,18 @@ class RecordedMarker(Message, frozen=True):
     """The subtree that the text is derived from, or an empty string if it says nothing about znodes."""
 
 
-class Overview(Message, frozen=True):
+class RecordingOverview(Message, frozen=True):
     """A summary of the recorded activity in a time range.
 
-    ``first`` is the start of the whole recording, and ``last`` is the current time. ``parts`` is a histogram of znode
-    changes. ``size`` is the approximate compressed size of the range in bytes. ``enabled`` is false if recording is
+    ``first`` is the start of the whole recording, and ``last`` is the current time. ``change_counts`` is a histogram of
+    znode changes. ``size_bytes`` is the approximate compressed size of the range. ``enabled`` is false if recording is
     turned off.
     """
 
     first: Ms
     last: Ms
-    parts: list[int]
+    change_counts: list[int]
     gaps: list[tuple[Ms, Ms]]
-    marks: list[RecordedMarker]
-    size: int = 0
+    markers: list[RecordedMarker]
+    size_bytes: int = 0
     enabled: bool = True

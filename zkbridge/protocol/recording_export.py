@@ -55,33 +55,37 @@ TOPICS: dict[str, type[Message]] = {
 # `TopicExporter` redact the field before you list it here.
 FIELDS: dict[type[Message], str] = {
     status.Status: (
-        "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions overhead"
-        " stale_since health data_directory"
+        "state since cluster epoch lab zxid server session timeout_ms znodes change_rate change_rates znodes_read "
+        "has_transaction_stream overhead stale_since health data_directory"
     ),
     status.DataDirectory: "zxid at",
-    status.Overhead: "watches requests received_bytes checked mismatches last_mismatch_at",
-    ensemble.Ensemble: ("servers quorum leader epoch tick missing processes answered lost_since foreign"),
+    status.Overhead: "watches requests_per_second received_bytes_per_second checked mismatches last_mismatch_at",
+    ensemble.Ensemble: (
+        "servers quorum leader epoch tick_time_ms limitations processes has_responded quorum_lost_since "
+        "foreign_addresses"
+    ),
     ensemble.Server: (
-        "id address role since voter quorum_critical group weight version zxid lag latency connections outstanding"
-        " znodes process pid reason guessed recent_latency requests link link_since actions since_or_earlier contact"
-        " last_seen"
+        "id address role since voter quorum_critical group weight version zxid lag latency_ms connections outstanding"
+        " znodes process pid reason is_address_guessed recent_latency_ms recent_requests link_fault link_fault_since "
+        "actions since_or_earlier contact last_seen"
     ),
     ensemble.LastSeen: "zxid at",
     ensemble.Quorum: (
-        "size required up fault_tolerance has_quorum message unit uncertain unknown lower_bound membership_known"
+        "size required up fault_tolerance has_quorum message unit uncertain unknown is_lower_bound membership_known"
     ),
     ensemble.Servers: "details quorum terms observed_since leaderless_since restart",
     ensemble.ServerDetail: (
-        "latency_min latency_max source watches ephemerals data_size serving open_files max_files followers observers"
-        " snapshot_zxid snapshot_at missing"
+        "min_latency_ms max_latency_ms source watches ephemerals data_size serving_since open_files max_open_files "
+        "synced_followers synced_observers snapshot_zxid snapshot_at missing_sources"
     ),
     ensemble.MissingMetrics: "source reason setting",
-    ensemble.QuorumSummary: "status verdict sentences groups required worst",
+    ensemble.QuorumSummary: "status verdict sentences groups required smallest_failure_set",
     ensemble.QuorumGroup: "name weight required up_weight weights",
     ensemble.LeaderTerm: (
-        "epoch leader since exact first_observed last_observed until reason gap_low gap_high election outage"
+        "epoch leader since is_since_exact first_observed last_observed until reason min_leaderless_ms "
+        "max_leaderless_ms election_ms outage_ms"
     ),
-    ensemble.RollingRestart: "user started_at servers message next safe ended_at forced",
+    ensemble.RollingRestart: "user started_at servers message next_server can_restart_next ended_at forced",
     ensemble.RestartedServer: "state down_at up_at",
     problems.Health: "status summary problems advice omitted_count passed skipped",
     problems.Problem: (
@@ -93,47 +97,48 @@ FIELDS: dict[type[Message], str] = {
     problems.CheckName: "check title",
     problems.SkippedChecks: "checks snippet",
     sessions.Sessions: (
-        "sessions order offset matching total unconnected ephemerals ended has_leader connections countdowns missing"
-        " watches_counted_at churn"
+        "sessions order offset matching total unconnected ephemerals ended has_leader lists_connections "
+        "reports_expiry limitations watches_counted_at churn"
     ),
     sessions.Session: (
-        "id name node client server connected timeout requested_timeout last_seen_at expires_at expiry requests"
-        " watches ephemeral_count ephemerals role_count roles own since"
+        "id name node client server connected timeout_ms requested_timeout_ms last_seen_at expires_at expiry_source "
+        "requests_per_second watches ephemeral_count ephemerals role_count roles is_zooscope since"
     ),
-    sessions.GroupRole: "group kind path leads znodes",
+    sessions.GroupRole: "group kind path is_leader znodes",
     sessions.EndedSession: (
-        "id at name client cause user estimated evidence earliest last_seen_at timeout server application has_quorum"
+        "id at name client cause user estimated evidence earliest last_seen_at timeout_ms server application has_quorum"
         " leader server_role"
     ),
     sessions.SessionChurn: "ended complete estimated",
     groups.Groups: "groups leader_history omitted_count",
     groups.Group: (
-        "path kind layout members leader leader_session since certain reason line role name state message subject "
-        "description problems next no_failover stable_names missing failed incomplete"
+        "path kind layout members leader leader_session leader_since is_layout_certain evidence is_queue leader_title"
+        " name state message message_subject description problems successor no_failover_reason stable_names "
+        "missing_members analysis_failed incomplete"
     ),
-    groups.Member: "path session number label shares note",
+    groups.Member: "path session sequence_number label is_reader note",
     groups.MissingMember: "name since",
     groups.Leadership: "leader since until session since_or_earlier failover",
     groups.FailoverTiming: "election_ms reason detection_ms session_timeout_ms",
     groups.Diagram: (
-        "nodes group layout leader role next slots failover expiry_low expiry_high blocked_by watches_listed_at "
-        "leaderless followed"
+        "nodes group layout leader leader_title successor slot_count failover min_detection_ms max_detection_ms "
+        "blocked_by watches_listed_at leaderless default_group"
     ),
     groups.Node: (
-        "id name slot numeral state since joined_at session timeout server last_seen_at group znode "
-        "number position leads leads_since watches traced ephemerals "
-        "expires_at expiry cause lab"
+        "id name slot short_label state since joined_at session timeout_ms server last_seen_at group znode "
+        "sequence_number position is_leader leader_since watches traced ephemerals "
+        "expires_at expiry_source cause lab"
     ),
     lab.LabNode: (
         "is_managed pid exited_at detection_ms link_fault actions connection requested_timeout_ms elected_at "
         "known_leader fired_watch"
     ),
     lab.FiredWatch: "owner path at",
-    groups.Failover: "at before after detection_ms election_ms cause",
+    groups.Failover: "at previous_leader new_leader detection_ms election_ms cause",
     narrative.Summary: "entries order",
-    narrative.SummaryEntry: "id at parts marks open end",
-    narrative.Part: "text kind ref",
-    narrative.Mark: "n at on ref event path label also",
+    narrative.SummaryEntry: "id at parts markers is_ongoing end",
+    narrative.SentencePart: "text kind ref",
+    narrative.SummaryMarker: "number at target_kind target event path label other_targets",
     events.Events: "events has_more",
     events.Event: (
         "kind at source earliest id server session path application name role epoch duration_ms count incomplete"
@@ -141,37 +146,37 @@ FIELDS: dict[type[Message], str] = {
     ),
     narrative.Timeline: "lanes events spans start omitted_count",
     narrative.Lane: "id name",
-    narrative.TimelineEvent: "id lane at kind label zxid delta cause path short_label",
+    narrative.TimelineEvent: "id lane at kind label zxid delay_ms cause path short_label",
     narrative.Span: "id lane start kind end",
-    lab.Lab: "faults links processes nodes max_nodes network machine ended quorum_warnings",
-    lab.Fault: "id kind subject since undo to both until user message",
+    lab.Lab: "faults links processes nodes max_nodes supports_link_faults machine ended quorum_warnings",
+    lab.Fault: "id kind subject since undo_command to bidirectional until user message",
     lab.Link: "origin to state message",
-    lab.Process: "memory cpu",
-    lab.Machine: "total free cores",
+    lab.ProcessUsage: "memory_bytes cpu_cores",
+    lab.Machine: "total_memory_bytes free_memory_bytes cores",
     lab.EndedNode: "at reason",
     workload.Workload: (
-        "state stopped tasks target_rate work created waiting assigned done reassigned oldest rate rates workers "
-        "checked violations violation_count"
+        "state stopped tasks target_rate task_duration_ms created waiting assigned done reassigned "
+        "oldest_waiting_since rate rates workers located violations violation_count"
     ),
-    workload.Worker: "node queue done rate gone",
+    workload.Worker: "node queue_length done rate gone",
     workload.Violation: "task kind at",
     scenarios.Scenarios: "available order current past",
     scenarios.Scenario: "name title description requirements blocked_reason commands",
     scenarios.ScenarioRun: (
-        "run name title state user started_at steps checks tables questions ended_at message until group writes "
+        "run name title state user started_at steps checks tables questions ended_at message reset_at group writes "
         "highlight_at"
     ),
     scenarios.Step: "description at state duration_ms result spans",
     scenarios.ResultSpan: "text kind ref event",
-    scenarios.Check: "description expected actual passed at step",
-    scenarios.Table: "title columns rows step shown",
+    scenarios.ScenarioCheck: "description expected actual passed at step",
+    scenarios.ScenarioTable: "title columns rows step is_main_result",
     scenarios.ScenarioQuestion: "text options at step correct explanation introduction",
-    scenarios.Write: "node token verdict",
+    scenarios.FencedWrite: "node token verdict",
     scenarios.FinishedRun: "run name title state user started_at ended_at message",
-    classroom.Classroom: "admission timeout phones leader last wave question unreachable",
-    classroom.Phone: "state since number reason watches fired_at fired_by",
-    classroom.Departure: "name number at reason was_leader silent_since notified remaining_count",
-    classroom.Wave: "departed_count notified_count since until reason",
+    classroom.Classroom: "admission timeout_ms participants leader last_departure departure_wave question unreachable",
+    classroom.Participant: "state since sequence_number reason watches fired_at fired_by",
+    classroom.Departure: "name sequence_number at reason was_leader silent_since notified remaining_count",
+    classroom.DepartureWave: "departed_count notified_count since until reason",
     classroom.Question: "id text options answers participant_count open correct explanation source introduction",
 }
 
@@ -292,7 +297,7 @@ class TopicExporter:
     def _export_summary_entry(self, entry: Json) -> bool:
         return (
             not self._scope.has_exclusions
-            and all(map(self._has_allowed_path, entry.get("marks", ())))
+            and all(map(self._has_allowed_path, entry.get("markers", ())))
             and all(map(self._is_allowed_part, entry["parts"]))
         )
 
@@ -335,9 +340,11 @@ class TopicExporter:
                 for member in group["members"]
             ]
         # The messages name the missing members, which may have left before the time range.
-        if not is_public or not all(self._scope.shows_name(member["name"]) for member in group.get("missing", ())):
-            _remove(group, "message", "subject", "description", "problems")
-            _remove(group, "state", "no_failover", "missing", "next")
+        if not is_public or not all(
+            self._scope.shows_name(member["name"]) for member in group.get("missing_members", ())
+        ):
+            _remove(group, "message", "message_subject", "description", "problems")
+            _remove(group, "state", "no_failover_reason", "missing_members", "successor")
         return self._is_allowed_path(group.get("leader", "")) and self._has_allowed_path(group)
 
     def _export_diagram(self, diagram: Json) -> bool:
@@ -349,10 +356,10 @@ class TopicExporter:
             key: {**node, "watches": [watched for watched in node.get("watches", ()) if watched in nodes]}
             for key, node in nodes.items()
         }
-        for field in ("leader", "next"):
+        for field in ("leader", "successor"):
             if diagram.get(field) not in nodes:
                 _remove(diagram, field)
-        for field in ("blocked_by", "followed"):
+        for field in ("blocked_by", "default_group"):
             if not self._is_allowed_path(diagram.get(field, "")):
                 _remove(diagram, field)
         return True

@@ -93,7 +93,7 @@ class Step(Message, frozen=True):
     """The same result as structured spans."""
 
 
-class Check(Message, frozen=True):
+class ScenarioCheck(Message, frozen=True):
     """An assertion of the scenario, evaluated against the topics that the UI shows."""
 
     description: str
@@ -105,7 +105,7 @@ class Check(Message, frozen=True):
     """The zero-based index of the step that made the check."""
 
 
-class Table(Message, frozen=True):
+class ScenarioTable(Message, frozen=True):
     """A table of results. Each row has one cell per column."""
 
     title: str
@@ -113,11 +113,11 @@ class Table(Message, frozen=True):
     rows: list[list[str]]
     step: int
     """The zero-based index of the step that produced the table."""
-    shown: bool = False
+    is_main_result: bool = False
     """Whether the table is the scenario's main result, which is shown in place of the diagram."""
 
 
-class Write(Message, frozen=True):
+class FencedWrite(Message, frozen=True):
     """A lab node's most recent write to the simulated storage service, which checks fencing tokens."""
 
     node: str
@@ -154,17 +154,17 @@ class ScenarioRun(Message, frozen=True):
     user: str
     started_at: Ms
     steps: list[Step] = []
-    checks: list[Check] = []
-    tables: list[Table] = []
+    checks: list[ScenarioCheck] = []
+    tables: list[ScenarioTable] = []
     questions: list[ScenarioQuestion] = []
     ended_at: Ms | None = None
     message: str = ""
     """The run's outcome and the reason for it. In the ``holding`` state, this is the result of the run's checks."""
-    until: Ms | None = None
+    reset_at: Ms | None = None
     """When the lab will be reset. This applies to the ``holding`` state, in which the run keeps its final state."""
     group: Path = ""
     """The group that the diagram shows during the run. Empty for the default group."""
-    writes: list[Write] = []
+    writes: list[FencedWrite] = []
     """Writes to the fenced storage. If there are any, the diagram shows the storage."""
     highlight_at: Ms | None = None
     """When the run's key event began. Set if the event was too brief to see, so that the UI can offer a slow replay."""

@@ -10,7 +10,7 @@ from zkbridge.protocol.base import AllowStale, Message, Ms, Path, Request
 from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
-class Hit(Message, frozen=True):
+class SearchHit(Message, frozen=True):
     """A znode that matches the query. ``start`` and ``end`` (exclusive) are the first match's character offsets."""
 
     path: Path
@@ -28,7 +28,7 @@ class Search(Message, frozen=True):
     by default, at most 1,000).
     """
 
-    hits: dict[str, Hit]
+    hits: dict[str, SearchHit]
     """The hits, keyed by an increasing number. A hit is removed when its znode no longer matches."""
     searched: int = 0
     """How many znodes have been searched."""
@@ -38,7 +38,7 @@ class Search(Message, frozen=True):
     """True once the search has covered every znode or has found more than ``limit`` hits."""
     truncated: bool = False
     """Whether there are more hits than ``limit``."""
-    preview: int = 0
+    preview_bytes: int = 0
     """The number of bytes searched at the beginning of each znode's data. Set only in data searches."""
     omitted_count: int = 0
     """The number of znodes, up to 1,000, that could not be searched. Set once the search is done.
@@ -83,10 +83,10 @@ class SearchResults(Message, frozen=True):
     """The matches in paths, followed by the matches in data."""
     truncated: bool
     """True if either the path matches or the data matches exceed ``limit``."""
-    preview: int
+    preview_bytes: int
     """How many bytes of each znode's data the bridge caches."""
     partial_count: int
-    """The number of znodes for which only the first ``preview`` bytes were searched."""
+    """The number of znodes for which only the first ``preview_bytes`` bytes were searched."""
     omitted_count: int
     """The number of unreadable znodes, up to 1,000."""
     stale_since: Ms | None = None

@@ -47,7 +47,7 @@ class GroupRole(Message, frozen=True):
     kind: GroupKind
     path: Path
     """The session's first znode in the group."""
-    leads: bool = False
+    is_leader: bool = False
     znodes: int = 1
     """The number of znodes that the session has in this role."""
 
@@ -66,17 +66,17 @@ class Session(Message, frozen=True):
     """The ID of the server to which the session is, or was last, connected. Empty if ``connected`` is absent."""
     connected: bool | None = None
     """Whether the session has a connection. Absent unless all servers list their connections."""
-    timeout: int = 0
+    timeout_ms: int = 0
     """The negotiated timeout in ms."""
-    requested_timeout: int = 0
+    requested_timeout_ms: int = 0
     """The requested timeout in ms. Only lab nodes report this."""
     last_seen_at: Ms | None = None
     """When the server last responded to the session."""
     expires_at: Ms | None = None
     """When the session will expire, unless its client sends a request first."""
-    expiry: Literal["", "server", "estimated"] = ""
+    expiry_source: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the ensemble's leader, or an estimate from ``last_seen_at`` and the timeout."""
-    requests: float | None = None
+    requests_per_second: float | None = None
     """Requests per second over the last 5 to 10 s, including pings. Absent if the server does not count them."""
     watches: int | None = None
     """The number of watches that the session had at `Sessions.watches_counted_at`.
@@ -89,7 +89,7 @@ class Session(Message, frozen=True):
     role_count: int = 0
     roles: list[GroupRole] = []
     """The session's first three roles, with leader roles first."""
-    own: bool = False
+    is_zooscope: bool = False
     """Whether this is Zooscope's own session, which cannot be expired."""
     since: Ms | None = None
     """When Zooscope first saw the session. Absent if the session already existed when the bridge started."""
@@ -122,7 +122,7 @@ class EndedSession(Message, frozen=True):
     """The session ended between this time and ``at``."""
     last_seen_at: Ms | None = None
     """The last contact that Zooscope knows of. The servers are polled, so there may have been a later one."""
-    timeout: int = 0
+    timeout_ms: int = 0
     server: str = ""
     """The ID of the server to which the session was last connected."""
     application: Path = ""
@@ -176,14 +176,14 @@ class Sessions(Message, frozen=True):
     ended: dict[Hex, EndedSession] = {}
     has_leader: bool = True
     """Whether the ensemble has a leader. Without a leader, no session expires."""
-    connections: bool = True
+    lists_connections: bool = True
     """Whether every server that serves clients lists its connections.
 
     If not, sessions without ephemeral znodes may be missing from the list.
     """
-    countdowns: bool = True
+    reports_expiry: bool = True
     """Whether the ensemble's leader reports when sessions expire."""
-    missing: str = ""
+    limitations: str = ""
     """A message that says what the servers do not report, and which setting would make them report it."""
     watches_counted_at: Ms | None = None
     """When the servers last listed their watches. Absent if no user has requested a listing."""
@@ -198,9 +198,9 @@ class GroupImpact(Message, frozen=True):
     kind: GroupKind
     members: list[Path]
     """The paths of the first 20 member znodes that would be deleted."""
-    left: int
+    remaining_count: int
     """The number of members that would remain."""
-    led: bool = False
+    is_leader: bool = False
     """Whether the session is currently the group's leader or holds its lock."""
     successor: Path = ""
     """The path of the next leader. Empty if there is none, or if it is unknown."""
@@ -309,7 +309,7 @@ class SessionWatches(Message, frozen=True):
     name: str = ""
     node: str = ""
     server: str = ""
-    own: bool = False
+    is_zooscope: bool = False
     """Whether this is Zooscope's own session."""
 
 

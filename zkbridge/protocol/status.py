@@ -49,9 +49,9 @@ class Overhead(Message, frozen=True):
 
     watches: int = 0
     """The number of watches: one for the whole tree, and a second one if there is a chroot."""
-    requests: float = 0.0
+    requests_per_second: float = 0.0
     """Requests per second, including pings."""
-    received_bytes: int = 0
+    received_bytes_per_second: int = 0
     """Bytes received per second."""
     checked: int = 0
     """The number of znodes that the self-check has compared with the server since the bridge started."""
@@ -94,16 +94,16 @@ class Status(Message, frozen=True):
     server: str = ""
     """host:port of the server to which Zooscope is connected. Empty while it has no usable connection."""
     session: Hex = ""
-    timeout: int = 0
+    timeout_ms: int = 0
     """The negotiated timeout of this session, in ms."""
     znodes: int = 0
-    rate: float = 0.0
+    change_rate: float = 0.0
     """Changes in the last second."""
-    rates: list[int] = []
+    change_rates: list[int] = []
     """Changes in each of the last 60 seconds, oldest first. Empty if there were none."""
-    read: int = 0
+    znodes_read: int = 0
     """While the tree is loading, the number of znodes read so far."""
-    transactions: bool = False
+    has_transaction_stream: bool = False
     """Whether changes come from the transaction stream instead of watches."""
     overhead: Overhead | None = None
     """The bridge's load on the ensemble, measured over the last second."""

@@ -33,7 +33,7 @@ class TracedClient(Message, frozen=True):
     verdict: ElectionVerdict
     message: str
     """An explanation of the verdict."""
-    children: list[Path] = []
+    child_watches: list[Path] = []
     """The subset of ``watches`` that are child watches."""
     name: str = ""
     """The client's display name. Can be empty."""
@@ -41,7 +41,7 @@ class TracedClient(Message, frozen=True):
     """The client's host:port."""
     since: Ms = 0
     """When the client first connected."""
-    timeout: int = 0
+    timeout_ms: int = 0
     """The session timeout in ms."""
     disconnected_at: Ms | None = None
     ended: bool = False
@@ -50,7 +50,7 @@ class TracedClient(Message, frozen=True):
     """The path of the election that the verdict applies to."""
     position: int | None = None
     """The client's position in the election, where 1 is the leader."""
-    judged_at: Ms = 0
+    verdict_at: Ms = 0
     """The time of the last request that the verdict takes into account."""
     steps: list[ClientStep] = []
     """The client's latest requests and events, oldest first."""

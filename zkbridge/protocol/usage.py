@@ -101,7 +101,7 @@ class SessionActivity(Message, frozen=True):
     last_write_at: Ms | None = None
     """The time of the session's last write that matches the query. ``first_write_at`` is the time of the first."""
     started_at: Ms | None = None
-    timeout: int = 0
+    timeout_ms: int = 0
     """The session timeout in ms."""
     ended_at: Ms | None = None
     cause: Literal["", "closed", "expired", "ended"] = ""
@@ -116,7 +116,7 @@ class SessionActivityList(Message, frozen=True):
     """The start of the requested time range, or the start of the history if that is later."""
     writes: int
     """The number of writes by all sessions."""
-    unknown: int
+    unattributed_writes: int
     """The number of writes whose session is unknown."""
     sessions: list[SessionActivity]
 

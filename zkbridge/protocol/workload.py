@@ -12,7 +12,7 @@ class Worker(Message, frozen=True):
 
     node: str = ""
     """The ID of the lab node (client process) that runs this worker. Empty if it is unknown."""
-    queue: int = 0
+    queue_length: int = 0
     """The number of tasks in the worker's queue."""
     done: int = 0
     """The number of results from this worker that Zooscope has seen."""
@@ -30,13 +30,13 @@ class Violation(Message, frozen=True):
     """
 
     task: int
-    kind: Literal["lost", "double", "twice"]
+    kind: Literal["lost", "duplicated", "repeated"]
     """What went wrong.
 
     Values:
         lost: The task is in no location.
-        double: The task is in two locations at once.
-        twice: The task was completed more than once.
+        duplicated: The task is in two locations at once.
+        repeated: The task was completed more than once.
     """
     at: Ms
 
@@ -55,7 +55,7 @@ class Workload(Message, frozen=True):
     """How many tasks were requested."""
     target_rate: int = 0
     """Tasks to create per second, or 0 for no limit."""
-    work: int = 0
+    task_duration_ms: int = 0
     """The duration of a task in ms."""
     created: int = 0
     waiting: int = 0
@@ -63,7 +63,7 @@ class Workload(Message, frozen=True):
     done: int = 0
     reassigned: int = 0
     """The number of tasks that were reassigned because their worker failed."""
-    oldest: Ms | None = None
+    oldest_waiting_since: Ms | None = None
     """When the oldest waiting task was created."""
     rate: float = 0.0
     """Results per second over the last 5 s."""
@@ -71,7 +71,7 @@ class Workload(Message, frozen=True):
     """The number of results in each of the last 60 seconds, oldest first. Empty if there were no results."""
     workers: dict[str, Worker] = {}
     """The workers, keyed by the name of their znode in the registry."""
-    checked: int = 0
+    located: int = 0
     """The number of tasks whose location is known."""
     violations: list[Violation] = []
     """The first 20 violations."""
@@ -82,13 +82,13 @@ class StartWorkload(Request, frozen=True):
     """Parameters of ``workload.start``.
 
     Set ``tasks`` to create that many tasks as fast as possible. Alternatively, set ``rate`` to create that many tasks
-    per second for the duration given by ``seconds``. Each task takes ``work`` milliseconds to complete.
+    per second for the duration given by ``seconds``. Each task takes ``task_duration_ms`` milliseconds to complete.
     """
 
     tasks: int = 0
     rate: int = 0
     seconds: int = 60
-    work: int = 20
+    task_duration_ms: int = 20
 
 
 class StopWorkload(Request, frozen=True):
@@ -99,7 +99,7 @@ class WorkloadStarted(Message, frozen=True):
     """The number of tasks that will be created, and the ID of the first task."""
 
     tasks: int
-    first: int
+    first_task: int
 
 
 class WorkloadStopped(Message, frozen=True):

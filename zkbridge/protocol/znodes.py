@@ -24,7 +24,7 @@ MissingDataReason = Literal[MissingValue, "acl-denied", "redacted", "not-live", 
 """Why a past or last known value is not shown. Either the value is missing, or the user may not see it now."""
 
 
-class Row(Message, frozen=True):
+class ChildRow(Message, frozen=True):
     """A row in a list of children. Rows do not include data."""
 
     name: str
@@ -73,7 +73,7 @@ class Children(Message, frozen=True):
     offset: int
     order: list[str]
     """The sorted names of the children on this page, starting at ``offset``. This is not the ``order`` parameter."""
-    rows: dict[str, Row]
+    rows: dict[str, ChildRow]
     deleted: dict[str, DeletedChild] = {}
     unlisted: int = 0
     """The number of children that Zooscope cannot list. Such a child appears once a user navigates to its path."""
@@ -118,7 +118,7 @@ class Znode(Message, frozen=True):
 
     The cached part (see ``--preview-bytes``) is sent immediately. The rest follows once it has been read.
     """
-    preview: int = 0
+    preview_bytes: int = 0
     """The number of bytes that ``data`` contains, before base64 encoding."""
     missing_reason: MissingDataReason = ""
     """Why the data is missing. Set only when a past or last known state is shown."""
@@ -140,7 +140,7 @@ class Change(Message, frozen=True):
     kind: Literal["created", "data", "deleted", "children", "acl", "gap"]
     path: Path
     zxid: Hex = ""
-    certain: bool = True
+    is_zxid_exact: bool = True
     """False if ``zxid`` is only an upper bound."""
     version: int | None = None
     writes: int = 1
@@ -152,7 +152,7 @@ class Change(Message, frozen=True):
     """The session that made the change. Only the transaction stream reports this."""
     session_name: str = ""
     """The display name of the session that made the change, if it has one."""
-    delta: float | None = None
+    since_previous_ms: float | None = None
     """The time since the previous change, in ms."""
     inferred: bool = False
     """Whether the change was detected by comparing the old and new state, rather than reported by an event.
@@ -165,8 +165,8 @@ class Change(Message, frozen=True):
     It is set on the 'gap' entry and on deletions during the gap. Such a deletion happened at most this long before
     ``at``.
     """
-    until: Hex = ""
-    """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap, and changes after ``until`` follow it."""
+    gap_end_zxid: Hex = ""
+    """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap."""
     overloaded: bool = False
     """Whether a gap was caused by a write burst that made Zooscope reload the tree, rather than by a disconnection."""
 
@@ -178,7 +178,7 @@ class Changes(Message, frozen=True):
     """
 
     changes: dict[str, Change]
-    last: int
+    last_id: int
     writes: int = 0
     """The total number of writes since Zooscope started, including writes that were coalesced."""
     earlier: list[Change] = []

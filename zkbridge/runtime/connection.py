@@ -246,7 +246,7 @@ class Connection:
                 "The leader's quorum port is unknown.",
                 f"Give Zooscope read access to {CONFIG_PATH}.",
             )
-        return LeaderAddress(self._get_quorum_host(leader, spec), spec.quorum)
+        return LeaderAddress(self._get_quorum_host(leader, spec), spec.quorum_port)
 
     async def _send_ticks(self) -> None:
         while True:

@@ -103,7 +103,7 @@ class SessionExpiryCommands:
             # first check that the estimated size of the closeSession transaction is within the limit.
             await self._check_close_size(preview.close_bytes, is_lower_bound=preview.close_bytes_is_lower_bound)
             details = preview.session or Session(request.id)
-            closed = await self._close_session(session, details.server, details.timeout, request.actor)
+            closed = await self._close_session(session, details.server, details.timeout_ms, request.actor)
         finally:
             self._expiring.discard(session)
         return ExpiredSession(format_hex(session), closed.server, closed.duration_ms, ephemeral_count, details.name)

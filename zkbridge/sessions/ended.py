@@ -104,7 +104,7 @@ class EndedSessionLog:
 
 
 def _get_lookback_start(ended: EndedSession) -> Ms:
-    return ended.last_seen_at or (ended.earliest or ended.at) - max(ended.timeout, DEFAULT_LOOKBACK_MS)
+    return ended.last_seen_at or (ended.earliest or ended.at) - max(ended.timeout_ms, DEFAULT_LOOKBACK_MS)
 
 
 def _select_events(events: list[Event], ended: EndedSession) -> list[Event]:

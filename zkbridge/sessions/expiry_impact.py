@@ -27,7 +27,7 @@ def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
             role = GroupRole(group.path, group.kind, min(member_paths), is_leader, len(member_paths))
             roles.setdefault(parse_hex(session), []).append(role)
     for session_roles in roles.values():
-        session_roles.sort(key=lambda role: (not role.leads, role.group))
+        session_roles.sort(key=lambda role: (not role.is_leader, role.group))
     return roles
 
 
@@ -43,7 +43,7 @@ def group_impacts(
     for group in detector.groups():
         if any(member.session == hex_id for member in group.members):
             impacts.append(_group_impact(hex_id, group, session_name_of))
-    return sorted(impacts, key=lambda impact: (not impact.led, impact.group))
+    return sorted(impacts, key=lambda impact: (not impact.is_leader, impact.group))
 
 
 def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], str]) -> GroupImpact:
@@ -53,7 +53,7 @@ def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], st
     is_ordered = _is_led_by_sequence_order(group)
     successor = next(iter(remaining), None) if is_leader and is_ordered else None
     if is_leader and successor is None:
-        successor = next((member for member in remaining if member.path == group.next), None)
+        successor = next((member for member in remaining if member.path == group.successor), None)
     successor_path = ""
     successor_name = ""
     if successor is not None and successor.session:
@@ -94,14 +94,16 @@ def _describe_role_impact(
     """Describe the impact on an application that has its own term for the leader, such as Kafka's controller."""
     application = sanitize_name(group.name)
     if not is_leader:
-        leader_note = f" {capitalize_name(leader_label)} stays the {group.role}." if leader_label else ""
+        leader_note = f" {capitalize_name(leader_label)} stays the {group.leader_title}." if leader_label else ""
         members = format_count(remaining_count + 1, "member")
         return f"{capitalize_name(session_label)} is 1 of {members} of {application}.{leader_note}"
-    summary = f"{capitalize_name(session_label)} is the {group.role} of {application}."
+    summary = f"{capitalize_name(session_label)} is the {group.leader_title} of {application}."
     if successor_label:
-        return f"{summary} {capitalize_name(successor_label)} {'is next in line' if group.line else 'is on standby'}."
-    if group.no_failover:
-        return f"{summary} {group.no_failover}"
+        return (
+            f"{summary} {capitalize_name(successor_label)} {'is next in line' if group.is_queue else 'is on standby'}."
+        )
+    if group.no_failover_reason:
+        return f"{summary} {group.no_failover_reason}"
     if remaining_count:
         return f"{summary} {group.layout} will elect a successor, which cannot be predicted."
     return f"{summary} {group.layout} will elect a successor if a standby is running."
@@ -112,7 +114,7 @@ def _is_led_by_sequence_order(group: Group) -> bool:
 
     This is false for shared locks, and for elections in which the candidates compete to create a single leader znode.
     """
-    return group.line and bool(group.leader) and is_succession_order(group.members, group.leader)
+    return group.is_queue and bool(group.leader) and is_succession_order(group.members, group.leader)
 
 
 def _describe_recipe_impact(
@@ -135,11 +137,11 @@ def _describe_recipe_impact(
             )
         successor_label = f"{successor_name} ({znode})" if successor_name else znode
         return f"It {verb} in {group_path}: {successor_label} is next in line."
-    if is_leader and (remaining_count or not group.line):
+    if is_leader and (remaining_count or not group.is_queue):
         return f"It {verb} in {group_path}. The successor cannot be determined from the znodes."
     if is_leader:
         return f"It {verb} in {group_path}. There will be no successor: it is the only member."
-    noun = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.line else "member"
+    noun = {"election": "candidate", "lock": "contender"}.get(group.kind, "member") if group.is_queue else "member"
     subject = f"{removed_count:,} of {format_count(removed_count + remaining_count, noun)}"
     leader_note = " The leader does not change." if group.leader and is_ordered else ""
     return f"{subject} in {group_path} will be removed.{leader_note}"

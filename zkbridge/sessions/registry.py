@@ -367,7 +367,7 @@ class SessionRegistry:
         earliest = transaction.at if now - transaction.at > MAX_REPORT_AGE_MS else None
         current = self._build_ended(tracked or TrackedSession(transaction.session), earliest, now, earliest or now)
         if ended is not None and tracked is None:
-            details = {name: getattr(ended, name) for name in ("client", "last_seen_at", "timeout", "server")}
+            details = {name: getattr(ended, name) for name in ("client", "last_seen_at", "timeout_ms", "server")}
             role = self._get_role(ended.server) if earliest is None else "unknown"
             current = replace(current, name=ended.name, application=ended.application, server_role=role, **details)
         cause: SessionEndCause = "expired" if transaction.is_expiry else "ended" if current.user else "closed"
@@ -376,7 +376,7 @@ class SessionRegistry:
             cause=cause,
             user=current.user if cause == "ended" else "",
             evidence="The leader reported it in the transaction stream.",
-            timeout=current.timeout or timeout_ms,
+            timeout_ms=current.timeout_ms or timeout_ms,
         )
         self.ended.add(ended)
         if transaction.is_expiry:
@@ -394,7 +394,7 @@ class SessionRegistry:
             user=user if now - requested_at <= _EXPIRY_REQUEST_WINDOW_MS else "",
             earliest=earliest,
             last_seen_at=tracked.last_known_contact_at,
-            timeout=tracked.timeout or self._names.get_managed(hex_id).timeout_ms,
+            timeout_ms=tracked.timeout or self._names.get_managed(hex_id).timeout_ms,
             server=tracked.server,
             application=self.applications.get(tracked.session, ""),
         )

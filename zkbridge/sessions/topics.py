@@ -66,7 +66,7 @@ def preview_fingerprint(czxids: Iterable[int], impacts: Iterable[GroupImpact]) -
 
     Comparing two fingerprints shows whether the session has changed since the user previewed its expiry.
     """
-    led_groups = "\n".join(sorted(impact.group for impact in impacts if impact.led))
+    led_groups = "\n".join(sorted(impact.group for impact in impacts if impact.is_leader))
     return f"{max(czxids, default=0):x}-{hashlib.sha256(led_groups.encode()).hexdigest()[:12]}"
 
 
@@ -314,18 +314,18 @@ class SessionTopics:
             client=tracked.client,
             server=tracked.server if tracked.connected is not None else "",
             connected=tracked.connected,
-            timeout=timeout or (self._own_status.timeout_ms if is_own else 0),
-            requested_timeout=process.requested_timeout_ms,
+            timeout_ms=timeout or (self._own_status.timeout_ms if is_own else 0),
+            requested_timeout_ms=process.requested_timeout_ms,
             last_seen_at=tracked.last_seen_at,
             expires_at=tracked.expires_at,
-            expiry=_expiry_source(tracked),
-            requests=tracked.requests,
+            expiry_source=_expiry_source(tracked),
+            requests_per_second=tracked.requests,
             watches=row.watches,
             ephemeral_count=row.ephemeral_count,
             ephemerals=list(islice(ephemerals, MAX_LISTED_EPHEMERALS)),
             role_count=len(row.roles),
             roles=row.roles[:MAX_LISTED_ROLES],
-            own=is_own,
+            is_zooscope=is_own,
             since=tracked.since,
         )
 

@@ -127,7 +127,7 @@ class WatchCommands:
                 details.name if details else "",
                 details.node if details else "",
                 details.server if details else "",
-                details.own if details else False,
+                details.is_zooscope if details else False,
             )
         return entries
 

@@ -244,7 +244,9 @@ class TracingTopic:
         if len(names) > MAX_CANDIDATES:
             return None
         group = self._detector.get(parent)
-        reader_paths = {member.path for member in group.members if member.shares} if group is not None else set[Path]()
+        reader_paths = (
+            {member.path for member in group.members if member.is_reader} if group is not None else set[Path]()
+        )
         paths = sorted(
             (join(parent, name) for name in names if get_sequence_number(name) is not None), key=_sequence_key
         )
@@ -253,7 +255,7 @@ class TracingTopic:
             verdict.watches_one_predecessor(client, path) for client, path in self._traced_candidates(candidates)
         ):
             self._elections.add(parent)
-        if group is not None and group.line:
+        if group is not None and group.is_queue:
             return verdict.Ranking(candidates) if group.kind in ("election", "lock") else None
         is_election = None
         if group is None or not group.kind:

@@ -90,6 +90,6 @@ class AclRecheck:
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)
-        if isinstance(value, Znode) and value.preview and topic.parameters["path"] not in self._checked_paths:
-            return msgspec.structs.replace(value, data="", preview=0)
+        if isinstance(value, Znode) and value.preview_bytes and topic.parameters["path"] not in self._checked_paths:
+            return msgspec.structs.replace(value, data="", preview_bytes=0)
         return value

@@ -100,7 +100,9 @@ class ApplicationTableCommand:
             if not entry.is_loaded and entry.cache.is_valid:
                 summaries = [TableSummary(table.id, table.title, {}) for table in declaration.tables]
                 return ApplicationTable(query.table.id, summaries, [*query.table.columns], [], 0, entry.progress)
-            selection = await self._run_in_slices(entry.cache.select(query, (member.name for member in group.missing)))
+            selection = await self._run_in_slices(
+                entry.cache.select(query, (member.name for member in group.missing_members))
+            )
             rows = selection.rows[request.offset : request.offset + request.limit]
             if entry.cache.is_valid:
                 return ApplicationTable(

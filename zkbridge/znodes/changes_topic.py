@@ -76,7 +76,7 @@ class ChangeAuthors:
             return change
         writes = [*self._previous.get(change.path, ()), *self._current.get(change.path, ())]
         matches = [write for write in writes if write.zxid == zxid]
-        if not matches and not change.certain:
+        if not matches and not change.is_zxid_exact:
             # The change's zxid is only an upper bound, so use the latest earlier write of the same kind.
             matches = [
                 write for write in writes if self._gap_end_zxid < write.zxid < zxid and write.kind == change.kind
@@ -86,7 +86,7 @@ class ChangeAuthors:
         exact_zxid, _, session = matches[-1]
         # There is no session if the server itself deleted an empty container or an expired TTL znode.
         author = format_hex(session) if session else ""
-        return msgspec.structs.replace(change, zxid=format_hex(exact_zxid), certain=True, session=author)
+        return msgspec.structs.replace(change, zxid=format_hex(exact_zxid), is_zxid_exact=True, session=author)
 
 
 def parse_limit(topic: Topic) -> int:

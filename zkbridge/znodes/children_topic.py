@@ -16,7 +16,7 @@ from zkbridge.model.znode import PackedZnode, czxid_of, displayed_kind, join, le
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Change, Children, DeletedChild, Row, get_sequence_number
+from zkbridge.protocol.znodes import Change, Children, ChildRow, DeletedChild, get_sequence_number
 
 TOMBSTONE_TTL_MS = 10_000
 MAX_TOMBSTONES = 2_000
@@ -258,7 +258,7 @@ class ChildrenTopic:
         unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.is_unreadable else 0
         group = self._detector.group_for_children(path)
         leader = group.leader if group is not None else ""
-        rows: dict[str, Row] = {}
+        rows: dict[str, ChildRow] = {}
         for name in names:
             child = join(path, name)
             znode = self._tree.get(child)
@@ -267,7 +267,7 @@ class ChildrenTopic:
             changed_at, change_kind = self._log.get_last_change(child) or (None, "")
             is_highlighted = change_kind in _HIGHLIGHTED_KINDS
             ephemeral = znode.kind == "ephemeral"
-            rows[name] = Row(
+            rows[name] = ChildRow(
                 name=name,
                 kind=displayed_kind(znode, self._tree.kinds_known_zxid),
                 children=znode.num_children,

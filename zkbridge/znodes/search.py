@@ -19,7 +19,7 @@ from zkbridge.model.znode import STAT, displayed_kind, join
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.patterns import SearchTarget, bad_query, compile_regex, glob_to_regex
-from zkbridge.protocol.search import Hit, Search
+from zkbridge.protocol.search import Search, SearchHit
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.topics import TopicSource
@@ -310,7 +310,7 @@ class _LiveSearch:
         self._changed: dict[str, None] = {}
         self._step_size = 1
         self._hit_ids: dict[str, str] = {}
-        self._hits: dict[str, Hit] = {}
+        self._hits: dict[str, SearchHit] = {}
         self._next_hit_id = 0
         self._searched = 0
         self._truncated = False
@@ -407,10 +407,10 @@ class _LiveSearch:
             self._hits[hit_id] = self._build_hit(match)
             self._next_hit_id += 1
 
-    def _build_hit(self, match: Match) -> Hit:
+    def _build_hit(self, match: Match) -> SearchHit:
         znode = self._tree.get(match.path)
         kind = displayed_kind(znode, self._tree.kinds_known_zxid) if znode is not None else "unknown"
-        return Hit(match.path, kind, match.start, match.end, match.text)
+        return SearchHit(match.path, kind, match.start, match.end, match.text)
 
 
 class SearchStep:

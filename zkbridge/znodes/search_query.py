@@ -88,7 +88,7 @@ class SearchCommand:
         return SearchResults(
             [*by_name[: request.limit], *by_data[: request.limit]],
             truncated=max(len(by_name), len(by_data)) > request.limit,
-            preview=self._preview_bytes,
+            preview_bytes=self._preview_bytes,
             partial_count=len(truncated_paths),
             omitted_count=len(list(islice(self._tree.unreadable, MAX_OMITTED_COUNT))),
             stale_since=stale_since,

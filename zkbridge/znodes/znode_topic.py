@@ -17,7 +17,7 @@ from zkbridge.model.znode import displayed_kind, join, name_of, parent_of, to_st
 from zkbridge.protocol.base import Message, Ms, Path
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Children, Row, Znode, get_sequence_number
+from zkbridge.protocol.znodes import Children, ChildRow, Znode, get_sequence_number
 from zkbridge.runtime.topics import TopicSource
 from zkbridge.znodes.stat_descriptions import describe_stat, format_kind, format_session
 
@@ -60,7 +60,7 @@ def build_znode(
         kind=displayed_kind(znode, tree.kinds_known_zxid),
         sequential=get_sequence_number(name_of(path)) is not None,
         data=b64encode(preview).decode(),
-        preview=len(preview),
+        preview_bytes=len(preview),
         stat=to_stat(znode),
         stat_fields=describe_stat(path, znode, owner_name, displayed_kind(znode, tree.kinds_known_zxid)),
         owner_name=owner_name,
@@ -101,8 +101,8 @@ def _summarize_member(path: str, znode: MirroredZnode, owner_name: str, group: G
         return f"{owner}'s entry in the registry at {group_path}" + (f", with the address {label}." if label else ".")
     if group.kind == "membership":
         return f"{owner}'s membership in the group at {group_path} ({format_count(len(member_paths), 'member')})."
-    if not group.line:
-        leader_note = f" It is the {group.role}." if group.role and group.leader == path else ""
+    if not group.is_queue:
+        leader_note = f" It is the {group.leader_title}." if group.leader_title and group.leader == path else ""
         return (
             f"{owner}'s entry in {sanitize_name(group.layout)} at {group_path} "
             f"({format_count(len(member_paths), 'member')}).{leader_note}"
@@ -114,7 +114,9 @@ def _summarize_member(path: str, znode: MirroredZnode, owner_name: str, group: G
             "It is not ephemeral, so it remains after its client exits."
         )
     noun = "candidacy in the election" if group.kind == "election" else "entry in the lock queue"
-    ambiguity_note = "" if group.certain else " It could be an election or a lock; the tree does not show which."
+    ambiguity_note = (
+        "" if group.is_layout_certain else " It could be an election or a lock; the tree does not show which."
+    )
     if group.leader == path:
         standing = "it is the leader" if group.kind == "election" else "it holds the lock"
     elif position == 1:
@@ -126,7 +128,7 @@ def _summarize_member(path: str, znode: MirroredZnode, owner_name: str, group: G
 
 def _summarize_group(group: Group) -> str:
     if not group.kind:
-        return group.reason
+        return group.evidence
     subject, singular, plural = {
         "election": ("An election", "candidate", "candidates"),
         "lock": ("A lock", "contender", "contenders"),
@@ -134,12 +136,12 @@ def _summarize_group(group: Group) -> str:
         "registry": ("A registry", "entry", "entries"),
     }[group.kind]
     subject = f"{subject} ({sanitize_name(group.layout)})"
-    if group.kind in ("election", "lock") and not group.line:
+    if group.kind in ("election", "lock") and not group.is_queue:
         subject = sanitize_name(group.layout)
         singular = "member"
         plural = "members"
     members = format_count(len(group.members), singular, plural) if group.members else f"no {plural} now"
-    return f"{subject} with {members}. {group.reason}"
+    return f"{subject} with {members}. {group.evidence}"
 
 
 class RedactionMarker:
@@ -159,7 +161,7 @@ class RedactionMarker:
 def mark_redacted(value: Message, hidden: PathFilter) -> Message:
     """Return a topic value with its ``redacted`` flags set."""
 
-    def mark(path: Path, row: Row) -> Row:
+    def mark(path: Path, row: ChildRow) -> ChildRow:
         return msgspec.structs.replace(row, redacted=True) if hidden.redacts(path) else row
 
     if isinstance(value, Znode) and value.exists:
@@ -191,12 +193,12 @@ class PreviewLoader:
         value = self._source.value(topic, now)
         if not isinstance(value, Znode) or value.stat is None or value.redacted:
             return value
-        if value.preview >= min(value.stat.data_length, MAX_PREVIEW_BYTES):
+        if value.preview_bytes >= min(value.stat.data_length, MAX_PREVIEW_BYTES):
             return value
         mzxid, data = self._cache.get(value.path, (0, b""))
         current_mzxid = int(value.stat.mzxid, 16)
         if mzxid == current_mzxid:
-            return msgspec.structs.replace(value, data=b64encode(data).decode(), preview=len(data))
+            return msgspec.structs.replace(value, data=b64encode(data).decode(), preview_bytes=len(data))
         if mzxid < current_mzxid:
             self._request_read(value.path)
         return value

@@ -112,4 +112,4 @@ def _creation(znode: Znode) -> tuple[int, int]:
 
 
 def _quorum_addresses(config: str) -> set[tuple[str, str, int]]:
-    return {(spec.id, spec.host, spec.quorum) for spec in parse_config(config).specs.values()}
+    return {(spec.id, spec.host, spec.quorum_port) for spec in parse_config(config).specs.values()}

@@ -11,10 +11,9 @@ export function listChanges(timeline: Timeline | null): Changes {
     kind: event.kind as Change["kind"],
     path: event.path!,
     zxid: event.zxid ?? "",
-    certain: i % 9 !== 0,
+    is_zxid_exact: i % 9 !== 0,
     ...(event.kind === "data" ? { version: i, writes: i % 11 === 0 ? 3 : 1 } : {}),
-    // `delta` is the time in ms since the previous change.
-    ...(i > 0 ? { delta: event.at - writeEvents[i - 1]!.at } : {}),
+    ...(i > 0 ? { since_previous_ms: event.at - writeEvents[i - 1]!.at } : {}),
   }));
-  return { changes: Object.fromEntries(changes.map((change) => [String(change.id), change])), last: changes.length };
+  return { changes: Object.fromEntries(changes.map((change) => [String(change.id), change])), last_id: changes.length };
 }

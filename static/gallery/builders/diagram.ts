@@ -9,11 +9,11 @@ export function buildDiagram(nodes: Node[], overrides: Partial<Diagram> = {}): D
     group: ELECTION_PATH,
     layout: "course", // The name of the demo lab's election recipe.
     leader: leader?.id ?? "",
-    next: successor?.id ?? "",
-    slots: nodes.reduce((max, node) => Math.max(max, node.slot + 1), 0),
+    successor: successor?.id ?? "",
+    slot_count: nodes.reduce((max, node) => Math.max(max, node.slot + 1), 0),
     // The shortest and the longest time, in ms, from killing a node until its znodes are deleted.
-    expiry_low: 2700,
-    expiry_high: 6000,
+    min_detection_ms: 2700,
+    max_detection_ms: 6000,
     ...overrides,
   };
 }

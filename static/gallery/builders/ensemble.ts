@@ -23,7 +23,7 @@ export function ensemble(servers: Server[], overrides: Partial<Ensemble> = {}): 
     quorum,
     leader: servers.find((server) => server.role === "leading")?.id ?? "",
     epoch: 5,
-    tick: 2000,
+    tick_time_ms: 2000,
     ...overrides,
   };
 }

@@ -56,7 +56,10 @@ export function ensembleSample(
   const details = Object.fromEntries(
     servingServers.map((member, i) => [
       member.id,
-      serverDetail(i + 1, member.role === "leading" ? { followers: servingServers.length - 1, observers: 0 } : {}),
+      serverDetail(
+        i + 1,
+        member.role === "leading" ? { synced_followers: servingServers.length - 1, synced_observers: 0 } : {},
+      ),
     ]),
   );
   return {

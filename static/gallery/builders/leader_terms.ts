@@ -12,7 +12,7 @@ export const leaderTerms = (): Record<string, LeaderTerm> => ({
     leader: "3",
     since: FIRST_TERM_START,
     first_observed: true, // Zooscope did not see the election that started this term.
-    exact: true, // The leader itself reported `since`.
+    is_since_exact: true, // The leader itself reported `since`.
     until: NOW - 5_310_000,
     reason: "its process was killed",
   },
@@ -20,15 +20,15 @@ export const leaderTerms = (): Record<string, LeaderTerm> => ({
     epoch: 4,
     leader: "2",
     since: NOW - 5_308_640,
-    exact: true,
+    is_since_exact: true,
     until: NOW - 3_901_100,
     reason: "connection refused",
     // The lower and upper bound of the time without a leader before this term.
-    gap_low: 1_360,
-    gap_high: 1_360,
+    min_leaderless_ms: 1_360,
+    max_leaderless_ms: 1_360,
     // The new leader's own measurements: how long the election took, and how long it could not serve clients.
-    election: 259,
-    outage: 553,
+    election_ms: 259,
+    outage_ms: 553,
   },
-  3: { epoch: 5, leader: "2", since: CURRENT_TERM_START, gap_low: 120, gap_high: 2_140 },
+  3: { epoch: 5, leader: "2", since: CURRENT_TERM_START, min_leaderless_ms: 120, max_leaderless_ms: 2_140 },
 });

@@ -6,29 +6,29 @@ import { candidatePath, ELECTION_PATH, registrationPath } from "./znode_paths";
 /**
  * Returns a healthy node: a client process that is a candidate in the demo lab's leader election.
  *
- * `slot` is its position in the diagram. Slot 0 is named "node-1", slot 1 "node-2", and so on. `overrides.number` is
- * the sequence number of its znodes. `overrides.lab` is merged into the default.
+ * `slot` is its position in the diagram. Slot 0 is named "node-1", slot 1 "node-2", and so on.
+ * `overrides.sequence_number` is the sequence number of its znodes. `overrides.lab` is merged into the default.
  */
 export function node(slot: number, overrides: Overrides<Node> = {}): Node {
   const name = overrides.name ?? `node-${slot + 1}`;
-  const sequenceNumber = overrides.number ?? slot;
+  const sequenceNumber = overrides.sequence_number ?? slot;
   const defaults: Node = {
     id: `node-${slot + 1}`,
     name,
     slot,
-    numeral: String(slot + 1), // The short label in the diagram.
+    short_label: String(slot + 1), // The short label in the diagram.
     state: "alive",
     since: NOW - 240_000,
     // The terms with `slot` only make the values differ between nodes.
     joined_at: NOW - 240_000 + slot * 800,
     session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`,
-    timeout: 4000,
+    timeout_ms: 4000,
     // The nodes are spread over servers 1 to 3.
     server: String((slot % 3) + 1),
     last_seen_at: NOW - 400 - slot * 90,
     group: ELECTION_PATH,
     znode: candidatePath(sequenceNumber),
-    number: sequenceNumber,
+    sequence_number: sequenceNumber,
     ephemerals: [candidatePath(sequenceNumber), registrationPath(sequenceNumber)],
     lab: {
       requested_timeout_ms: 3000,

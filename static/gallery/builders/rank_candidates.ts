@@ -7,8 +7,8 @@ import { NOW } from "./clock";
  */
 export function rankCandidates(nodes: Node[]): Node[] {
   const candidates = nodes
-    .filter((node) => node.state !== "dead" && node.znode && node.number !== undefined)
-    .sort((a, b) => a.number! - b.number!);
+    .filter((node) => node.state !== "dead" && node.znode && node.sequence_number !== undefined)
+    .sort((a, b) => a.sequence_number! - b.sequence_number!);
   const leader = candidates[0];
   return nodes.map((node) => {
     const index = candidates.indexOf(node);
@@ -21,9 +21,9 @@ export function rankCandidates(nodes: Node[]): Node[] {
     if (predecessor) return { ...ranked, watches: [predecessor.id] };
     return {
       ...ranked,
-      leads: true,
-      // The leader's znode became the first at `leads_since`, and the leader reported its election at `elected_at`.
-      leads_since: node.leads_since ?? NOW - 190_000,
+      is_leader: true,
+      // The leader's znode became the first at `leader_since`, and the leader reported its election at `elected_at`.
+      leader_since: node.leader_since ?? NOW - 190_000,
       lab: { ...ranked.lab, elected_at: node.lab?.elected_at ?? NOW - 189_990 },
     };
   });

@@ -10,7 +10,7 @@ export const LEADER_FIELDS: Overrides<Server> = { role: "leading", lag: undefine
 export const NO_METRICS: Overrides<Server> = {
   version: "",
   zxid: "",
-  latency: undefined,
+  latency_ms: undefined,
   connections: undefined,
   outstanding: undefined,
   znodes: undefined,

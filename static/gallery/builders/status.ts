@@ -15,11 +15,11 @@ export function status(overrides: Partial<Status> = {}): Status {
     zxid: "0x500001a2f",
     server: "127.0.0.1:2181",
     session: "0x10003a7c5e0001",
-    timeout: 6000,
+    timeout_ms: 6000,
     znodes: 31,
-    rate: 14,
-    rates: Array.from({ length: 60 }, (_, second) => CHANGE_RATES[second % CHANGE_RATES.length]!),
-    overhead: { watches: 1, requests: 4.2, received_bytes: 21_000, checked: 1_240 },
+    change_rate: 14,
+    change_rates: Array.from({ length: 60 }, (_, second) => CHANGE_RATES[second % CHANGE_RATES.length]!),
+    overhead: { watches: 1, requests_per_second: 4.2, received_bytes_per_second: 21_000, checked: 1_240 },
     ...overrides,
   };
 }

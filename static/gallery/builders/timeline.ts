@@ -26,7 +26,7 @@ export function quietTimeline(nodes: Node[], events: TimelineEvent[] = []): Time
     id: `s-${node.id}`,
     lane: node.id,
     start: node.joined_at ?? NOW - 240_000,
-    kind: node.leads ? "leading" : "alive",
+    kind: node.is_leader ? "leading" : "alive",
   }));
   return buildTimeline(nodes, [...backgroundWrites(TIMELINE_START, NOW), ...events], nodeSpans);
 }

@@ -101,8 +101,8 @@ function labGroups(): Groups {
         layout: "course", // The name of the lab's election recipe.
         members: [],
         leader: "",
-        certain: true, // The recipe is unambiguous.
-        line: true, // Members are ranked by sequence number.
+        is_layout_certain: true, // The recipe is unambiguous.
+        is_queue: true, // Members are ranked by sequence number.
       },
     },
   };

@@ -14,7 +14,7 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
   );
   const created = 2_310;
   const waiting = 412;
-  const assigned = Object.values(workers).reduce((sum, worker) => sum + (worker.queue ?? 0), 0);
+  const assigned = Object.values(workers).reduce((sum, worker) => sum + (worker.queue_length ?? 0), 0);
   return {
     state: "creating",
     tasks: 5_000,
@@ -23,12 +23,12 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
     assigned,
     done: created - waiting - assigned,
     reassigned: 24,
-    work: 20, // The duration of a task, in ms.
-    oldest: NOW - 2_400, // When the oldest waiting task was created.
+    task_duration_ms: 20, // The duration of a task, in ms.
+    oldest_waiting_since: NOW - 2_400, // When the oldest waiting task was created.
     rate: 142.4,
     rates: workloadRates(),
     workers,
-    checked: created, // The number of tasks whose location is known. Here, none is missing.
+    located: created, // The number of tasks whose location is known. Here, none is missing.
     ...overrides,
   };
 }
@@ -36,8 +36,8 @@ export function workload(diagram: Diagram | null, overrides: Partial<Workload> =
 function worker(node: Node, index: number): Worker {
   const done = 30 + ((index * 37) % 90);
   // A dead worker leaves orphaned tasks in its queue.
-  if (node.state === "dead") return { node: node.id, queue: 9, done, rate: 0, gone: true };
-  return { node: node.id, queue: (index * 7 + 5) % 25, done, rate: 20 + ((index * 13) % 29) / 2 };
+  if (node.state === "dead") return { node: node.id, queue_length: 9, done, rate: 0, gone: true };
+  return { node: node.id, queue_length: (index * 7 + 5) % 25, done, rate: 20 + ((index * 13) % 29) / 2 };
 }
 
 /** Returns the rates of the last minute. The workload starts after 14 s, and later stalls for 5 s. */

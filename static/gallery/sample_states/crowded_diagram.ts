@@ -1,4 +1,4 @@
-import type { Mark, Node, Summary, SummaryEntry, TimelineEvent } from "../../src/live/protocol";
+import type { SummaryMarker, Node, Summary, SummaryEntry, TimelineEvent } from "../../src/live/protocol";
 import { NOW } from "../builders/clock";
 import { buildDiagram } from "../builders/diagram";
 import { node } from "../builders/node";
@@ -42,10 +42,10 @@ export function crowdedDiagram(nodeCount: number): SampleParts {
   const nodes = rankCandidates(
     Array.from({ length: nodeCount }, (_, slot) => {
       const sequenceNumber = FIRST_SEQUENCE_NUMBER + slot;
-      if (DEAD_SLOTS.includes(slot)) return node(slot, { number: sequenceNumber, ...KILLED });
+      if (DEAD_SLOTS.includes(slot)) return node(slot, { sequence_number: sequenceNumber, ...KILLED });
       if (slot === newcomerSlot)
-        return node(slot, { number: sequenceNumber, joined_at: STARTED_AT, since: STARTED_AT });
-      return node(slot, { number: sequenceNumber });
+        return node(slot, { sequence_number: sequenceNumber, joined_at: STARTED_AT, since: STARTED_AT });
+      return node(slot, { sequence_number: sequenceNumber });
     }),
   );
   return {
@@ -55,7 +55,7 @@ export function crowdedDiagram(nodeCount: number): SampleParts {
   };
 }
 
-/** Returns the timeline's events. `lane` is the row that shows an event, and `delta` is the ms since its `cause`. */
+/** Returns the timeline's events. `lane` is the row that shows an event, and `delay_ms` is the ms since its `cause`. */
 function newcomerEvents(newcomerId: string, newcomerPath: string): TimelineEvent[] {
   return [
     { id: "j1", lane: newcomerId, at: STARTED_AT, kind: "started", label: "process started" },
@@ -73,7 +73,7 @@ function newcomerEvents(newcomerId: string, newcomerPath: string): TimelineEvent
       at: WATCHING_AT,
       kind: "other",
       label: "watches",
-      delta: WATCHING_AT - CREATED_AT,
+      delay_ms: WATCHING_AT - CREATED_AT,
       cause: "j2",
     },
     { id: "j4", lane: "ensemble", at: RECONNECTED_AT, kind: "reconnected", label: "reconnected" },
@@ -82,29 +82,29 @@ function newcomerEvents(newcomerId: string, newcomerPath: string): TimelineEvent
 
 /** Returns the sentence that describes these events in numbered steps. */
 function newcomerSummary(newcomerId: string, newcomerPath: string): Summary {
-  // A mark shows the step number `n` in the diagram, on the node, znode or server that `ref` names.
+  // A mark shows the step number `number` in the diagram, on the node, znode or server that `target` names.
   // `event` is the ID of the step's timeline event, if it has one.
-  const marks: Mark[] = [
-    { n: 1, at: STARTED_AT, on: "node", ref: newcomerId, event: "j1", label: "started" },
+  const marks: SummaryMarker[] = [
+    { number: 1, at: STARTED_AT, target_kind: "node", target: newcomerId, event: "j1", label: "started" },
     {
-      n: 2,
+      number: 2,
       at: CREATED_AT,
-      on: "znode",
-      ref: newcomerPath,
+      target_kind: "znode",
+      target: newcomerPath,
       event: "j2",
       path: newcomerPath,
       label: "joined",
     },
-    { n: 3, at: WATCHING_AT, on: "node", ref: newcomerId, event: "j3", label: "watches" },
-    { n: 4, at: RECONNECTED_AT, on: "server", ref: "1", event: "j4", label: "reconnected" },
+    { number: 3, at: WATCHING_AT, target_kind: "node", target: newcomerId, event: "j3", label: "watches" },
+    { number: 4, at: RECONNECTED_AT, target_kind: "server", target: "1", event: "j4", label: "reconnected" },
     // This extra step is in neither the sentence nor the timeline. It marks a znode outside the election.
-    { n: 5, at: RECONNECTED_AT, on: "znode", ref: "/lab", path: "/lab", label: "changes" },
+    { number: 5, at: RECONNECTED_AT, target_kind: "znode", target: "/lab", path: "/lab", label: "changes" },
   ];
   const entry: SummaryEntry = {
     id: "c1",
     at: STARTED_AT,
     end: STARTED_AT + 40,
-    marks,
+    markers: marks,
     parts: [
       nodePart(newcomerId),
       textPart(" was started "),

@@ -14,7 +14,7 @@ export function eventBurst(): SampleParts {
       at: NOW - 1_400 + offsetMs,
       kind: isInZnodeLane ? "created" : "other",
       label: `task-${i} created`,
-      delta: offsetMs,
+      delay_ms: offsetMs,
       zxid: `0x500001b0${i}`,
       path: `/tasks/task-${i}`,
     };

@@ -29,7 +29,7 @@ export function externalCluster(): SampleParts {
       node(i, {
         id: `s${i}`,
         name,
-        number: 104 + i, // The sequence number of the client's znode.
+        sequence_number: 104 + i, // The sequence number of the client's znode.
         ...unmanagedClient,
         server: "", // The server that the client is connected to is unknown.
         group: LOCK_PATH,
@@ -50,8 +50,8 @@ export function externalCluster(): SampleParts {
           kind: "lock",
           layout: LOCK_RECIPE,
           members: [],
-          certain: false,
-          line: true, // Members are ranked by sequence number.
+          is_layout_certain: false,
+          is_queue: true, // Members are ranked by sequence number.
         },
         "/services/orders": {
           path: "/services/orders",
@@ -72,7 +72,7 @@ export function externalCluster(): SampleParts {
           reason: "srvr is not allowed: add it to 4lw.commands.whitelist",
         }),
       ],
-      { missing: INCOMPLETE_SESSIONS_NOTICE },
+      { limitations: INCOMPLETE_SESSIONS_NOTICE },
     ),
   };
 }

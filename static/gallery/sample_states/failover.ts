@@ -26,8 +26,8 @@ export function failover(): SampleParts {
     diagram: buildDiagram(nodes, {
       failover: {
         at: ELECTED_AT,
-        before: "node-2",
-        after: "node-5",
+        previous_leader: "node-2",
+        new_leader: "node-5",
         detection_ms: DETECTION_MS,
         election_ms: ELECTION_MS,
       },
@@ -38,14 +38,16 @@ export function failover(): SampleParts {
   };
 }
 
-/** The node in slot 0 is node-1, and so on. `number` is the sequence number of its znode, which sets its rank. */
+/**
+ * The node in slot 0 is node-1, and so on. `sequence_number` is the sequence number of its znode, which sets its rank.
+ */
 function failoverNodes(): Node[] {
   return rankCandidates([
     // node-1 has just joined.
-    node(0, { number: 9, joined_at: JOINED_AT, since: JOINED_AT, server: "1" }),
+    node(0, { sequence_number: 9, joined_at: JOINED_AT, since: JOINED_AT, server: "1" }),
     // node-2 is the old leader.
     {
-      ...node(1, { number: 3 }),
+      ...node(1, { sequence_number: 3 }),
       state: "dead",
       cause: "kill -9",
       since: EXPIRED_AT,
@@ -58,26 +60,26 @@ function failoverNodes(): Node[] {
         actions: ["dismiss"],
       },
     },
-    node(2, { number: 8, server: "1" }),
-    node(3, { number: 6, server: "2" }),
+    node(2, { sequence_number: 8, server: "1" }),
+    node(3, { sequence_number: 6, server: "2" }),
     // node-5 is the new leader.
     node(4, {
-      number: 4,
+      sequence_number: 4,
       server: "3",
-      leads_since: ZNODE_DELETED_AT,
+      leader_since: ZNODE_DELETED_AT,
       lab: { elected_at: ELECTED_AT, fired_watch: { owner: "node-2", path: candidatePath(3), at: WATCH_FIRED_AT } },
     }),
     // node-6 is paused.
     node(5, {
-      number: 5,
+      sequence_number: 5,
       server: "2",
       state: "paused",
       since: PAUSED_AT,
       expires_at: NOW + 1_900,
-      expiry: "server", // The server reported `expires_at`, so it is not an estimate.
+      expiry_source: "server", // The server reported `expires_at`, so it is not an estimate.
       last_seen_at: PAUSED_AT,
       lab: { connection: "connected", actions: ["resume", "kill"] },
     }),
-    node(6, { number: 7, server: "3" }),
+    node(6, { sequence_number: 7, server: "3" }),
   ]);
 }

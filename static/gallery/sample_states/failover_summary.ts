@@ -1,4 +1,4 @@
-import type { Mark, Summary, SummaryEntry } from "../../src/live/protocol";
+import type { SummaryMarker, Summary, SummaryEntry } from "../../src/live/protocol";
 import { NOW } from "../builders/clock";
 import { nodePart, numeralPart, textPart, znodePart } from "../builders/summary_parts";
 import { candidatePath } from "../builders/znode_paths";
@@ -12,30 +12,31 @@ import {
 } from "./failover_times";
 
 /**
- * Returns the event summary of the failover sample. Each entry is a sentence made of `parts`. Its `marks` are the
- * numbered steps that the diagram shows `on` a node, server or znode, and `event` is a step's ID in the timeline.
+ * Returns the event summary of the failover sample. Each entry is a sentence made of `parts`. Its `markers` are the
+ * numbered steps that the diagram shows `target_kind` a node, server or znode, and `event` is a step's ID in the
+ * timeline.
  */
 export function failoverSummary(): Summary {
-  const marks: Mark[] = [
-    { n: 1, at: KILLED_AT, on: "node", ref: "node-2", event: "m1", label: "killed" },
-    { n: 2, at: EXPIRED_AT, on: "server", ref: "2", event: "m2", label: "session expired" },
+  const marks: SummaryMarker[] = [
+    { number: 1, at: KILLED_AT, target_kind: "node", target: "node-2", event: "m1", label: "killed" },
+    { number: 2, at: EXPIRED_AT, target_kind: "server", target: "2", event: "m2", label: "session expired" },
     {
-      n: 3,
+      number: 3,
       at: ZNODE_DELETED_AT,
-      on: "znode",
-      ref: candidatePath(3),
+      target_kind: "znode",
+      target: candidatePath(3),
       event: "m3",
       path: candidatePath(3),
       label: "znode deleted",
     },
-    { n: 4, at: WATCH_FIRED_AT, on: "node", ref: "node-5", event: "m4", label: "watch fired" },
-    { n: 5, at: ELECTED_AT, on: "node", ref: "node-5", event: "m5", label: "leads" },
+    { number: 4, at: WATCH_FIRED_AT, target_kind: "node", target: "node-5", event: "m4", label: "watch fired" },
+    { number: 5, at: ELECTED_AT, target_kind: "node", target: "node-5", event: "m5", label: "leads" },
   ];
   const failover: SummaryEntry = {
     id: "c7",
     at: KILLED_AT,
     end: LAST_ACKNOWLEDGED_AT,
-    marks,
+    markers: marks,
     parts: [
       nodePart("node-2"),
       textPart(" was killed "),
@@ -60,7 +61,7 @@ export function failoverSummary(): Summary {
     at: NOW - 236_000,
     end: NOW - 235_980,
     parts: [nodePart("node-7"), textPart(" joined /election "), numeralPart(1), textPart(".")],
-    marks: [{ n: 1, at: NOW - 236_000, on: "node", ref: "node-7", label: "joined" }],
+    markers: [{ number: 1, at: NOW - 236_000, target_kind: "node", target: "node-7", label: "joined" }],
   };
   return { entries: { c6: joined, c7: failover }, order: ["c6", "c7"] };
 }

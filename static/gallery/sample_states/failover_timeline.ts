@@ -1,4 +1,4 @@
-// The timeline of the failover sample. An event's `cause` is the ID of an earlier event. `delta` is the delay in ms
+// The timeline of the failover sample. An event's `cause` is the ID of an earlier event. `delay_ms` is the delay in ms
 // that is displayed with the event, and is measured from its cause unless a comment says otherwise.
 import type { Node, Span, Timeline, TimelineEvent } from "../../src/live/protocol";
 import { backgroundWrites } from "../builders/background_writes";
@@ -52,7 +52,7 @@ function expiryEvents(): TimelineEvent[] {
       kind: "expired",
       label: "session expired",
       zxid: zxid(0x26),
-      delta: DETECTION_MS,
+      delay_ms: DETECTION_MS,
       cause: "m1",
     },
     {
@@ -62,7 +62,7 @@ function expiryEvents(): TimelineEvent[] {
       kind: "deleted",
       label: "c_…3 deleted",
       zxid: zxid(0x26),
-      delta: 2,
+      delay_ms: 2,
       cause: "m2",
       path: candidatePath(OLD_LEADER_NUMBER),
     },
@@ -73,7 +73,7 @@ function expiryEvents(): TimelineEvent[] {
       kind: "deleted",
       label: "n_…3 deleted",
       zxid: zxid(0x26),
-      delta: 2,
+      delay_ms: 2,
       cause: "m2",
       path: registrationPath(OLD_LEADER_NUMBER),
     },
@@ -89,11 +89,11 @@ function electionEvents(): TimelineEvent[] {
       at: WATCH_FIRED_AT,
       kind: "watch",
       label: "watch fired",
-      delta: 4,
+      delay_ms: 4,
       cause: "m3",
       path: candidatePath(OLD_LEADER_NUMBER),
     },
-    { id: "m5", lane: "node-5", at: ELECTED_AT, kind: "leads", label: "leads", delta: 8, cause: "m4" },
+    { id: "m5", lane: "node-5", at: ELECTED_AT, kind: "elected", label: "leads", delay_ms: 8, cause: "m4" },
     {
       id: "m6",
       lane: "znodes",
@@ -101,16 +101,16 @@ function electionEvents(): TimelineEvent[] {
       kind: "deleted",
       label: "n_…4 deleted",
       zxid: zxid(0x27),
-      delta: 3,
+      delay_ms: 3,
       cause: "m5",
       path: registrationPath(NEW_LEADER_NUMBER),
     },
   ];
 }
 
-/** A node acknowledges that node-5 leads (event m5). Its `delta` is measured from the session's expiry. */
+/** A node acknowledges that node-5 leads (event m5). Its `delay_ms` is measured from the session's expiry. */
 function acknowledgment(event: Pick<TimelineEvent, "id" | "lane" | "at" | "cause">): TimelineEvent {
-  return { ...event, kind: "acknowledged", label: "acknowledged", delta: event.at - EXPIRED_AT };
+  return { ...event, kind: "acknowledged", label: "acknowledged", delay_ms: event.at - EXPIRED_AT };
 }
 
 /** node-1 joins the election, and node-6 is paused. */
@@ -124,7 +124,7 @@ function laterEvents(): TimelineEvent[] {
       kind: "created",
       label: "znode",
       zxid: zxid(0x2c),
-      delta: 9,
+      delay_ms: 9,
       cause: "m11",
       path: candidatePath(JOINING_NODE_NUMBER),
     },

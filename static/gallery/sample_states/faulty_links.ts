@@ -9,8 +9,11 @@ import type { SampleParts } from "../builders/view";
 
 /** Partitioned and slow network links of nodes and servers, with the matching timeline events. */
 export function faultyLinks(): SampleParts {
-  // Each node is a client process in a leader election. `number` is the sequence number of its znode, so node-1 leads.
-  const [node1, node2, node3, node4, node5] = [3, 4, 5, 6, 7].map((number, slot) => node(slot, { number }));
+  // Each node is a client process in a leader election. `sequence_number` is the sequence number of its znode, so
+  // node-1 leads.
+  const [node1, node2, node3, node4, node5] = [3, 4, 5, 6, 7].map((number, slot) =>
+    node(slot, { sequence_number: number }),
+  );
   const nodes = rankCandidates([
     node1!,
     { ...node2!, lab: { ...node2!.lab, link_fault: "partitioned", connection: "suspended" } },
@@ -27,7 +30,7 @@ export function faultyLinks(): SampleParts {
     { id: "k5", lane: "ensemble", at: NOW - 4_000, kind: "cut", label: "server 1 partitioned from server 2" },
   ];
   const ensemble = threeServers();
-  ensemble.servers["1"]!.link = "partial partition";
-  ensemble.servers["2"]!.link = "slow";
+  ensemble.servers["1"]!.link_fault = "partial partition";
+  ensemble.servers["2"]!.link_fault = "slow";
   return { diagram: buildDiagram(nodes), ensemble, timeline: quietTimeline(nodes, events) };
 }

@@ -10,7 +10,7 @@ export const FIRST_SEQUENCE_NUMBER = 3;
 /** A leader election in which all nodes (client processes) are healthy. node-1 leads. */
 export function healthyElection(nodeCount: number): SampleParts {
   const nodes = rankCandidates(
-    Array.from({ length: nodeCount }, (_, slot) => node(slot, { number: FIRST_SEQUENCE_NUMBER + slot })),
+    Array.from({ length: nodeCount }, (_, slot) => node(slot, { sequence_number: FIRST_SEQUENCE_NUMBER + slot })),
   );
   return { diagram: buildDiagram(nodes), timeline: quietTimeline(nodes) };
 }

@@ -33,7 +33,7 @@ export function hierarchicalQuorum(): SampleParts {
         verdict: "can lose none",
         required: 2, // The number of groups that must be up.
         // The smallest set of servers whose failure would break the quorum.
-        worst: ["1"],
+        smallest_failure_set: ["1"],
         // A group is up if the weight of its running servers (`up_weight`) reaches `required`.
         groups: [
           { name: "1", weight: 5, required: 3, up_weight: 5, weights: weightsByGroup["1"]! },

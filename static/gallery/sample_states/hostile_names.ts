@@ -22,11 +22,10 @@ export function hostileNames(): SampleParts {
     "node-7",
   ];
   const overridesByIndex: Record<number, Overrides<Node>> = {
-    // `numeral` is a node's short label in the diagram, and `number` is the sequence number of its znode.
-    0: { numeral: "123" },
-    1: { number: 2_147_483_647 },
+    0: { short_label: "123" },
+    1: { sequence_number: 2_147_483_647 },
     2: { znode: `/election/${"x".repeat(180)}${pad(2)}` },
-    3: { numeral: "工" },
+    3: { short_label: "工" },
     5: { znode: "/election/</text><script>" },
   };
   const nodes = rankCandidates(names.map((name, i) => node(i, { id: `h${i}`, name, ...overridesByIndex[i] })));

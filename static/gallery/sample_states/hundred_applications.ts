@@ -19,7 +19,7 @@ function generateElection(index: number): { group: Group; history: Leadership[] 
       memberNames: members,
       leaderName: leader,
       // The status line reads, for example, "node-1 leads."
-      subject: leader,
+      message_subject: leader,
       description: "leads.",
     }),
     history: leaderHistory({ leader, hoursAgo: 2 + ((index * 7) % 22) }),
@@ -45,7 +45,7 @@ export function hundredApplications(): Groups {
     ...leaderless.group,
     leader: "",
     leader_session: "",
-    subject: "",
+    message_subject: "",
     state: "critical",
     description: "There is no leader.",
   };

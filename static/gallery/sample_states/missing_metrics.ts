@@ -21,8 +21,8 @@ const ADMIN_PORT_UNKNOWN: MissingMetrics = {
 
 /** A cluster outside the demo lab that responds only to `srvr`, so that most metrics are missing. */
 export function srvrOnly(): SampleParts {
-  // The destructuring drops `recent_latency` and `requests`, which this cluster does not report.
-  const servers = buildServers({ count: 3, leader: 1 }).map(({ recent_latency, requests, ...member }, i) => ({
+  // The destructuring drops the recent latency and requests, which this cluster does not report.
+  const servers = buildServers({ count: 3, leader: 1 }).map(({ recent_latency_ms, recent_requests, ...member }, i) => ({
     ...member,
     address: `zk-${i + 1}.internal.example:2181`,
     process: "" as const,
@@ -32,7 +32,7 @@ export function srvrOnly(): SampleParts {
   const details = Object.fromEntries(
     servers.map((member, i) => [
       member.id,
-      { latency_min: 0, latency_max: 12 + i, missing: [MNTR_NOT_WHITELISTED, ADMIN_PORT_UNKNOWN] },
+      { min_latency_ms: 0, max_latency_ms: 12 + i, missing_sources: [MNTR_NOT_WHITELISTED, ADMIN_PORT_UNKNOWN] },
     ]),
   );
   // A term is the time in office of one leader, and its key is a running number. `first_observed` means that the term
@@ -57,9 +57,9 @@ export function invalidResponses(): SampleParts {
   const sample = healthyEnsemble();
   const topic = sample.topics!["servers"] as Servers;
   topic.details["1"] = {
-    latency_min: 0,
-    latency_max: 9,
-    missing: [
+    min_latency_ms: 0,
+    max_latency_ms: 9,
+    missing_sources: [
       {
         source: "mntr",
         reason: "mntr: the service on this port is not ZooKeeper: it returned a web page larger than 512 KiB",
@@ -75,7 +75,7 @@ export function invalidResponses(): SampleParts {
     open_files: 18_000, // Close to the sample's limit of 20,000.
     snapshot_at: undefined,
     snapshot_zxid: "",
-    missing: [
+    missing_sources: [
       {
         source: "AdminServer",
         reason: "AdminServer on port 8083 timed out",

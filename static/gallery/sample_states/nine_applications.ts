@@ -5,8 +5,8 @@ import { HOUR_MS, leaderHistory, NO_LEADER } from "../builders/leader_history";
 import { UNRECOGNIZED_APPLICATION } from "./unrecognized_application";
 
 /**
- * Returns nine applications of different products, with their leader histories. The UI joins an application's `subject`
- * (the leader's name), `description` and `problems` into its status line.
+ * Returns nine applications of different products, with their leader histories. The UI joins an application's
+ * `message_subject` (the leader's name), `description` and `problems` into its status line.
  */
 export function nineApplications(): Groups {
   return buildGroups(
@@ -16,7 +16,7 @@ export function nineApplications(): Groups {
         layout: "Kafka",
         memberNames: numberedNames("kafka-", 4),
         kind: "election",
-        role: "controller",
+        leader_title: "controller",
         name: "events",
         state: "critical",
         description: "There is no controller.",
@@ -26,24 +26,24 @@ export function nineApplications(): Groups {
         layout: "Solr",
         memberNames: ["10.0.0.11:8983_solr", "10.0.0.12:8983_solr", "10.0.0.13:8983_solr"],
         leaderName: "10.0.0.11:8983_solr",
-        role: "overseer",
-        subject: "10.0.0.11:8983_solr",
+        leader_title: "overseer",
+        message_subject: "10.0.0.11:8983_solr",
         description: "is the overseer. All 36 replicas are active.",
       }),
       application("/hbase", {
         layout: "HBase",
         memberNames: ["hmaster-1", "hmaster-2", ...numberedNames("rs-", 6)],
         leaderName: "hmaster-1",
-        role: "active master",
-        subject: "hmaster-1",
+        leader_title: "active master",
+        message_subject: "hmaster-1",
         description: "is the active master, hmaster-2 is on standby. 6 region servers.",
       }),
       application("/hadoop-ha/nameservice1", {
         layout: "HDFS",
         memberNames: ["nn1", "nn2"],
         leaderName: "nn2",
-        role: "active NameNode",
-        subject: "nn2",
+        leader_title: "active NameNode",
+        message_subject: "nn2",
         description: "is the active NameNode.",
       }),
       application("/clickhouse/clicks", {
@@ -56,10 +56,10 @@ export function nineApplications(): Groups {
         memberNames: ["worker-7", "worker-2", "worker-9", "worker-4"],
         leaderName: "worker-7",
         // The members form a queue, ordered by sequence number.
-        line: true,
-        subject: "worker-7",
+        is_queue: true,
+        message_subject: "worker-7",
         description: "leads, worker-2 is next in line.",
-        next: "/apps/payments/members/worker-2",
+        successor: "/apps/payments/members/worker-2",
       }),
       application("/dubbo/org.example.shop.OrderService", {
         layout: "Dubbo",
@@ -92,13 +92,13 @@ function ordersDatabase(): Group {
     layout: "Patroni",
     memberNames: ["pg1", "pg2", "pg3"],
     leaderName: "pg3",
-    role: "primary",
+    leader_title: "primary",
     state: "warning",
-    subject: "pg3",
+    message_subject: "pg3",
     description: "is the primary.",
     problems: ["pg1 is 3,200,000,000 bytes behind, too far to be promoted."],
   });
-  orders.missing = [{ name: "pg4", since: NOW - 6.71 * HOUR_MS }];
+  orders.missing_members = [{ name: "pg4", since: NOW - 6.71 * HOUR_MS }];
   const notes = ["replica, 3,200,000,000 bytes behind", "replica, 0 bytes behind", "primary, 10.0.3.13:5432"];
   orders.members = orders.members.map((member, index) => ({ ...member, note: notes[index]! }));
   return orders;

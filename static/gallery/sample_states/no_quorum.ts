@@ -19,7 +19,7 @@ export function noQuorum(): SampleParts {
     process: "killed",
     reason: "its process was killed",
     actions: ["start"],
-    latency: undefined,
+    latency_ms: undefined,
     connections: undefined,
   };
   const nodes = rankCandidates(

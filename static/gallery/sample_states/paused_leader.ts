@@ -22,7 +22,7 @@ export function pausedLeader(expiry: "server" | "estimated"): SampleParts {
     state: "paused",
     since: PAUSED_AT,
     expires_at: PAUSED_AT + SESSION_TIMEOUT_MS,
-    expiry,
+    expiry_source: expiry,
     lab: { actions: ["resume", "kill"] },
   });
   const nodes = rankCandidates([leader, node(1), node(2), node(3), node(4)]);
@@ -47,14 +47,14 @@ function pausedSummary(): Summary {
   const entry: SummaryEntry = {
     id: "c1",
     at: PAUSED_AT,
-    open: true, // The chain of events has not ended yet.
+    is_ongoing: true, // The chain of events has not ended yet.
     parts: [
       nodePart(LEADER_ID),
       textPart(" was paused "),
       numeralPart(stepNumber),
       textPart(". Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes its znodes."),
     ],
-    marks: [{ n: stepNumber, at: PAUSED_AT, on: "node", ref: LEADER_ID, label: "paused" }],
+    markers: [{ number: stepNumber, at: PAUSED_AT, target_kind: "node", target: LEADER_ID, label: "paused" }],
   };
   return { entries: { [entry.id]: entry }, order: [entry.id] };
 }

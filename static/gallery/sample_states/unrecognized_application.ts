@@ -13,5 +13,5 @@ export const UNRECOGNIZED_APPLICATION: Group = {
   })),
   name: "sync",
   description: "3 sessions own ephemeral znodes here.",
-  reason: "3 sessions own ephemeral znodes here. No known application uses this layout.",
+  evidence: "3 sessions own ephemeral znodes here. No known application uses this layout.",
 };

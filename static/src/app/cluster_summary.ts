@@ -27,8 +27,7 @@ export function renderClusterSummary(view: ViewState): TemplateResult {
   const groups = Object.values(view.groups?.groups ?? {});
   const paths = groups.map(({ path }) => escapeInvisible(path));
   const omittedCount = groups.length - MAX_LISTED_GROUPS;
-  // `answered` is false until any server has responded.
-  const isQuorumKnown = ensemble && ensemble.answered !== false;
+  const isQuorumKnown = ensemble && ensemble.has_responded !== false;
   const applicationName = getDiagramApplicationName(view);
   const canSelectOnlyZnodes = view.page === "znodes" || status.data_directory;
   const selectable = canSelectOnlyZnodes ? "a znode" : "a node, a server or a znode";
@@ -101,11 +100,14 @@ function renderGroupRow(view: ViewState, group: Group, paths: readonly string[])
   return html`<li>
     <button
       aria-pressed=${switchesDiagram ? view.diagram?.group === group.path : nothing}
-      data-tooltip=${group.reason ?? ""}
+      data-tooltip=${group.evidence ?? ""}
       @click=${() => openGroup(view, group.path)}
     >
       <span class="path">${renderTruncatedName(group.path, paths)}</span
-      ><small>${group.certain === false ? "possibly " : ""}${formatGroupKind(group)}, ${group.members.length}</small>
+      ><small
+        >${group.is_layout_certain === false ? "possibly " : ""}${formatGroupKind(group)},
+        ${group.members.length}</small
+      >
     </button>
   </li>`;
 }
@@ -121,17 +123,17 @@ function openGroup(view: ViewState, path: string): void {
 /** Says who leads the group in the diagram, or why there is no leader. */
 function describeLeadership(view: ViewState): TemplateResult {
   const { diagram } = view;
-  if (view.ensemble?.answered === false) return html`No ZooKeeper server has responded yet.`;
+  if (view.ensemble?.has_responded === false) return html`No ZooKeeper server has responded yet.`;
   if (!diagram || !view.status?.znodes) return html`The tree has not been loaded yet.`;
   // An "orphaned" node is a candidate znode that no session owns.
   const nodes = Object.values(diagram.nodes ?? {}).filter(({ state }) => state !== "dead" && state !== "orphaned");
   if (!nodes.length) return html`No nodes are running.`;
   const group = view.groups?.groups[diagram.group ?? ""];
-  // A group without a kind matches no known recipe. `reason` describes how the group was detected.
-  if (group?.kind === "") return html`${escapeInvisible(group.reason ?? "")}`;
+  // A group without a kind matches no known recipe. `evidence` describes how the group was detected.
+  if (group?.kind === "") return html`${escapeInvisible(group.evidence ?? "")}`;
   const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
   if (leader) {
-    const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
+    const successor = diagram.successor ? diagram.nodes[diagram.successor] : undefined;
     const otherCount = nodes.length - 1;
     return describeLeader(view, leader, successor, otherCount);
   }
@@ -166,11 +168,11 @@ function describeLeader(
 }
 
 /**
- * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`followed`) is the one whose
- * events the timeline shows, even while the diagram shows another group.
+ * Returns a clause such as "; node-1 is the leader of /election", or "". The main group (`default_group`) is the one
+ * whose events the timeline shows, even while the diagram shows another group.
  */
 function describeMainGroupLeader(view: ViewState): string {
-  const { followed = "", followed_leader: leader = "" } = view.diagram ?? {};
+  const { default_group: followed = "", default_group_leader: leader = "" } = view.diagram ?? {};
   return followed && leader ? `; ${escapeInvisible(leader)} is the leader of ${escapeInvisible(followed)}` : "";
 }
 
@@ -178,7 +180,7 @@ function describeMainGroupLeader(view: ViewState): string {
 function renderOverheadNote(overhead: Overhead): TemplateResult {
   return html`<p class="pane-note">
       Overhead: ${pluralize(overhead.watches ?? 0, "watch", "watches")},
-      ${pluralize(Math.round(overhead.requests ?? 0), "request")}/s
+      ${pluralize(Math.round(overhead.requests_per_second ?? 0), "request")}/s
     </p>
     <p class="pane-note">Self-check: ${formatSelfCheck(overhead)}</p>`;
 }

@@ -204,8 +204,10 @@ function renderChangeRate(view: ViewState): TemplateResult | typeof nothing {
     data-tooltip="Znode changes per second, with a sparkline of the last minute"
   >
     <span class="rate-value">
-      <b>${formatDecimal(view.status.rate ?? 0)}</b>
-      <svg class="rate-sparkline" viewBox="0 0 40 14" aria-hidden="true">${drawSparkline(view.status.rates ?? [])}</svg>
+      <b>${formatDecimal(view.status.change_rate ?? 0)}</b>
+      <svg class="rate-sparkline" viewBox="0 0 40 14" aria-hidden="true">
+        ${drawSparkline(view.status.change_rates ?? [])}
+      </svg>
     </span>
     <small>changes/s</small>
   </span>`;

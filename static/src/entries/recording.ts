@@ -33,7 +33,7 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
       },
     },
     fetch: file.fetch,
-    recordingStartAt: requestedStartAt ?? getDefaultStartAt(overview.marks, from, to),
+    recordingStartAt: requestedStartAt ?? getDefaultStartAt(overview.markers, from, to),
   });
 }
 

@@ -15,9 +15,9 @@ const GROUP_KINDS: Record<Group["kind"], string> = {
 
 /** Returns a label such as "lock". For the election of a recognized application, returns its name, such as "Kafka". */
 export function formatGroupKind(group: Group): string {
-  // `role` is what an application calls its leader, such as "controller". It is set only if Zooscope has recognized the
-  // application from the layout of its znodes. `layout` is then the application's name.
-  return group.kind === "election" && group.role ? escapeInvisible(group.layout) : GROUP_KINDS[group.kind];
+  // `leader_title` is what an application calls its leader, such as "controller". It is set only if Zooscope has
+  // recognized the application from the layout of its znodes. `layout` is then the application's name.
+  return group.kind === "election" && group.leader_title ? escapeInvisible(group.layout) : GROUP_KINDS[group.kind];
 }
 
 /**

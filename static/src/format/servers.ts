@@ -90,5 +90,5 @@ export function formatRoleDuration(server: Server, now: number): string {
 
 export function formatServerAddress(server: Server): string {
   if (!server.address) return "address unknown";
-  return `${escapeInvisible(server.address)}${server.guessed ? ", unconfirmed" : ""}`;
+  return `${escapeInvisible(server.address)}${server.is_address_guessed ? ", unconfirmed" : ""}`;
 }

@@ -34,7 +34,7 @@ export const STATE_LABELS = {
 } as const;
 
 /** Describes how Zooscope learns of changes (from log files, the transaction stream or watches), and any limits. */
-export function describeChangeSource({ transactions, data_directory: directory }: Status): {
+export function describeChangeSource({ has_transaction_stream: transactions, data_directory: directory }: Status): {
   name: string;
   detail: string;
 } {
@@ -50,7 +50,7 @@ export function describeChangeSource({ transactions, data_directory: directory }
       };
 }
 
-/** Explains the state. While the tree is loading, `status.read` is the number of znodes read so far. */
+/** Explains the state. While the tree is loading, `status.znodes_read` is the number of znodes read so far. */
 function describeStatus(status: Status): string {
   if (status.problem) return [status.problem.message, status.problem.hint].filter(Boolean).join(" ");
   switch (status.state) {
@@ -58,12 +58,12 @@ function describeStatus(status: Status): string {
       return "The data comes from snapshots and transaction logs, not from a server.";
     case "connecting":
       if (status.data_directory) return "Reading the data directory.";
-      return status.read
-        ? `Loading the tree: ${formatCount(status.read)} znodes so far.`
+      return status.znodes_read
+        ? `Loading the tree: ${formatCount(status.znodes_read)} znodes so far.`
         : "Connecting to the ensemble.";
     case "catching-up":
-      return status.read
-        ? `Reloading the tree after a burst of changes: ${formatCount(status.read)} znodes so far.`
+      return status.znodes_read
+        ? `Reloading the tree after a burst of changes: ${formatCount(status.znodes_read)} znodes so far.`
         : "Changes are arriving faster than Zooscope can process them.";
     case "stale":
       return "Zooscope has lost its connection to the ensemble.";

@@ -40,7 +40,7 @@ export function getPartition(node: Node): string {
 /** Returns the fraction of the session timeout that is left, or null if no countdown is running. */
 export function getSessionFraction(node: Node, now: number): number | null {
   if (node.expires_at === undefined || !isMissingHeartbeats(node)) return null;
-  return clamp((node.expires_at - now) / (node.timeout || DEFAULT_SESSION_TIMEOUT_MS), 0, 1);
+  return clamp((node.expires_at - now) / (node.timeout_ms || DEFAULT_SESSION_TIMEOUT_MS), 0, 1);
 }
 
 export function getWatchedNodes(node: Node, diagram: Diagram): Node[] {
@@ -58,7 +58,7 @@ export function hasUnknownWatches(node: Node): boolean {
 }
 
 /**
- * Returns whether the node itself reports that it leads. Only lab nodes report this. In contrast, `node.leads` is
+ * Returns whether the node itself reports that it leads. Only lab nodes report this. In contrast, `node.is_leader` is
  * derived from the znodes, and the two can disagree.
  */
 export function claimsToLead(node: Node): boolean {

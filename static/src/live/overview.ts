@@ -1,5 +1,5 @@
 // Decides what the overview page shows, and lets the lab and the classroom customize it without being imported.
-import type { Node, Summary, Write } from "./protocol";
+import type { Node, Summary, FencedWrite } from "./protocol";
 import type { ViewState } from "./view";
 
 /**
@@ -35,7 +35,7 @@ interface OverviewExtension {
    * Returns each node's last write to the external storage of the fencing demonstration. If there are any writes, the
    * diagram shows them instead of the ensemble.
    */
-  getStorageWrites(view: ViewState): readonly Write[];
+  getStorageWrites(view: ViewState): readonly FencedWrite[];
   /**
    * Returns a custom summary of recent events for the group (such as an election) that the diagram shows. With null,
    * the overview picks that group's events from the summary of the whole cluster.

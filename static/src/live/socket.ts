@@ -163,7 +163,7 @@ export class LiveSocket {
 
   private acknowledge(): void {
     if (this.receivedCount === this.acknowledgedCount) return;
-    const wasSent = this.send({ op: "ack", n: this.receivedCount });
+    const wasSent = this.send({ op: "ack", processed: this.receivedCount });
     if (!wasSent) return;
     this.acknowledgedCount = this.receivedCount;
     this.lastAckAt = this.clock();

@@ -1,5 +1,5 @@
 import type { ApiClient, Outcome } from "../api/client";
-import type { Overview, RecordedChange } from "../api/endpoints";
+import type { RecordingOverview, RecordedChange } from "../api/endpoints";
 import { ROOT } from "../format/paths";
 import type { JsonObject } from "../live/merge_patch";
 import type { ErrorInfo } from "../live/protocol";
@@ -20,9 +20,9 @@ export class Recording {
     return value ? { value: new Segment(value), problem: null } : { value, problem };
   }
 
-  /** Loads the events of a time range, and a histogram of its changes with `parts` buckets. */
-  async overview(from: number, to: number, parts: number): Promise<Result<Overview>> {
-    return toResult(await this.api.request("GET", "/api/recording/overview", { query: { from, to, parts } }));
+  /** Loads the events of a time range, and a histogram of its changes with the given number of `buckets`. */
+  async overview(from: number, to: number, buckets: number): Promise<Result<RecordingOverview>> {
+    return toResult(await this.api.request("GET", "/api/recording/overview", { query: { from, to, buckets } }));
   }
 
   /** Loads the past value of a topic that is too large to record. The backend rebuilds it from the change history. */

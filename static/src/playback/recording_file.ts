@@ -1,8 +1,8 @@
 // Reads the data of a recording file, which is a standalone HTML page that replays a period of a cluster's history.
-import type { Overview, RecordingSegment } from "../api/endpoints";
+import type { RecordingOverview, RecordingSegment } from "../api/endpoints";
 import { isUnder } from "../format/paths";
 import { sequenceNumber } from "../format/sequential_names";
-import type { Children, Row } from "../live/protocol";
+import type { Children, ChildRow } from "../live/protocol";
 import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
 import type { PastChange } from "./recording";
 import { Segment } from "./segment";
@@ -16,8 +16,8 @@ interface Header {
   to: number;
   /** The point in the recording at which playback starts, or null to start at the first event. */
   at: number | null;
-  /** The events (`marks`) and the gaps in the recorded range, for the time bar. */
-  overview: Overview;
+  /** The events (`markers`) and the gaps in the recorded range, for the time bar. */
+  overview: RecordingOverview;
   /** The changes in the recorded range, and the last change to each znode before that range. */
   changes: readonly PastChange[];
 }
@@ -71,7 +71,7 @@ export class RecordingFile {
     const query = Object.fromEntries(searchParams);
     if (pathname === "/api/recording") return this.getSegment(Number(query["at"]));
     if (pathname === "/api/recording/overview")
-      return Response.json(this.getOverview(Number(query["from"]), Number(query["to"]), Number(query["parts"])));
+      return Response.json(this.getOverview(Number(query["from"]), Number(query["to"]), Number(query["buckets"])));
     if (pathname === "/api/recording/topic") return this.getTopic(query["topic"] ?? "", Number(query["at"]));
     if (pathname === "/api/history") return Response.json(filterChanges(this.header.changes, query));
     return notFound("Not available in a recording file.", "Use the live dashboard instead.");
@@ -84,8 +84,11 @@ export class RecordingFile {
     return match ? decompress(match.compressedData) : notFound("Nothing was recorded in this time range.");
   }
 
-  /** Returns the time bar's data for a time range: its events (`marks`) and a histogram of its writes (`parts`). */
-  private getOverview(from: number, to: number, bucketCount: number): Overview {
+  /**
+   * Returns the time bar's data for a time range: its events (`markers`) and a histogram of its writes
+   * (`change_counts`).
+   */
+  private getOverview(from: number, to: number, bucketCount: number): RecordingOverview {
     const { overview, changes, from: recordingStart } = this.header;
     const counts = Array.from({ length: bucketCount }, () => 0);
     for (const { at, kind, writes } of changes) {
@@ -98,8 +101,8 @@ export class RecordingFile {
       ...overview,
       first: recordingStart,
       last: this.header.to,
-      parts: counts,
-      marks: overview.marks.filter(({ at }) => from <= at && at <= to),
+      change_counts: counts,
+      markers: overview.markers.filter(({ at }) => from <= at && at <= to),
     };
   }
 
@@ -160,7 +163,7 @@ function filterChanges(changes: readonly PastChange[], query: HistoryQuery): Pas
 type AllChildren = Omit<Children, "order" | "offset">;
 
 /** The ascending sort key for each order. Ties are broken by name. */
-const SORT_KEYS: Record<ChildOrder, (row: Row) => number | bigint> = {
+const SORT_KEYS: Record<ChildOrder, (row: ChildRow) => number | bigint> = {
   name: () => 0,
   number: ({ name }) => sequenceNumber(name) ?? Infinity,
   newest: ({ czxid }) => -BigInt(czxid || 0),

@@ -1,7 +1,7 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { Overview as RecordingOverview } from "../api/endpoints";
+import type { RecordingOverview as RecordingOverview } from "../api/endpoints";
 import { formatBytes, pluralize } from "../format/numbers";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
@@ -75,7 +75,7 @@ export class SaveDialog extends Dialog {
   }
 
   private get estimatedBytes(): number {
-    return PLAYER_BYTES + (this.estimate.value?.size ?? 0) * BASE64_EXPANSION;
+    return PLAYER_BYTES + (this.estimate.value?.size_bytes ?? 0) * BASE64_EXPANSION;
   }
 
   private parseTime(text: string): number | null {
@@ -106,8 +106,8 @@ export class SaveDialog extends Dialog {
   protected override render(): TemplateResult {
     if (this.savedFile) return this.renderResult(this.savedFile);
     const overview = this.estimate.value;
-    // `parts` is a histogram of the changes. `loadOverview` requests a single bucket, which holds their total.
-    const changeCount = overview?.parts[0] ?? 0;
+    // `change_counts` is a histogram of the changes. `loadOverview` requests a single bucket, which holds their total.
+    const changeCount = overview?.change_counts[0] ?? 0;
     const estimate = overview
       ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `
       : nothing;

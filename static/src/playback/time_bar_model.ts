@@ -1,4 +1,4 @@
-import type { Overview, RecordedMarker } from "../api/endpoints";
+import type { RecordingOverview, RecordedMarker } from "../api/endpoints";
 import type { ViewState } from "../live/view";
 import type { Player } from "./player";
 import type { Recording } from "./recording";
@@ -24,7 +24,7 @@ interface OverviewRequest extends TimeWindow {
  */
 class OverviewLoader {
   /** Null until it is loaded, or if recording is disabled. */
-  overview: Overview | null = null;
+  overview: RecordingOverview | null = null;
   /** The last request that has completed. */
   lastRequest: OverviewRequest | null = null;
   isRecordingDisabled = false;
@@ -123,7 +123,7 @@ export class TimeBarModel {
   }
 
   /** What the bar draws: a histogram of znode changes and a mark for each event. Null if none has been loaded. */
-  get overview(): Overview | null {
+  get overview(): RecordingOverview | null {
     return this.overviewLoader.overview;
   }
 
@@ -172,7 +172,7 @@ export class TimeBarModel {
       if (!overview) return null;
       // The distance is positive for events in the search direction.
       const distanceMs = ({ at }: RecordedMarker): number => (at - origin) * direction;
-      const [nearest] = overview.marks
+      const [nearest] = overview.markers
         .filter((event) => distanceMs(event) > 0)
         .sort((a, b) => distanceMs(a) - distanceMs(b));
       if (nearest) return nearest;

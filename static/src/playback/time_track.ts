@@ -1,7 +1,7 @@
 // The time bar's track: its pointer and keyboard handling, and its SVG shapes. Coordinates are in pixels.
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
-import type { Overview, RecordedMarker } from "../api/endpoints";
+import type { RecordingOverview, RecordedMarker } from "../api/endpoints";
 import { escapeInvisible } from "../format/names";
 import { clamp } from "../format/numbers";
 import { formatTimeOfDay } from "../format/times";
@@ -65,9 +65,9 @@ export class TimeTrack extends AppComponent {
     </div>`;
   }
 
-  private renderSvg(overview: Overview, width: number, layout: TrackLayout): TemplateResult {
+  private renderSvg(overview: RecordingOverview, width: number, layout: TrackLayout): TemplateResult {
     const { visibleRange, hover, view } = this;
-    const { parts: changesPerBucket, marks: markers, gaps: unrecordedPeriods } = overview;
+    const { change_counts: changesPerBucket, markers: markers, gaps: unrecordedPeriods } = overview;
     const toX = (at: number): number => ((at - visibleRange.from) / (visibleRange.to - visibleRange.from)) * width;
     const isVisible = (at: number): boolean => visibleRange.from <= at && at <= visibleRange.to;
 
@@ -141,7 +141,7 @@ export class TimeTrack extends AppComponent {
     const fractionOfWidth = clamp((clientX - left) / width, 0, 1);
     const at = from + fractionOfWidth * (to - from);
     const distancePx = (marker: RecordedMarker): number => (Math.abs(marker.at - at) / (to - from)) * width;
-    const [marker = null] = (this.model.overview?.marks ?? [])
+    const [marker = null] = (this.model.overview?.markers ?? [])
       .filter((candidate) => distancePx(candidate) <= MARKER_SNAP_DISTANCE_PX)
       .sort((a, b) => distancePx(a) - distancePx(b));
     return { at, marker };

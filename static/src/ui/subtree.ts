@@ -10,7 +10,9 @@ import type { AppComponent } from "./app_component";
 import { note, problemNote } from "./form";
 import "./subtree.css";
 
-export type SubtreeSize = Required<Omit<SubtreeCount, "path" | "largest" | "deepest" | "stale_since" | "zxid">>;
+export type SubtreeSize = Required<
+  Omit<SubtreeCount, "path" | "max_data_bytes" | "max_depth" | "stale_since" | "zxid">
+>;
 
 const MAX_LISTED_SESSIONS = 6;
 

@@ -11,14 +11,14 @@ it("hides the next leader while students vote on a question, so as not to reveal
   backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
   const nextLeader = "node-2";
   // `seq` numbers a topic's values, and defaults to 1. `startApp` has already sent the first diagram.
-  backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), next: nextLeader }, { seq: 2 });
+  backend.sendSnapshot("diagram", { ...diagramOf("node-1", "node-2"), successor: nextLeader }, { seq: 2 });
   const question = { id: "q", text: "Who is the next leader?", options: { a: "node-2" } };
   // The vote starts.
   backend.sendSnapshot("classroom", { admission: "open", question: { ...question, open: true } });
-  expect(app.view().diagram!.next).toBe("");
+  expect(app.view().diagram!.successor).toBe("");
   // The vote ends.
   backend.sendSnapshot("classroom", { admission: "open", question: { ...question, open: false } }, { seq: 2 });
-  expect(app.view().diagram!.next).toBe(nextLeader);
+  expect(app.view().diagram!.successor).toBe(nextLeader);
 });
 
 it("follows the lecturer's playback and stops with it", async () => {

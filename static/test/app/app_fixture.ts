@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { buildDiagram, node } from "../../gallery/samples";
-import type { Frame, Overview } from "../../src/api/endpoints";
+import type { Frame, RecordingOverview } from "../../src/api/endpoints";
 import { App, type AppOptions } from "../../src/app/app";
 import { loadLab } from "../../src/app/lab_loader";
 import { Router } from "../../src/app/router";
@@ -55,7 +55,7 @@ interface StartOptions {
   /** The topic values in the recording. */
   recordedFrames?: Frame[];
   /** The events in the recording. The default is a set of sample events. */
-  recordedEvents?: Overview["marks"];
+  recordedEvents?: RecordingOverview["markers"];
   onChange?: () => void;
 }
 

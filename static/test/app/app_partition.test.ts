@@ -9,7 +9,7 @@ const WARNING = "At most 1 of 3 servers could still reach each other, and a quor
 
 /** Returns the action that cuts a server off from all other servers, in both directions. */
 function isolateServer(serverId: number) {
-  const body = { from: `server-${serverId}`, to: "ensemble", both: true, seconds: 30 };
+  const body = { from: `server-${serverId}`, to: "ensemble", bidirectional: true, seconds: 30 };
   return { method: "link.cut", id: `server-${serverId}>ensemble`, body } as const;
 }
 
@@ -18,7 +18,7 @@ function startWithWarningForServer1() {
   const { app, backend, services } = startApp();
   backend.sendHello({ role: "operator", lab: true, permissions: ["link.cut"] });
   const quorum_warnings = { [isolateServer(1).id]: WARNING };
-  backend.sendSnapshot("lab", { faults: {}, links: {}, processes: {}, network: true, quorum_warnings });
+  backend.sendSnapshot("lab", { faults: {}, links: {}, processes: {}, supports_link_faults: true, quorum_warnings });
   return { app, backend, services };
 }
 

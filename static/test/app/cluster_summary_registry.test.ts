@@ -12,8 +12,8 @@ it("names the election's leader in the cluster summary of a registry", () => {
     group: registry.path,
     leader: "",
     // The main group, whose events the timeline shows.
-    followed: "/election",
-    followed_leader: "node-5",
+    default_group: "/election",
+    default_group_leader: "node-5",
   });
   const view = { ...sample("five"), diagram, groups: { groups: { [registry.path]: registry } } };
   const root = document.createElement("div");

@@ -72,7 +72,7 @@ describe("getConnectionStatus", () => {
 
   it("says whether a live cluster's changes come from the transaction stream or from watches", () => {
     const getReason = (status: Status) => getConnectionStatus(healthyInputs({ status })).reason;
-    expect(getReason(createStatus("live", { transactions: true }))).toMatch(/^Transaction stream\. /);
+    expect(getReason(createStatus("live", { has_transaction_stream: true }))).toMatch(/^Transaction stream\. /);
     expect(getReason(createStatus("live"))).toMatch(/^Watch mode\. .*do not identify the writer/);
   });
 

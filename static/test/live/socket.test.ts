@@ -70,7 +70,8 @@ afterEach(() => {
   vi.clearAllMocks();
 });
 
-// For flow control, the browser sends "ack" frames. `n` is the number of frames received on the current connection.
+// For flow control, the browser sends "ack" frames. `processed` is the number of frames received on the current
+// connection.
 describe("receiving frames", () => {
   it("delivers frames and ignores invalid JSON", () => {
     latestSocket().open();
@@ -84,14 +85,14 @@ describe("receiving frames", () => {
     for (let i = 0; i < 15; i++) latestSocket().receive(HEARTBEAT);
     expect(latestSocket().sent).toEqual([]);
     latestSocket().receive(HEARTBEAT);
-    expect(latestSocket().sent).toEqual([{ op: "ack", n: 16 }]);
+    expect(latestSocket().sent).toEqual([{ op: "ack", processed: 16 }]);
   });
 
   it("acknowledges fewer frames within half a second, and only once", () => {
     latestSocket().open();
     latestSocket().receive(HEARTBEAT);
     vi.advanceTimersByTime(ACK_INTERVAL_MS);
-    expect(latestSocket().sent).toEqual([{ op: "ack", n: 1 }]);
+    expect(latestSocket().sent).toEqual([{ op: "ack", processed: 1 }]);
     vi.advanceTimersByTime(2_000);
     expect(latestSocket().sent).toHaveLength(1);
   });
@@ -111,7 +112,7 @@ describe("reconnecting", () => {
     latestSocket().receive(HEARTBEAT);
     vi.advanceTimersByTime(ACK_INTERVAL_MS);
     // The "hello" frame of the first connection is not counted.
-    expect(latestSocket().sent).toEqual([{ op: "ack", n: 1 }]);
+    expect(latestSocket().sent).toEqual([{ op: "ack", processed: 1 }]);
     expect(events.opened).toHaveBeenCalledTimes(2);
   });
 

@@ -23,7 +23,7 @@ async function gzipToBase64(value: unknown): Promise<string> {
  * line per segment, and the line "end".
  */
 async function buildLines({ changes = [], treeFrames = [], segments = [{ begin: 10, end: 30 }] }: FileContent = {}) {
-  const headerLine = await gzipToBase64({ from: 10, to: 30, changes, overview: { gaps: [], marks: [] } });
+  const headerLine = await gzipToBase64({ from: 10, to: 30, changes, overview: { gaps: [], markers: [] } });
   const treeLine = await gzipToBase64({ frames: treeFrames });
   const segmentLines: string[] = [];
   for (const { begin, end } of segments) {
@@ -95,7 +95,7 @@ test("counts the writes in each part of a time range", async () => {
       { at: 29, kind: "data", writes: 2 },
     ],
   });
-  expect((await request(file, "/api/recording/overview?from=10&to=30&parts=2")).parts).toEqual([4, 2]);
+  expect((await request(file, "/api/recording/overview?from=10&to=30&buckets=2")).change_counts).toEqual([4, 2]);
 });
 
 test("serves the latest changes of a znode, including gaps", async () => {

@@ -1,10 +1,10 @@
 // Tests the time bar, the slider with which the user goes to a past time. The bar draws an "overview" of
-// the recording: a histogram of changes (`parts`) and notable events (`marks`).
+// the recording: a histogram of changes (`change_counts`) and notable events (`markers`).
 import { html, render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { NOW, sample } from "../../gallery/samples";
-import type { Overview } from "../../src/api/endpoints";
+import type { RecordingOverview } from "../../src/api/endpoints";
 import { Player } from "../../src/playback/player";
 import "../../src/playback/time_bar";
 import { TimeBarModel } from "../../src/playback/time_bar_model";
@@ -13,7 +13,7 @@ import { drawHistogram } from "../../src/playback/time_track";
 import { advanceClock, waitFor } from "../support/clock";
 import { mount } from "../support/mount";
 
-const EMPTY_OVERVIEW = { first: NOW - 24 * HOUR_MS, last: NOW, parts: [], gaps: [], marks: [] };
+const EMPTY_OVERVIEW = { first: NOW - 24 * HOUR_MS, last: NOW, change_counts: [], gaps: [], markers: [] };
 
 function createModel(recording = sampleRecording(NOW), onChange = () => {}): TimeBarModel {
   const player = new Player({
@@ -45,7 +45,7 @@ function recordingWithOverview(overview: object) {
 }
 
 it("finds the previous and next event, even outside the visible time range", async () => {
-  const marks: Overview["marks"] = [
+  const marks: RecordingOverview["markers"] = [
     { at: NOW - 19 * HOUR_MS, kind: "leader", message: "node-3 leads", group: "/election" },
     { at: NOW - 12.5 * HOUR_MS, kind: "session", message: "node-5 was killed", group: "" },
     { at: NOW - 8.1 * HOUR_MS, kind: "quorum", message: "The quorum was lost", group: "" },
@@ -61,7 +61,7 @@ it("finds the previous and next event, even outside the visible time range", asy
   expect(await findMessage("after", NOW)).toBeNull();
   // Zoom in to the last minute, which contains no event.
   await page.click("Min");
-  await waitFor(() => expect(model.overview!.marks).toHaveLength(0));
+  await waitFor(() => expect(model.overview!.markers).toHaveLength(0));
   expect(await findMessage("before", NOW - 3 * HOUR_MS)).toBe("The quorum was lost");
   expect(await findMessage("after", NOW - 13 * HOUR_MS)).toBe("node-5 was killed");
 });
@@ -69,7 +69,7 @@ it("finds the previous and next event, even outside the visible time range", asy
 describe("the pointer, on a track that covers 24 hours and has an event 12 hours ago", () => {
   async function mountTrack() {
     const marks = [{ at: NOW - 12 * HOUR_MS, message: "", kind: "leader", group: "" }];
-    const { page, model } = await mountTimeBar(recordingWithOverview({ marks }));
+    const { page, model } = await mountTimeBar(recordingWithOverview({ markers: marks }));
     const seekTo = vi.spyOn(model.player, "seekTo").mockResolvedValue();
     const track = page.find<SVGElement>(".time-svg");
     const width = Number(track.getAttribute("width"));

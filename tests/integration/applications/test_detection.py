@@ -173,7 +173,7 @@ async def test_failover_is_described_in_the_terms_of_the_application(
         await page.until("pg2 leads", lambda: leaders()[-3:] == ["pg1", "", "pg2"])
         await page.until("the election is reported", lambda: ("application-leader-elected", "pg2") in latest_events())
         assert ("member-left", "pg1") in latest_events()
-        (missing,) = page.values["groups"]["groups"][db]["missing"]
+        (missing,) = page.values["groups"]["groups"][db]["missing_members"]
         assert missing["name"] == "pg1" and missing["since"]
 
         def session_names() -> set[str]:

@@ -47,15 +47,17 @@ async def wait_until(description: str, condition: Callable[[], object], timeout_
 
 def list_in_order(election: ClassroomElection) -> list[str]:
     """Return the nicknames of the active participants in election order."""
-    phones = election.value().phones
-    return sorted((name for name in phones if phones[name].state == "in"), key=lambda name: phones[name].number)
+    phones = election.value().participants
+    return sorted(
+        (name for name in phones if phones[name].state == "active"), key=lambda name: phones[name].sequence_number
+    )
 
 
 def is_chain(election: ClassroomElection, length: int) -> bool:
     """Return whether ``length`` participants are active and each but the first watches its predecessor."""
     value = election.value()
     names = list_in_order(election)
-    return len(names) == length and [value.phones[name].watches for name in names] == ["", *names[:-1]]
+    return len(names) == length and [value.participants[name].watches for name in names] == ["", *names[:-1]]
 
 
 async def join_all(election: ClassroomElection, count: int = len(LOGINS)) -> dict[str, str]:
@@ -73,10 +75,10 @@ async def test_crash_notifies_only_the_successor_and_leaving_takes_effect_immedi
     assert election.value().leader == first
 
     election.get_participant(names[first]).fall_silent("crashed")
-    assert election.value().phones[first].state == "unresponsive"
+    assert election.value().participants[first].state == "unresponsive"
     assert election.value().leader == first, "the leader must keep its role while its znode exists"
     await wait_until("the successor is the leader", lambda: election.value().leader == second)
-    departure = election.value().last
+    departure = election.value().last_departure
     assert departure is not None and departure.silent_since is not None
     assert departure.name == first
     assert departure.reason == "crashed"
@@ -85,12 +87,14 @@ async def test_crash_notifies_only_the_successor_and_leaving_takes_effect_immedi
     assert departure.at - departure.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, (
         "a crashed participant must remain until its session times out"
     )
-    notified = {name: phone.fired_by for name, phone in election.value().phones.items() if phone.fired_at is not None}
+    notified = {
+        name: phone.fired_by for name, phone in election.value().participants.items() if phone.fired_at is not None
+    }
     assert notified == {second: first}, "only the successor should be notified"
 
     await election.get_participant(names[third]).leave("left")
     await wait_until("the watch chain is repaired", lambda: is_chain(election, len(LOGINS) - 2), 5)
-    departure = election.value().last
+    departure = election.value().last_departure
     assert departure is not None and (departure.name, departure.reason, departure.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
@@ -106,7 +110,7 @@ async def test_sleeping_participant_keeps_its_place_until_its_session_expires(
 ) -> None:
     names = await join_all(election, 4)
     sleeper, *others = list_in_order(election)
-    before = election.value().phones[sleeper]
+    before = election.value().participants[sleeper]
 
     def expire_heartbeats_except(*logins: str) -> None:
         """Let all heartbeats time out, and then record new ones for ``logins``."""
@@ -117,18 +121,29 @@ async def test_sleeping_participant_keeps_its_place_until_its_session_expires(
         election.record_heartbeats(logins)
 
     expire_heartbeats_except(*(names[name] for name in others))
-    assert election.value().phones[sleeper].state == "unresponsive"
-    assert election.value().phones[sleeper].reason == "asleep"
+    assert election.value().participants[sleeper].state == "unresponsive"
+    assert election.value().participants[sleeper].reason == "asleep"
     election.record_heartbeats([names[sleeper]])
-    await wait_until("the participant is active again", lambda: election.value().phones[sleeper].state == "in")
-    assert election.value().phones[sleeper].number == before.number and election.value().last is None
+    await wait_until(
+        "the participant is active again", lambda: election.value().participants[sleeper].state == "active"
+    )
+    assert (
+        election.value().participants[sleeper].sequence_number == before.sequence_number
+        and election.value().last_departure is None
+    )
 
     expire_heartbeats_except(*(names[name] for name in others))
-    await wait_until("the participant's session has expired", lambda: election.value().phones[sleeper].state == "gone")
+    await wait_until(
+        "the participant's session has expired", lambda: election.value().participants[sleeper].state == "gone"
+    )
     election.record_heartbeats(names.values())
     await wait_until("the participant rejoins", lambda: is_chain(election, 4))
-    after = election.value().phones[sleeper]
-    assert list_in_order(election) == [*others, sleeper] and after.number > before.number and after.reason == "asleep"
+    after = election.value().participants[sleeper]
+    assert (
+        list_in_order(election) == [*others, sleeper]
+        and after.sequence_number > before.sequence_number
+        and after.reason == "asleep"
+    )
 
 
 async def test_participant_rejoins_after_its_znode_is_deleted(
@@ -137,12 +152,12 @@ async def test_participant_rejoins_after_its_znode_is_deleted(
     await join_all(election, 3)
     first, second, third = list_in_order(election)
     with ensemble.client() as client:
-        client.delete(f"{CLASSROOM_PATH}/c_{election.value().phones[first].number:010d}")
+        client.delete(f"{CLASSROOM_PATH}/c_{election.value().participants[first].sequence_number:010d}")
     await wait_until(
         "the participant rejoins at the end of the line",
         lambda: list_in_order(election) == [second, third, first] and is_chain(election, 3),
     )
-    assert election.value().phones[first].reason == "lost"
+    assert election.value().participants[first].reason == "lost"
 
 
 async def test_closing_a_class_rejects_newcomers_and_ending_it_dismisses_everyone(election: ClassroomElection) -> None:
@@ -155,7 +170,7 @@ async def test_closing_a_class_rejects_newcomers_and_ending_it_dismisses_everyon
     election.is_open = True
     await election.end()
     await wait_until("the election is empty", lambda: not list_in_order(election))
-    assert {phone.reason for phone in election.value().phones.values()} == {"dismissed"}
+    assert {phone.reason for phone in election.value().participants.values()} == {"dismissed"}
     with pytest.raises(CommandError, match="locked"):
         election.join(LOGINS[0])
     election.is_open = True
@@ -171,7 +186,7 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
     await join_all(election, 5)
     await election.end()
     await wait_until("all participants have left", lambda: not list_in_order(election))
-    departures = election.value().wave
+    departures = election.value().departure_wave
     assert departures is not None
     assert departures.departed_count == 5
     assert departures.notified_count == 0
@@ -184,10 +199,10 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
         phone.join_requested_at = 0  # Bypass the rejoin rate limit.
     names = await join_all(election, 2)
     first, second = list_in_order(election)
-    assert election.value().phones[first].number == 0, "sequence numbers should restart at 0"
+    assert election.value().participants[first].sequence_number == 0, "sequence numbers should restart at 0"
     await election.get_participant(names[first]).leave("left")
     await wait_until("the second participant is the leader", lambda: election.value().leader == second)
-    last = election.value().last
+    last = election.value().last_departure
     assert last is not None and (last.name, last.reason) == (first, "left")
 
 
@@ -210,7 +225,7 @@ async def test_full_class_evicts_idle_participants(
     election.get_participant(names[others[0]]).fall_silent("asleep")
     election.join(LOGINS[4])
     election.record_heartbeats([names[others[0]]])
-    assert election.value().phones[others[0]].reason == "asleep"
+    assert election.value().participants[others[0]].reason == "asleep"
 
 
 async def test_participant_can_rejoin_while_leaving(election: ClassroomElection) -> None:

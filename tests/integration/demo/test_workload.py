@@ -115,8 +115,8 @@ async def resume_later(pid: int) -> None:
 async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     async with workload_lab(ensemble, tmp_path, 7) as lab:
         zxid = lab.mirrored.session.zxid
-        started = await lab.commands.start(StartWorkload(tasks=1_000, work=75))
-        expected_tasks = range(started.first, started.first + 1_000)
+        started = await lab.commands.start(StartWorkload(tasks=1_000, task_duration_ms=75))
+        expected_tasks = range(started.first_task, started.first_task + 1_000)
         fault_task = asyncio.create_task(inject_faults(lab))
         try:
             await lab.mirrored.wait_until("all tasks are done", lambda: lab.workload.state == "done", 50)
@@ -125,10 +125,10 @@ async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: Running
             with contextlib.suppress(asyncio.CancelledError):
                 await fault_task
         # The invariant check runs on its own timer, so it can lag behind the state.
-        await lab.mirrored.wait_until("all tasks are checked", lambda: lab.workload.checked == 1_000)
+        await lab.mirrored.wait_until("all tasks are checked", lambda: lab.workload.located == 1_000)
         workload = lab.workload
         assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
-        assert workload.violation_count == 0 and workload.checked == 1_000
+        assert workload.violation_count == 0 and workload.located == 1_000
         assert len(lab.injected_faults) >= 5 and workload.reassigned > 0, lab.injected_faults
         assert any(" unfinished task" in sentence and "took over" in sentence for sentence in lab.summary_lines), (
             lab.summary_lines
@@ -141,7 +141,7 @@ async def test_audit_detects_non_atomic_workers(ensemble: RunningEnsemble, tmp_p
     """The workers in this test write a task's result and delete its assignment in separate transactions."""
     async with workload_lab(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as lab:
         zxid = lab.mirrored.session.zxid
-        started = await lab.commands.start(StartWorkload(tasks=60, work=5))
+        started = await lab.commands.start(StartWorkload(tasks=60, task_duration_ms=5))
 
         def list_reporting_nodes() -> list[str]:
             return [line["node"] for line in lab.journal if line["what"] == "done"]
@@ -149,30 +149,36 @@ async def test_audit_detects_non_atomic_workers(ensemble: RunningEnsemble, tmp_p
         await lab.mirrored.wait_until("a task is done", list_reporting_nodes)
         await lab.supervisor.call(calls.NODE_KILL, Target(list_reporting_nodes()[0]))
         await lab.mirrored.wait_until("the workload is done", lambda: lab.workload.state == "done", 40)
-        violations = await audit(lab, zxid, range(started.first, started.first + 60))
+        violations = await audit(lab, zxid, range(started.first_task, started.first_task + 60))
         assert any(message.startswith("tree:") and "written 2 times" in message for message in violations), violations
         assert any(message.startswith("log:") and "done 2 times" in message for message in violations), violations
         assert any(message.startswith("journal:") and " and by " in message for message in violations), violations
-        assert any(violation.kind == "twice" for violation in lab.workload.violations)
+        assert any(violation.kind == "repeated" for violation in lab.workload.violations)
 
 
 async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     async with workload_lab(ensemble, tmp_path, 3) as lab:
         commands = lab.commands
-        for params in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
+        for params in (
+            {},
+            {"tasks": 1, "rate": 1},
+            {"tasks": 100_001},
+            {"rate": 500, "seconds": 600},
+            {"task_duration_ms": "a"},
+        ):
             with pytest.raises(CommandError):
                 await make_dispatcher(commands).execute("workload.start", params)
         with pytest.raises(CommandError, match="no workload"):
             await commands.stop(StopWorkload())
-        await commands.start(StartWorkload(rate=50, seconds=600, work=10))
+        await commands.start(StartWorkload(rate=50, seconds=600, task_duration_ms=10))
         await lab.mirrored.wait_until("tasks are done", lambda: lab.workload.done >= 50)
         with pytest.raises(CommandError, match="already running"):
             await commands.start(StartWorkload(tasks=5))
         stopped = await commands.stop(StopWorkload())
         await lab.mirrored.wait_until("the remaining tasks are done", lambda: lab.workload.state == "done")
         assert lab.workload.stopped and lab.workload.done == lab.workload.created == stopped.tasks
-        second = await commands.start(StartWorkload(tasks=20_000, work=50))
-        assert second.first == stopped.tasks, "task numbers must not be reused"
+        second = await commands.start(StartWorkload(tasks=20_000, task_duration_ms=50))
+        assert second.first_task == stopped.tasks, "task numbers must not be reused"
         await lab.mirrored.wait_until("workers are busy", lambda: lab.workload.assigned > 20)
         await commands.clear(StopWorkload())
         await lab.mirrored.wait_until("no workload is shown", lambda: lab.workload.state == "")
@@ -180,8 +186,8 @@ async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tm
             assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
             await commands.clear(StopWorkload())
-        third = await commands.start(StartWorkload(tasks=200, work=0))
-        assert third.first > second.first
+        third = await commands.start(StartWorkload(tasks=200, task_duration_ms=0))
+        assert third.first_task > second.first_task
         await lab.mirrored.wait_until("all tasks are done", lambda: lab.workload.done == 200)
         assert lab.workload.violation_count == 0
 

@@ -28,9 +28,11 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
             servers = page.values["ensemble"]["servers"]
             assert [server_id for server_id, server in servers.items() if server.get("quorum_critical")] == ["1"]
             assert [server.get("weight", 1) for server in servers.values()] == [3, 1, 1]
-            assert page.values["servers"]["quorum"]["worst"] == ["1"]
-            await page.until("missing metrics are listed", lambda: "missing" in page.values["servers"]["details"]["1"])
-            missing = page.values["servers"]["details"]["1"]["missing"]
+            assert page.values["servers"]["quorum"]["smallest_failure_set"] == ["1"]
+            await page.until(
+                "missing metrics are listed", lambda: "missing_sources" in page.values["servers"]["details"]["1"]
+            )
+            missing = page.values["servers"]["details"]["1"]["missing_sources"]
             assert [entry["source"] for entry in missing] == ["mntr", "AdminServer"]
 
             # Server 1 keeps the quorum when both other servers are down.
@@ -54,7 +56,7 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
             epochs = [terms[number]["epoch"] for number in sorted(terms, key=int)]
             assert epochs == sorted(set(epochs)) and len(epochs) > 1, terms
             last = terms[max(terms, key=int)]
-            assert 0 <= last["gap_low"] <= last["gap_high"] and "until" not in last
+            assert 0 <= last["min_leaderless_ms"] <= last["max_leaderless_ms"] and "until" not in last
 
 
 async def test_observer_with_two_addresses_has_no_vote(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:

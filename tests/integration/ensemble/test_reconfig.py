@@ -33,7 +33,7 @@ from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
+from zkbridge.protocol.ensemble import ReconfigPreview, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.command_client import CommandClient
@@ -83,12 +83,14 @@ class Bridge:
     async def version(self) -> str:
         return (await self._commands.read_configuration()).version_hex
 
-    async def preview(self, **params: Any) -> Preview:
+    async def preview(self, **params: Any) -> ReconfigPreview:
         """Preview a change. Retry if the bridge is reconnecting, which happens after its server has been killed."""
         deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
-                preview: Preview = await self._dispatcher.execute("ensemble.preview", msgspec.to_builtins(params))
+                preview: ReconfigPreview = await self._dispatcher.execute(
+                    "ensemble.preview", msgspec.to_builtins(params)
+                )
                 return preview
             except CommandError as error:
                 assert error.problem.code == "not-live" and time.monotonic() < deadline, error.problem
@@ -156,7 +158,7 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
         set_acl, ensemble_of_three.hosts, ensemble_of_three.super_user, "/zookeeper/config", read_only_acl
     )
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
-    refusal = (await bridge.preview(roles={"1": "observer"})).refused
+    refusal = (await bridge.preview(roles={"1": "observer"})).refusal
     for problem in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
         assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.message
         assert "/zookeeper/config" in problem.hint and "docs/guide/reconfiguration.md" in problem.hint
@@ -168,7 +170,7 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     async with run_bridge(ensemble_of_three, credentials=identity) as authenticated:
         await authenticated.wait_for_members("1", "2", "3")
         follower = authenticated.list_followers()[0]
-        assert (await authenticated.preview(roles={follower: "observer"})).refused is None
+        assert (await authenticated.preview(roles={follower: "observer"})).refusal is None
         await authenticated.reconfig(roles={follower: "observer"})
         await authenticated.wait_for_members("1", "2", "3", observers=follower)
         await authenticated.reconfig(roles={follower: "participant"})
@@ -205,7 +207,7 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
 
         monkeypatch.setattr(bridge.client, "write", counting_write)
         for params in ({}, {"add": [spec], "force": True}):
-            refusal = (await bridge.preview(**params)).refused
+            refusal = (await bridge.preview(**params)).refusal
             assert refusal is not None and refusal.code == "unsupported" and "reconfigEnabled" in refusal.message, (
                 refusal
             )
@@ -313,8 +315,8 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     ensemble_of_three.kill(first)
     await bridge.mirroring.wait_until("the follower is down", lambda: bridge.ensemble_state.role(first) == "down")
     preview = await bridge.preview(remove=[second])
-    assert preview.refused is not None and preview.refused.code == "would-lose-quorum"
-    assert f"server {first} is down" in preview.refused.message
+    assert preview.refusal is not None and preview.refusal.code == "would-lose-quorum"
+    assert f"server {first} is down" in preview.refusal.message
     assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
     ensemble_of_three.launch(first)
     await bridge.wait_for_members("1", "2", "3")
@@ -330,10 +332,10 @@ async def test_invalid_addresses_are_rejected(bridge: Bridge, ensemble_of_three:
     (unused,) = free_ports(1)
     used_ports = ensemble_of_three.plan.ports[0]
     for overrides, code, message in (
-        ({"client": unused}, "invalid-state", f"no ZooKeeper server on client port {unused}"),
-        ({"quorum": used_ports.quorum}, "exists", "Server 1 already uses the address"),
-        ({"client": used_ports.client}, "exists", "Server 1 already uses the address"),
-        ({"client": spec.quorum}, "bad-request", "one port for two purposes"),
+        ({"client_port": unused}, "invalid-state", f"no ZooKeeper server on client port {unused}"),
+        ({"quorum_port": used_ports.quorum}, "exists", "Server 1 already uses the address"),
+        ({"client_port": used_ports.client}, "exists", "Server 1 already uses the address"),
+        ({"client_port": spec.quorum_port}, "bad-request", "one port for two purposes"),
         ({"host": "a b"}, "bad-request", "is not a valid host"),
     ):
         problem = await bridge.expect_error("ensemble.reconfig", add=[msgspec.structs.replace(spec, **overrides)])
@@ -348,12 +350,12 @@ async def test_new_member_moves_to_the_configured_ports(bridge: Bridge, ensemble
     await bridge.wait_for_members("1", "2", "3")
     spec = await start_joining_server(ensemble_of_three)
     quorum, election = free_ports(2)
-    await bridge.reconfig(add=[msgspec.structs.replace(spec, quorum=quorum, election=election)])
+    await bridge.reconfig(add=[msgspec.structs.replace(spec, quorum_port=quorum, election_port=election)])
     await bridge.wait_for_members("1", "2", "3", spec.id)
     await asyncio.to_thread(
         wait_for,
         "the server listens on the new port",
-        lambda: is_listening(election) and not is_listening(spec.election),
+        lambda: is_listening(election) and not is_listening(spec.election_port),
     )
     await bridge.reconfig(remove=[spec.id])
     await bridge.wait_for_members("1", "2", "3")

@@ -53,7 +53,9 @@ async def test_no_false_acl_change_is_reported_if_acls_are_skipped(make_ensemble
     with stack, ensemble.client(20) as client:
         api = ApiClient(stack)
         async with LiveClient(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
-            await page.until("the learner is connected", lambda: page.values.get("status", {}).get("transactions"), 40)
+            await page.until(
+                "the learner is connected", lambda: page.values.get("status", {}).get("has_transaction_stream"), 40
+            )
             wait_for("the history is available", lambda: "problem" not in api.get("/api/history", path="/"))
             client.create("/a", b"1", acl=BOB_ONLY_ACL)
             await page.until("the data is shown", lambda: page.values.get("znode?path=%2Fa", {}).get("data"))

@@ -128,7 +128,7 @@ async def test_session_never_moves_between_standalone_servers(start: EnsembleFac
         # Each address is identified separately, and the first foreign one is enough for the problem.
         await view.until(
             "all foreign addresses are identified",
-            lambda: len(view.values["ensemble"].get("foreign", [])) == (1 if is_balanced else 2),
+            lambda: len(view.values["ensemble"].get("foreign_addresses", [])) == (1 if is_balanced else 2),
         )
         (shown,) = [name for name in servers if name in str(view.values["children?path=/"])]
         mirrored_server = servers.pop(shown)
@@ -167,7 +167,7 @@ async def test_ensemble_mixed_with_another_installation_is_reported(start: Ensem
         # Each address is identified separately, and the first foreign one is enough for the problem.
         await view.until(
             "all foreign addresses are identified",
-            lambda: view.values["ensemble"].get("foreign") == other.hosts.split(","),
+            lambda: view.values["ensemble"].get("foreign_addresses") == other.hosts.split(","),
         )
         await view.until(
             "all servers of the shown installation are identified",

@@ -188,7 +188,7 @@ def test_history_survives_sigterm_and_sigkill(
     assert_restored(second, third)
     assert third.group_terms == second.group_terms
     applications: Any = serve.user.get("/api/applications")
-    assert applications[0]["since"] == members["pg1"].exists(LOCK).ctime
+    assert applications[0]["leader_since"] == members["pg1"].exists(LOCK).ctime
 
     # If an ACL is restricted while Zooscope is stopped, the stored events of that subtree must be withheld.
     serve.stop()

@@ -138,7 +138,9 @@ def test_stream_records_every_version_and_its_session(learner_stack: Stack, ense
     assert [base64.b64decode(change["data"]) for change in changes[1:-1]] == [
         str(number).encode() for number in range(100)
     ]
-    assert {(change["session"], change["certain"], change["writes"]) for change in changes} == {(session, True, 1)}
+    assert {(change["session"], change["is_zxid_exact"], change["writes"]) for change in changes} == {
+        (session, True, 1)
+    }
 
 
 def test_deleted_subtree_is_restored_with_data_and_acls(

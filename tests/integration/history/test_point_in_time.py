@@ -53,7 +53,7 @@ def list_changes(changes: Any) -> list[Any]:
 
     For example, change IDs start over whenever Zooscope restarts.
     """
-    ignored_fields = {"id", "delta", "session"}
+    ignored_fields = {"id", "since_previous_ms", "session"}
     result = sorted(changes["changes"].values(), key=lambda item: item["id"])
     return [
         {name: item for name, item in truncate_times(change).items() if name not in ignored_fields} for change in result

@@ -101,7 +101,7 @@ def test_usage_session_activity_and_diff_match_the_writes(
         assert detail["deleted_ephemerals"] == ["/member"]
         assert {subtree["path"] for subtree in detail["subtrees"]} >= {"/jobs/done", "/beat"}
     else:
-        assert user.get("/api/history/sessions")["unknown"] > 0
+        assert user.get("/api/history/sessions")["unattributed_writes"] > 0
 
     # Check the diff between two points in time.
     with ensemble.client() as client:

@@ -72,9 +72,9 @@ async def test_killing_the_leader_is_shown_when_its_session_has_expired(
 ) -> None:
     async with LiveClient(viewer, "status", "diagram", "ensemble") as browser:
         diagram = await wait_for_leader(browser)
-        await browser.until("the tick time is known", lambda: browser.values.get("ensemble", {}).get("tick"))
+        await browser.until("the tick time is known", lambda: browser.values.get("ensemble", {}).get("tick_time_ms"))
         old_leader = diagram["leader"]
-        limit = (diagram["nodes"][old_leader]["timeout"] + browser.values["ensemble"]["tick"]) / 1000 + 1
+        limit = (diagram["nodes"][old_leader]["timeout_ms"] + browser.values["ensemble"]["tick_time_ms"]) / 1000 + 1
         started_at = time.monotonic()
         assert (await post(operator, f"/api/nodes/{old_leader}/kill"))[0] == 200
         await browser.until(
@@ -237,6 +237,6 @@ async def test_container_and_ttl_types_survive_a_bridge_restart(demo: Command, o
         os.kill(demo.running()["bridge"], signal.SIGKILL)
         await browser.until("the bridge restarts", lambda: len(browser.frames_of_type("hello")) > 1)
         await browser.until(
-            "the bridge uses the transaction stream", lambda: browser.values["status"].get("transactions"), 40
+            "the bridge uses the transaction stream", lambda: browser.values["status"].get("has_transaction_stream"), 40
         )
         await browser.until("the same kinds are shown", lambda: kinds() == expected_kinds)

@@ -51,7 +51,7 @@ def is_denied(operation: Any, *arguments: Any, **options: Any) -> bool:
 
 
 def test_anonymous_client_cannot_modify_the_lab(demo: Command, operator: SignedInUser, anonymous: KazooClient) -> None:
-    assert operator.post("/api/workload", {"tasks": 40, "work": 500})[0] in (200, 201)
+    assert operator.post("/api/workload", {"tasks": 40, "task_duration_ms": 500})[0] in (200, 201)
     roots = ("/election", "/service_registry", "/tasks", "/assign", "/status")
     wait_for(
         "workers have tasks",

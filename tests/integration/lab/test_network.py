@@ -82,15 +82,19 @@ def now_ms() -> float:
 def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_lab: RunningLab) -> None:
     since = now_ms()
     single_lab.run(
-        single_lab.client.call(calls.LINK_CUT, PartitionLink("node-1", "ensemble", both=True, seconds=60, actor="ann"))
+        single_lab.client.call(
+            calls.LINK_CUT, PartitionLink("node-1", "ensemble", bidirectional=True, seconds=60, actor="ann")
+        )
     )
     shared_lab.run(
         shared_lab.client.call(
-            calls.LINK_CUT, PartitionLink(shared_lab.nodes[1], "server-1", both=False, seconds=60, actor="ann")
+            calls.LINK_CUT, PartitionLink(shared_lab.nodes[1], "server-1", bidirectional=False, seconds=60, actor="ann")
         )
     )
     wait_for("the node is suspended", lambda: single_lab.find_records("node-1", "suspended", since))
-    single_lab.run(single_lab.client.call(calls.LINK_HEAL, LinkTarget("node-1", "ensemble", both=True, actor="ann")))
+    single_lab.run(
+        single_lab.client.call(calls.LINK_HEAL, LinkTarget("node-1", "ensemble", bidirectional=True, actor="ann"))
+    )
     shared_lab.run(shared_lab.client.call(calls.LAB_HEAL, HealAll("ann")))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-1", "connected", since))
     assert not single_lab.find_records("node-2", "suspended", since)
@@ -103,7 +107,7 @@ def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     since = now_ms()
     shared_lab.run(
         shared_lab.client.call(
-            calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", both=True, seconds=60, actor="ann")
+            calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", bidirectional=True, seconds=60, actor="ann")
         )
     )
     relay = shared_lab.command.running()["relay"]
@@ -114,7 +118,9 @@ def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     time.sleep(SESSION_TIMEOUT_SECONDS / 2)
     assert not shared_lab.find_records(partitioned_node, "connected", since), "the node must remain partitioned"
     shared_lab.run(
-        shared_lab.client.call(calls.LINK_HEAL, LinkTarget(partitioned_node, "ensemble", both=True, actor="ann"))
+        shared_lab.client.call(
+            calls.LINK_HEAL, LinkTarget(partitioned_node, "ensemble", bidirectional=True, actor="ann")
+        )
     )
     wait_for("the partitioned node reconnects", lambda: shared_lab.find_records(partitioned_node, "connected", since))
 
@@ -128,7 +134,7 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
         shared_lab.run(shared_lab.client.call(calls.NODE_PAUSE, PauseNode(paused_node, seconds=2, actor="ann")))
         shared_lab.run(
             shared_lab.client.call(
-                calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", both=True, seconds=2, actor="ann")
+                calls.LINK_CUT, PartitionLink(partitioned_node, "ensemble", bidirectional=True, seconds=2, actor="ann")
             )
         )
         shared_lab.run(shared_lab.client.call(calls.SERVER_KILL, TakeDownServer("1", seconds=2, actor="ann")))
@@ -155,10 +161,10 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
 def test_one_way_partition_expires_the_session(single_lab: RunningLab, endpoints: tuple[str, str]) -> None:
     since = now_ms()
     single_lab.run(
-        single_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, both=False, seconds=60, actor="ann"))
+        single_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, bidirectional=False, seconds=60, actor="ann"))
     )
     wait_for("the leader sees node-2 leave", lambda: single_lab.find_records("node-1", "members", since), 20)
-    single_lab.run(single_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, both=False, actor="ann")))
+    single_lab.run(single_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, bidirectional=False, actor="ann")))
     wait_for("the node reports the session loss", lambda: single_lab.find_records("node-2", "lost", since))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-2", "connected", since))
     reconnection = single_lab.find_records("node-2", "connected", since)[0]
@@ -175,7 +181,7 @@ def test_session_survives_a_slow_link(shared_lab: RunningLab) -> None:
     link_settings = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
     shared_lab.run(
         shared_lab.client.call(
-            calls.LINK_SLOW, SlowLink(node, "ensemble", both=True, seconds=60, actor="ann", **link_settings)
+            calls.LINK_SLOW, SlowLink(node, "ensemble", bidirectional=True, seconds=60, actor="ann", **link_settings)
         )
     )
     wait_for("the fault is recorded", lambda: shared_lab.find_records(node, "fault", since))
@@ -200,14 +206,14 @@ def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, 
     name = f"server-{leader + 1}"
     endpoints = (name, "ensemble") if is_outbound else ("ensemble", name)
     shared_lab.run(
-        shared_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, both=False, seconds=60, actor="ann"))
+        shared_lab.client.call(calls.LINK_CUT, PartitionLink(*endpoints, bidirectional=False, seconds=60, actor="ann"))
     )
     wait_for(
         "there is a new leader",
         lambda: "leader" in [mode for index, mode in enumerate(shared_lab.modes()) if index != leader],
     )
     wait_for("the old leader steps down", lambda: shared_lab.modes()[leader] != "leader")
-    shared_lab.run(shared_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, both=False, actor="ann")))
+    shared_lab.run(shared_lab.client.call(calls.LINK_HEAL, LinkTarget(*endpoints, bidirectional=False, actor="ann")))
     wait_for("all servers are serving", lambda: sorted(shared_lab.modes()) == ["follower", "follower", "leader"])
 
 

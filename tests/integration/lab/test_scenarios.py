@@ -223,7 +223,7 @@ async def test_scenario_passes_and_resets_the_lab(
         f"{final_run.message} {[check for check in final_run.checks if not check.passed]}"
     )
     assert final_run.checks and all(check.passed for check in final_run.checks)
-    assert [table.title for table in final_run.tables if table.shown] == EXPECTED_TABLES.get(name, [])
+    assert [table.title for table in final_run.tables if table.is_main_result] == EXPECTED_TABLES.get(name, [])
     assert [write.verdict for write in final_run.writes] == (["accepted", "refused"] if name == "zombie" else [])
     assert all(step.state == "done" and step.duration_ms is not None for step in final_run.steps)
     scenario = next(candidate for candidate in SCENARIOS if candidate.name == name)
@@ -350,20 +350,22 @@ async def test_workload_resumes_after_a_bridge_crash(
     demo: Command, operator: SignedInUser, scenario_client: ScenarioClient
 ) -> None:
     """The nodes finish the existing tasks, and the restarted bridge creates only the tasks that are still missing."""
-    status, started = await asyncio.to_thread(operator.post, "/api/workload", {"rate": 100, "seconds": 3, "work": 5})
+    status, started = await asyncio.to_thread(
+        operator.post, "/api/workload", {"rate": 100, "seconds": 3, "task_duration_ms": 5}
+    )
     assert (status, started.get("tasks")) == (201, 300), started
     with zookeeper(demo) as client:
         await asyncio.to_thread(
-            wait_for, "tasks are created", lambda: count_created(client, started["first"]) >= 100, 30
+            wait_for, "tasks are created", lambda: count_created(client, started["first_task"]) >= 100, 30
         )
         os.kill(demo.running()["bridge"], signal.SIGKILL)
         await (await asyncio.wait_for(wait_for_bridge(demo), 30 * TIMEOUT_SCALE)).__aexit__()
-        created_before_restart = count_created(client, started["first"])
+        created_before_restart = count_created(client, started["first_task"])
         assert created_before_restart < 300, "some tasks must remain for the restarted bridge to create"
         await asyncio.to_thread(wait_for, "all tasks are done", lambda: count_done(client) >= 300, 30)
         ledger = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
         results = sort_tasks(client.get_children(STATUS_PATH))
-        assert count_created(client, started["first"]) == 300 and ledger.twice == 0
+        assert count_created(client, started["first_task"]) == 300 and ledger.twice == 0
         assert ledger.done + len(results) == 300
         assert not any(ledger.contains(parse_task_number(name) or 0) for name in results)
         assert all(client.exists(f"{STATUS_PATH}/{name}").version == 0 for name in results), (
@@ -449,7 +451,7 @@ async def test_hold_keeps_the_final_state_until_reset(demo: Command, scenario_cl
 
     def on_update(run: ScenarioRun) -> None:
         if run.state == "holding" and not inspect_tasks:
-            assert run.message.endswith("checks passed.") and run.until is not None
+            assert run.message.endswith("checks passed.") and run.reset_at is not None
             inspect_tasks.append(asyncio.create_task(inspect_and_reset()))
 
     final_run = await scenario_client.run_scenario("middle", on_update, hold=True)

@@ -123,7 +123,7 @@ async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator
         sessions = {node["session"] for node in browser.values["diagram"]["nodes"].values() if node["state"] == "alive"}
         leader = browser.values["ensemble"]["leader"]
         status, response = await post(operator, "/api/ensemble/restart")
-        assert status == 200 and response["next"] != leader, response
+        assert status == 200 and response["next_server"] != leader, response
         assert (await post(operator, "/api/ensemble/restart"))[0] == 409
         quorum_lost_samples = set[bool]()
 

@@ -93,7 +93,7 @@ async def test_tree_and_log_match_random_writes(ensemble: RunningEnsemble) -> No
                     target.setdefault(path, []).append(kind)
             assert by_path == expected
             assert [change.id for change in harness.changes] == list(range(1, len(harness.changes) + 1))
-            certain_zxids = [int(change.zxid, 16) for change in harness.changes if change.certain]
+            certain_zxids = [int(change.zxid, 16) for change in harness.changes if change.is_zxid_exact]
             assert certain_zxids == sorted(certain_zxids)
             assert len(certain_zxids) > len(harness.changes) / 2
 

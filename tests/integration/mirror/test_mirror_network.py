@@ -60,7 +60,7 @@ async def proxy_each_server(ensemble: RunningEnsemble) -> AsyncIterator[dict[int
 
 def gaps(harness: MirrorHarness) -> list[tuple[int, int]]:
     """Return the zxid range of each gap in the change log."""
-    return [(int(change.zxid, 16), int(change.until, 16)) for change in harness.changes if change.kind == "gap"]
+    return [(int(change.zxid, 16), int(change.gap_end_zxid, 16)) for change in harness.changes if change.kind == "gap"]
 
 
 def zxid_never_decreased(harness: MirrorHarness) -> bool:
@@ -124,7 +124,7 @@ async def test_changes_during_gap_are_inferred(ensemble: RunningEnsemble) -> Non
             await harness.wait_until_live(2)
             kinds = [(change.kind, change.path, change.inferred, change.writes) for change in harness.changes]
             assert kinds[0] == ("gap", "/", False, 1)
-            assert int(harness.changes[0].zxid, 16) < int(harness.changes[0].until, 16) <= harness.session.zxid
+            assert int(harness.changes[0].zxid, 16) < int(harness.changes[0].gap_end_zxid, 16) <= harness.session.zxid
             assert sorted(kinds[1:]) == [
                 ("created", "/comes", True, 1),
                 ("data", "/stays", True, 2),

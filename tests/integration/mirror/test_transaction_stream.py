@@ -46,7 +46,7 @@ def streamed_changes(learner_harness: LearnerHarness) -> list[tuple[str, str, st
 
 def logged_changes(harness: MirrorHarness) -> list[tuple[str, str, str]]:
     """Return the logged changes, excluding ACL changes from watch mode, which are discovered late."""
-    return [(change.kind, change.path, change.zxid) for change in harness.changes if change.certain]
+    return [(change.kind, change.path, change.zxid) for change in harness.changes if change.is_zxid_exact]
 
 
 async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble) -> None:

@@ -62,10 +62,10 @@ async def test_outage_is_notified_and_charted_across_a_bridge_restart(
     async with LiveClient(monitored_stack, CHARTS, "alerts", "status", "incidents") as page:
 
         def lines() -> set[tuple[str, str]]:
-            chart_lines = page.values.get(CHARTS, {}).get("lines", [])
+            chart_lines = page.values.get(CHARTS, {}).get("series", [])
             return {(line["kind"], line.get("server", "")) for line in chart_lines}
 
-        expected_lines = {("rate", ""), ("connections", "1"), ("lag", "3")}
+        expected_lines = {("change_rate", ""), ("connections", "1"), ("lag", "3")}
         await page.until("every server is measured", lambda: lines() >= expected_lines)
         await page.until("the overhead is measured", lambda: page.values.get("status", {}).get("overhead"))
         metrics = await asyncio.to_thread(scrape, monitored_stack, token)

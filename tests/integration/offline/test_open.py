@@ -136,7 +136,7 @@ def test_search_and_application_detection_and_usage_work_without_servers(api: Ap
     assert "/app/large" in json.dumps(api.get("/api/search", q="needle", full_data="true"))
     wait_for("the election is detected", lambda: api.get("/api/applications"))
     (election,) = api.get("/api/applications")
-    assert (election["path"], election["leader"], election["since"]) == ("/app/election", "host-1", None)
+    assert (election["path"], election["leader"], election["leader_since"]) == ("/app/election", "host-1", None)
     usage = api.get("/api/usage", hours="1")
     assert usage["root"]["bytes"] > len(LARGE_VALUE) and usage["root"]["writes"] > 0
 
@@ -167,7 +167,7 @@ def test_missing_log_is_reported_and_its_changes_are_inferred_from_a_snapshot(
         assert [problem["check"] for problem in api.get("/api/overview")["cluster"]["problems"]] == ["damaged-files"]
         *_, gap, deleted = read_history(api, "/app/lost", gaps="true")
         assert gap["kind"] == "gap" and gap["from"] > incident.checkpoints["deleted"].at_ms
-        assert (deleted["kind"], deleted["certain"], deleted["session"]) == ("deleted", False, "")
+        assert (deleted["kind"], deleted["is_zxid_exact"], deleted["session"]) == ("deleted", False, "")
         assert api.get("/api/recording/overview")["gaps"] == [[gap["from"], gap["at"]]]
         for checkpoint in incident.checkpoints.values():
             assert_tree_at(api, checkpoint)

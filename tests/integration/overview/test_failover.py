@@ -49,7 +49,7 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
             await page.until(
                 "the leader's session timeout is known",
                 lambda: any(
-                    row.get("name") == "pg1" and row.get("timeout")
+                    row.get("name") == "pg1" and row.get("timeout_ms")
                     for row in page.values.get("sessions", {}).get("sessions", {}).values()
                 ),
             )

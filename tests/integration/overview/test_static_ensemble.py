@@ -66,7 +66,7 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
             await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live")
 
             def charted_servers() -> set[str]:
-                return {line.get("server", "") for line in page.values.get("charts?span=10m", {}).get("lines", [])}
+                return {line.get("server", "") for line in page.values.get("charts?span=10m", {}).get("series", [])}
 
             await page.until("all servers are charted", lambda: charted_servers() == {"", "1", "2", "3"}, 20)
             for claim in ("no-quorum", "quorum-lost", "leader-elected", "server-unreachable", "-unavailable:", ":2181"):

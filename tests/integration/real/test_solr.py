@@ -178,7 +178,9 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
 
             await asyncio.to_thread(solr.stop, first_overseer)
             assert (await _wait_for_agreement(solr, pages, "warning")).inactive_replicas == 4
-            assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["missing"]] == [first_overseer]
+            assert [member["name"] for member in page.values["groups"]["groups"][CHROOT]["missing_members"]] == [
+                first_overseer
+            ]
 
             await asyncio.to_thread(solr.start, first_overseer)
             overseer = (await _wait_for_agreement(solr, pages, "healthy")).overseer

@@ -219,7 +219,7 @@ async def live_client(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[
 
         def has_sessions() -> bool:
             value = live_client.values.get("sessions", {})
-            return bool(value.get("connections", True) and value.get("total"))
+            return bool(value.get("lists_connections", True) and value.get("total"))
 
         await live_client.until("the sessions are listed", has_sessions)
         yield live_client
@@ -239,17 +239,17 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
             "the session is listed", lambda: live_client.values["sessions"]["sessions"].get(hex_id, {}).get("server")
         )
         listed = live_client.values["sessions"]["sessions"][hex_id]
-        assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout"] == 6_000
-        assert listed["connected"] and listed["expiry"] == "estimated" and listed["ephemeral_count"] == 1
+        assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout_ms"] == 6_000
+        assert listed["connected"] and listed["expiry_source"] == "estimated" and listed["ephemeral_count"] == 1
         own = live_client.values["status"]["session"]
-        assert live_client.values["sessions"]["sessions"][own]["own"]
+        assert live_client.values["sessions"]["sessions"][own]["is_zooscope"]
 
         # The bridge may not have seen the znodes of the other two sessions yet.
         await live_client.until(
             "all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3
         )
         preview = await asyncio.to_thread(user.get, f"/api/sessions/{hex_id}")
-        assert preview["impacts"][0]["led"] and preview["impacts"][0]["successor_name"] == "node 1"
+        assert preview["impacts"][0]["is_leader"] and preview["impacts"][0]["successor_name"] == "node 1"
         _, rejection = await asyncio.to_thread(user.post, f"/api/sessions/{own}/expire", {})
         assert rejection["problem"]["code"] == "invalid-state" and "Zooscope's own" in rejection["problem"]["message"]
         _, outdated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"ephemeral_count": 0})

@@ -22,7 +22,9 @@ ZNODE_COUNT = 600
 
 async def wait_for_transaction_stream(stack: Stack) -> None:
     async with LiveClient(stack, "status") as page:
-        await page.until("the stream is in use", lambda: page.values.get("status", {}).get("transactions"), 40)
+        await page.until(
+            "the stream is in use", lambda: page.values.get("status", {}).get("has_transaction_stream"), 40
+        )
 
 
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])

@@ -50,7 +50,7 @@ async def test_data_is_withdrawn_soon_after_an_acl_change(stack: Stack, shared_e
         before, later = (format_topic("znode", path=f"/app/{name}") for name in ("before", "while"))
         async with LiveClient(stack, "status", later) as page:
             await page.until("the tree is loaded", lambda: page.values.get("status", {}).get("znodes", 0) > 10_000, 60)
-            await page.until("the data is shown", lambda: page.values.get(later, {}).get("preview"))
+            await page.until("the data is shown", lambda: page.values.get(later, {}).get("preview_bytes"))
             client.set_acls("/app/before", BOB_ONLY_ACL)
             async with LiveClient(stack, before, SEARCH_TOPIC) as new_page:
                 await new_page.until(

@@ -54,7 +54,7 @@ async def test_search_results_follow_changes(stack: Stack, ensemble: RunningEnse
 
             by_data = await search(page, q="owner-7 ", in_="data")
             value = await wait_until_done(page, by_data)
-            assert hit_paths(value) == ["/locks/lock-0007"] and value["preview"] == 1_024
+            assert hit_paths(value) == ["/locks/lock-0007"] and value["preview_bytes"] == 1_024
             (data_hit,) = value["hits"].values()
             assert data_hit["text"] == "held by owner-7 now"
             assert data_hit["text"][data_hit["start"] :].startswith("owner-7 ")

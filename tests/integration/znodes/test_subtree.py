@@ -81,7 +81,7 @@ async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemb
             subtrees = SubtreeClient(mirrored)
             count = await subtrees.count("/app")
             session = f"0x{client.client_id[0]:x}"
-            assert (count.znodes, count.bytes, count.ephemerals, count.deepest) == (6, 5_004, 2, 3)
+            assert (count.znodes, count.bytes, count.ephemerals, count.max_depth) == (6, 5_004, 2, 3)
             assert count.sessions == {session: 2} and count.exists
             assert not (await subtrees.count("/nowhere")).exists
             assert (await subtrees.count("/")).znodes == len(mirrored.tree)
@@ -186,7 +186,7 @@ async def test_atomic_batch_is_all_or_nothing(ensemble: RunningEnsemble) -> None
             ]
             result = await subtrees.apply(*ops)
             assert result.done == 0
-            assert [(failed.at, failed.problem.code) for failed in result.failed] == [(2, "no-znode")]
+            assert [(failed.index, failed.problem.code) for failed in result.failed] == [(2, "no-znode")]
             client.sync("/")
             assert client.exists("/app/a") is None
             result = await subtrees.apply(*ops[:2], Operation("check", "/app", version=0))
@@ -218,7 +218,7 @@ async def test_non_atomic_batch_reports_each_failure(ensemble: RunningEnsemble) 
                 atomic=False,
             )
             assert result.done == 3 and result.lost == 0
-            assert {failed.at: failed.problem.code for failed in result.failed} == {
+            assert {failed.index: failed.problem.code for failed in result.failed} == {
                 1: "exists",
                 2: "not-empty",
                 3: "acl-denied",

@@ -129,7 +129,7 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
 
                 # The bridge can go live on watches alone, and changes made before the learner connects have no author.
                 await live_client.until(
-                    "the learner is connected", lambda: live_client.values["status"].get("transactions"), 40
+                    "the learner is connected", lambda: live_client.values["status"].get("has_transaction_stream"), 40
                 )
 
                 def change() -> None:

@@ -174,11 +174,13 @@ async def test_admin_server_is_used_if_four_letter_words_are_not_whitelisted(mak
                 "AdminServer is the source", lambda: server_details().get("source") == "AdminServer", 30
             )
             details = server_details()
-            assert "missing" not in details and details["max_files"] > 0 and details["snapshot_at"] > 0
+            assert "missing_sources" not in details and details["max_open_files"] > 0 and details["snapshot_at"] > 0
             quorum = live_client.values["servers"]["quorum"]
             assert (quorum["status"], quorum["verdict"]) == ("1 of 1 up", "can lose none")
             # This hint comes from the probes, which query AdminServer independently of the metrics.
             await live_client.until(
                 "the probes miss nothing",
-                lambda: "ensemble" in live_client.values and live_client.values["ensemble"].get("missing", "") == "",
+                lambda: (
+                    "ensemble" in live_client.values and live_client.values["ensemble"].get("limitations", "") == ""
+                ),
             )

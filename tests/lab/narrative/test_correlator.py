@@ -87,13 +87,13 @@ def test_stop_summary_is_independent_of_arrival_order(order: random.Random) -> N
 def test_initial_summary_entry_is_closed_once_the_mirror_is_live() -> None:
     cluster = SimulatedCluster(live=False)
     cluster.probe()
-    assert cluster.summary_entries[0].open
+    assert cluster.summary_entries[0].is_ongoing
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
-    assert not cluster.summary_entries[0].open
+    assert not cluster.summary_entries[0].is_ongoing
     cluster.start_node("node-1")
     cluster.advance(12_000)
     cluster.join("node-1")
-    assert not cluster.summary_entries[0].open
+    assert not cluster.summary_entries[0].is_ongoing
     assert cluster.summary[0].startswith("node-1 leads /election (1); it is the only candidate.")
 
 
@@ -200,7 +200,7 @@ def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str,
         sentence = format_plain(entry.parts)
         assert sentence.endswith((".", ": connection refused")), sentence
         assert "  " not in sentence and " ." not in sentence and ".." not in sentence, sentence
-        numbers = list(dict.fromkeys(mark.n for mark in entry.marks))
+        numbers = list(dict.fromkeys(mark.number for mark in entry.markers))
         assert numbers == list(range(1, len(numbers) + 1)) and len(numbers) <= 4, sentence
         assert re.findall(r"\((\d+)\)", sentence) == list(map(str, numbers)), sentence
         assert not re.search(r"\bNone\b|nan|-\d+(\.\d)? m?s\b", sentence), sentence
@@ -208,7 +208,7 @@ def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str,
         if not fired:
             assert "watch fired" not in sentence
         if entry.end is not None:
-            assert not entry.open
+            assert not entry.is_ongoing
     assert [entry.id for entry in cluster.summary_entries] == list(
         dict.fromkeys(entry.id for entry in cluster.summary_entries)
     )

@@ -15,7 +15,7 @@ from tests.lab.narrative.support import kill, partition, request_action, take_ov
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import Member, Probe, format_hex
-from zkbridge.protocol.classroom import Classroom, Phone
+from zkbridge.protocol.classroom import Classroom, Participant
 from zkbridge.protocol.groups import Failover
 from zkbridge.protocol.topics import parse_topic
 
@@ -27,16 +27,16 @@ def test_five_nodes_form_a_watch_chain() -> None:
     diagram = SimulatedCluster().start_nodes(5).diagram
     assert list(diagram.nodes) == [f"node-{n}" for n in range(1, 6)]
     assert [node.slot for node in diagram.nodes.values()] == [0, 1, 2, 3, 4]
-    assert [node.numeral for node in diagram.nodes.values()] == ["1", "2", "3", "4", "5"]
+    assert [node.short_label for node in diagram.nodes.values()] == ["1", "2", "3", "4", "5"]
     assert [node.position for node in diagram.nodes.values()] == [1, 2, 3, 4, 5]
     assert [node.watches for node in diagram.nodes.values()] == [[], ["node-1"], ["node-2"], ["node-3"], ["node-4"]]
-    assert (diagram.leader, diagram.next, diagram.slots, diagram.layout) == ("node-1", "node-2", 5, "course")
-    assert (diagram.expiry_low, diagram.expiry_high) == (2667, 5500)
+    assert (diagram.leader, diagram.successor, diagram.slot_count, diagram.layout) == ("node-1", "node-2", 5, "course")
+    assert (diagram.min_detection_ms, diagram.max_detection_ms) == (2667, 5500)
     leader = diagram.nodes["node-1"]
-    assert leader.leads and leader.lab.elected_at is not None and leader.leads_since is not None
+    assert leader.is_leader and leader.lab.elected_at is not None and leader.leader_since is not None
     assert leader.lab.actions == ["stop", "kill", "pause"]
     assert leader.server == "2"
-    assert (leader.timeout, leader.lab.requested_timeout_ms) == (SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MS)
+    assert (leader.timeout_ms, leader.lab.requested_timeout_ms) == (SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MS)
 
 
 def test_nodes_are_ordered_by_join_time_and_keep_their_slot() -> None:
@@ -70,8 +70,8 @@ def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
     kill(cluster, "node-1")
     killed_at = cluster.now
     node = cluster.diagram.nodes["node-1"]
-    assert (node.state, node.cause, node.since, node.leads) == ("unresponsive", "kill -9", killed_at, True)
-    assert node.expiry == "estimated"
+    assert (node.state, node.cause, node.since, node.is_leader) == ("unresponsive", "kill -9", killed_at, True)
+    assert node.expiry_source == "estimated"
     assert node.expires_at is not None
     assert killed_at + SESSION_TIMEOUT_MS <= node.expires_at <= killed_at + SESSION_TIMEOUT_MS + 1000
     assert node.expires_at % 1000 == 0
@@ -108,7 +108,7 @@ def test_expiry_reported_by_the_leader_overrides_the_estimate() -> None:
         cluster.now,
     )
     node = cluster.diagram.nodes["node-1"]
-    assert (node.expires_at, node.expiry) == (expires_at, "server")
+    assert (node.expires_at, node.expiry_source) == (expires_at, "server")
 
 
 def test_expiry_estimate_uses_the_last_heartbeat() -> None:
@@ -150,7 +150,7 @@ def test_node_paused_beyond_its_session_timeout_is_dead_until_it_rejoins() -> No
     cluster.connect("node-1", is_new_session=True)
     cluster.join("node-1")
     rejoined = cluster.diagram.nodes["node-1"]
-    assert (rejoined.state, rejoined.position, rejoined.slot, rejoined.number) == ("alive", 3, 0, 3)
+    assert (rejoined.state, rejoined.position, rejoined.slot, rejoined.sequence_number) == ("alive", 3, 0, 3)
 
 
 def test_the_last_failover_is_measured() -> None:
@@ -193,7 +193,7 @@ def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
     cluster.advance(4200)
     cluster.expire("node-1")
     before = cluster.diagram.nodes
-    assert before["node-2"].leads and before["node-2"].lab.elected_at is None
+    assert before["node-2"].is_leader and before["node-2"].lab.elected_at is None
     cluster.report("node-2", "elected", path=cluster.candidates["node-2"])
     cluster.report("node-3", "acknowledged", path=cluster.candidates["node-2"])
     after = cluster.diagram.nodes
@@ -305,7 +305,7 @@ def test_participant_state_follows_the_classroom_topic() -> None:
     names = ["ember", "basil"]
     paths = {name: cluster.create_sequential("/class", "c_", name.encode(), 0x500 + n) for n, name in enumerate(names)}
     last_seen = cluster.now - SESSION_TIMEOUT_MS * 0.8  # The server's heartbeat times lag behind the classroom topic.
-    phones = {name: Phone("in", cluster.now, number) for number, name in enumerate(names)}
+    phones = {name: Participant("active", cluster.now, number) for number, name in enumerate(names)}
 
     def states() -> dict[str, tuple[str, str]]:
         nodes = cluster.value("diagram?group=%2Fclass").nodes.values()
@@ -318,13 +318,13 @@ def test_participant_state_follows_the_classroom_topic() -> None:
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
     before = cluster.topics.revision(parse_topic("diagram?group=%2Fclass"))
-    crashed = phones | {"ember": Phone("unresponsive", cluster.now, 0, reason="crashed")}
+    crashed = phones | {"ember": Participant("unresponsive", cluster.now, 0, reason="crashed")}
     cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, crashed, "ember"))
     assert cluster.topics.revision(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
     assert states() == {paths["ember"]: ("unresponsive", "crashed"), paths["basil"]: ("alive", "")}
 
     cluster.delete(paths["ember"])
-    departed = phones | {"ember": Phone("gone", cluster.now, 0, reason="crashed")}
+    departed = phones | {"ember": Participant("gone", cluster.now, 0, reason="crashed")}
     cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, departed, "basil"))
     assert states()[paths["ember"]][0] == "dead"
     cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, {"basil": phones["basil"]}, "basil"))

@@ -62,7 +62,7 @@ def test_rejection_is_reported_if_it_happens_before_the_old_leader_notices_the_e
         f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). "
         f"{REJECTION} (4)."
     )
-    timestamps = [mark.at for mark in cluster.summary_entries[-1].marks]
+    timestamps = [mark.at for mark in cluster.summary_entries[-1].markers]
     assert timestamps == sorted(timestamps), "marks must be in chronological order"
 
 
@@ -117,7 +117,7 @@ def test_rejection_appears_in_the_timeline_lane_of_the_writer() -> None:
     refuse(cluster, "node-1")
     event = next(event for event in cluster.timeline.events.values() if "rejected" in event.label)
     assert (event.lane, event.label) == ("node-1", REJECTION.replace("The", "the"))
-    assert event.id in [mark.event for mark in cluster.summary_entries[-1].marks]
+    assert event.id in [mark.event for mark in cluster.summary_entries[-1].markers]
 
 
 def test_pause_by_a_user_has_a_short_timeline_label() -> None:

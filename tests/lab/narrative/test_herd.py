@@ -39,7 +39,7 @@ def test_herd_is_separate_from_the_main_election() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     before = cluster.diagram
     start_herd(cluster, "node-4", "node-5", "node-6")
-    assert cluster.diagram.nodes.keys() == before.nodes.keys() and cluster.diagram.slots == before.slots
+    assert cluster.diagram.nodes.keys() == before.nodes.keys() and cluster.diagram.slot_count == before.slot_count
     assert [lane.id for lane in cluster.timeline.lanes if lane.id.startswith("node-")] == list(before.nodes)
     assert all(event.lane not in ("node-4", "node-5") for event in cluster.timeline.events.values())
     nodes = herd_diagram(cluster).nodes
@@ -71,10 +71,10 @@ def test_diagram_shows_the_scenarios_election_until_the_lab_is_reset() -> None:
     start_herd(cluster, "node-4", "node-5", "node-6")
     for state in ("running", "holding"):
         cluster.set_scenario_state(state, group=HERD)
-        assert (cluster.diagram.group, cluster.diagram.followed, cluster.diagram.leader) == (HERD, HERD, "node-4")
+        assert (cluster.diagram.group, cluster.diagram.default_group, cluster.diagram.leader) == (HERD, HERD, "node-4")
         assert [lane.id for lane in cluster.timeline.lanes[:3]] == ["node-4", "node-5", "node-6"]
     cluster.set_scenario_state("resetting", group=HERD)
-    assert (cluster.diagram.group, cluster.diagram.followed, cluster.diagram.leader) == (
+    assert (cluster.diagram.group, cluster.diagram.default_group, cluster.diagram.leader) == (
         "/election",
         "/election",
         "node-1",
@@ -130,6 +130,6 @@ def test_summary_reports_the_herd_effect() -> None:
         "node-4 and node-5 fired (3), and node-3 leads /election_herd (4). 3 nodes woke up where one was enough (herd "
         "effect)."
     )
-    assert [mark.at for mark in cluster.summary_entries[-1].marks] == sorted(
-        mark.at for mark in cluster.summary_entries[-1].marks
+    assert [mark.at for mark in cluster.summary_entries[-1].markers] == sorted(
+        mark.at for mark in cluster.summary_entries[-1].markers
     )

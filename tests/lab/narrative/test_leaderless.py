@@ -29,7 +29,7 @@ def test_sessions_have_no_expiry_time_without_a_leader() -> None:
     diagram = cluster.diagram
     assert diagram.leaderless
     assert diagram.nodes["node-2"].state == "unresponsive"
-    assert (diagram.nodes["node-2"].expires_at, diagram.nodes["node-2"].expiry) == (None, "")
+    assert (diagram.nodes["node-2"].expires_at, diagram.nodes["node-2"].expiry_source) == (None, "")
 
 
 def test_new_leader_restarts_session_timeouts() -> None:
@@ -43,7 +43,9 @@ def test_new_leader_restarts_session_timeouts() -> None:
     assert expires_at is not None
     assert cluster.now + SESSION_TIMEOUT_MS <= expires_at <= cluster.now + SESSION_TIMEOUT_MS + 1_000
     listed = cluster.value("sessions").sessions[format_hex(cluster.sessions["node-2"])]
-    assert (listed.expires_at, listed.expiry) == (expires_at, "estimated"), "the session list must match the diagram"
+    assert (listed.expires_at, listed.expiry_source) == (expires_at, "estimated"), (
+        "the session list must match the diagram"
+    )
 
 
 def test_node_is_not_marked_unresponsive_without_a_leader() -> None:

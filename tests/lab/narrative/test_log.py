@@ -60,7 +60,7 @@ def test_time_delta_is_measured_from_the_first_event_of_a_burst() -> None:
     fixture = TimelineFixture()
     for at in (1000.0, 1030.0, 1070.0, 2000.0):
         fixture.log.add(ev.ZnodeChanged(at, path="/x"))
-    assert [event.delta for event in fixture.value(3000.0).events.values()] == [None, 30.0, 70.0, None]
+    assert [event.delay_ms for event in fixture.value(3000.0).events.values()] == [None, 30.0, 70.0, None]
 
 
 def test_evicted_events_are_counted_and_their_open_spans_remain() -> None:

@@ -57,7 +57,7 @@ def test_long_partition_is_reported_with_the_session_expiry() -> None:
     events = {event.kind: event for event in cluster.timeline.events.values() if event.lane == "node-3"}
     assert events["cut"].label == "partitioned from the ensemble by ann"
     assert events["healed"].label == "link was healed automatically"
-    assert events["expired"].delta == 4_100
+    assert events["expired"].delay_ms == 4_100
 
 
 def test_short_partition_is_reported_with_the_surviving_session() -> None:
@@ -72,7 +72,7 @@ def test_short_partition_is_reported_with_the_surviving_session() -> None:
         "node-3 was partitioned from the ensemble by ann (1), its link was healed by ann 2.0 s later (2), and it "
         "reconnected with the same session (3). node-3's session is still alive."
     )
-    assert not cluster.summary_entries[-1].open
+    assert not cluster.summary_entries[-1].is_ongoing
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_short_partition_is_reported_with_the_surviving_session() -> None:
 def test_one_way_partition_is_reported_with_its_direction(source: str, target: str, link: str) -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
-    partition(cluster, source, target, both=False)
+    partition(cluster, source, target, bidirectional=False)
     assert cluster.headline.startswith(f"node-3's {link} the ensemble was cut by ann (1).")
     assert cluster.diagram.nodes["node-3"].lab.link_fault == "one-way partition"
 

@@ -26,7 +26,7 @@ def test_quorum_loss_is_attributed_to_the_server_failure() -> None:
         "Server 2 was killed (1) and server 3 became the ensemble leader within 300 ms, in epoch 6 (2).",
         "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed.",
     ]
-    assert cluster.summary_entries[-1].open
+    assert cluster.summary_entries[-1].is_ongoing
 
 
 def test_quorum_recovery_is_attributed_to_the_server_start() -> None:
@@ -73,7 +73,10 @@ def test_simultaneous_server_kills_share_one_clause_and_mark() -> None:
         "Server 1 and server 2 were killed from outside Zooscope (1). There is no quorum (2): 1 of 3 servers responds, "
         "and 2 are needed."
     )
-    assert [(mark.ref, mark.also) for mark in cluster.summary_entries[-1].marks] == [("1", ["2"]), ("", [])]
+    assert [(mark.target, mark.other_targets) for mark in cluster.summary_entries[-1].markers] == [
+        ("1", ["2"]),
+        ("", []),
+    ]
 
 
 @pytest.mark.parametrize("epochs", [(5, 5, 5, 5), (6, 7, 8, 9)])

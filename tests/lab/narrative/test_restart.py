@@ -62,7 +62,7 @@ def test_summary_reports_that_the_bridge_was_killed() -> None:
     ]
     assert cluster.summary_entries[0].at == START_MS - 3_000
     events = cluster.timeline.events
-    assert [events[mark.event].label for mark in cluster.summary_entries[0].marks[:2]] == [
+    assert [events[mark.event].label for mark in cluster.summary_entries[0].markers[:2]] == [
         "the bridge was killed",
         "the bridge was started again",
     ]
@@ -157,6 +157,6 @@ def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     unresponsive_span = get_span(cluster, "node-1", "unresponsive")
     node = cluster.diagram.nodes["node-1"]
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 36_010)
-    assert (node.znode, node.number, node.lab.detection_ms) == ("/election/c_0000000001", 1, 3990)
+    assert (node.znode, node.sequence_number, node.lab.detection_ms) == ("/election/c_0000000001", 1, 3990)
     assert not cluster.lab.correlator.undated_deletions
     assert len(cluster.summary) == 1

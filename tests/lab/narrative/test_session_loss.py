@@ -92,7 +92,7 @@ def test_registry_diagram_omits_election_watches() -> None:
     cluster = partition_leader_until_expiry()
     diagram = cluster.value("diagram?group=%2Fservice_registry")
     assert all(node.lab.fired_watch is None for node in diagram.nodes.values())
-    assert (diagram.followed, diagram.followed_leader) == ("/election", "node-2")
+    assert (diagram.default_group, diagram.default_group_leader) == ("/election", "node-2")
     assert cluster.diagram.nodes["node-2"].lab.fired_watch is not None
 
 
@@ -103,7 +103,7 @@ def test_network_link_state_is_timestamped_separately_from_the_server_state() ->
     partitioned_at = cluster.now
     cluster.advance(9_000)
     server = cluster.ensemble.servers["1"]
-    assert (server.link, server.link_since) == ("partial partition", partitioned_at)
+    assert (server.link_fault, server.link_fault_since) == ("partial partition", partitioned_at)
     assert server.since < partitioned_at
     heal(cluster, process_id="server-1", to="server-2")
-    assert cluster.ensemble.servers["1"].link_since is None
+    assert cluster.ensemble.servers["1"].link_fault_since is None

@@ -828,18 +828,18 @@ def test_marks_are_numbered_in_reading_order_and_link_to_timeline_events() -> No
     cluster = SimulatedCluster()
     kill_leader(cluster)
     entry = cluster.summary_entries[-1]
-    assert [(mark.n, mark.on, mark.ref) for mark in entry.marks] == [
+    assert [(mark.number, mark.target_kind, mark.target) for mark in entry.markers] == [
         (1, "node", "node-1"),
         (2, "session", "node-1"),
         (3, "node", "node-2"),
         (4, "node", "node-2"),
     ]
-    assert [part.text for part in entry.parts if part.kind == "numeral"] == ["1", "2", "3", "4"]
+    assert [part.text for part in entry.parts if part.kind == "marker"] == ["1", "2", "3", "4"]
     events = cluster.timeline.events
-    assert [events[mark.event].kind for mark in entry.marks] == ["killed", "expired", "watch", "leads"]
-    assert entry.marks[3].path == "/election/c_0000000001"
-    assert not entry.open
-    assert entry.end == entry.marks[-1].at
+    assert [events[mark.event].kind for mark in entry.markers] == ["killed", "expired", "watch", "elected"]
+    assert entry.markers[3].path == "/election/c_0000000001"
+    assert not entry.is_ongoing
+    assert entry.end == entry.markers[-1].at
 
 
 def test_scenario_result_takes_its_timestamps_from_the_events_it_mentions() -> None:
@@ -850,7 +850,7 @@ def test_scenario_result_takes_its_timestamps_from_the_events_it_mentions() -> N
         "running", "node-1 was killed [process_killed node-1], and node-2 leads [leader_elected node-2]."
     )
     entry = cluster.summary_entries[-1]
-    killed_at, elected_at = (mark.at for mark in entry.marks)
+    killed_at, elected_at = (mark.at for mark in entry.markers)
     assert (entry.at, entry.end) == (killed_at, elected_at) and elected_at > killed_at + 4_000
 
 
@@ -858,13 +858,13 @@ def test_entry_keeps_its_id_and_marks_when_events_are_added() -> None:
     cluster = SimulatedCluster()
     kill_leader_before_expiry(cluster)
     before = cluster.summary_entries[-1]
-    assert before.open
+    assert before.is_ongoing
     cluster.advance(3200)
     cluster.expire("node-1")
     take_over(cluster, "node-2", "node-1")
     after = cluster.summary_entries[-1]
     assert after.id == before.id
-    assert after.marks[0] == before.marks[0]
+    assert after.markers[0] == before.markers[0]
 
 
 def test_concurrent_failures_get_separate_entries() -> None:
@@ -931,7 +931,7 @@ def test_initial_entry_shows_the_connection_problem() -> None:
     problem = ErrorInfo("refused", "127.0.0.1:2181 refused the connection.")
     cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
     assert cluster.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
-    assert cluster.summary_entries[0].open
+    assert cluster.summary_entries[0].is_ongoing
 
 
 def test_summary_retains_fifty_entries() -> None:
@@ -1039,5 +1039,8 @@ def test_scenario_mark_refers_to_every_affected_node() -> None:
         f"The end of <node-1> [process_killed node-1] woke up all [watch_fired {first}], and all lost "
         "[client_suspended *].",
     )
-    marks = cluster.advance(2_000).summary_entries[-1].marks
-    assert [sorted([mark.ref, *mark.also]) for mark in marks] == [["node-1"], *[["node-2", "node-3", "node-4"]] * 2]
+    marks = cluster.advance(2_000).summary_entries[-1].markers
+    assert [sorted([mark.target, *mark.other_targets]) for mark in marks] == [
+        ["node-1"],
+        *[["node-2", "node-3", "node-4"]] * 2,
+    ]

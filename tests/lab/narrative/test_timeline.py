@@ -38,9 +38,9 @@ def test_failover_events_are_linked_to_their_causes() -> None:
     chain = [election]
     while chain[-1].cause:
         chain.append(events[chain[-1].cause])
-    assert [event.kind for event in chain] == ["leads", "watch", "deleted", "expired", "killed"]
+    assert [event.kind for event in chain] == ["elected", "watch", "deleted", "expired", "killed"]
     assert [event.lane for event in chain] == ["node-2", "node-2", "ensemble", "node-1", "node-1"]
-    assert chain[3].delta == 4200.0
+    assert chain[3].delay_ms == 4200.0
     assert chain[2].zxid.startswith("0x5")
 
 
@@ -118,7 +118,7 @@ def test_join_is_backdated_to_precede_the_watch() -> None:
     cluster.report("node-2", "watching", at=cluster.now - 5, path=predecessor)
     created = next(event for event in lane_events(cluster, "node-2") if event.kind == "created")
     watch_event = next(event for event in lane_events(cluster, "node-2") if event.label.startswith("now watches"))
-    assert (watch_event.cause, created.at, watch_event.delta) == (created.id, watch_event.at, 0.0)
+    assert (watch_event.cause, created.at, watch_event.delay_ms) == (created.id, watch_event.at, 0.0)
 
 
 def test_initial_ensemble_leader_is_drawn() -> None:

@@ -67,7 +67,7 @@ class FakeLab:
                         "alive",
                         0.0,
                         position=slot + 1,
-                        leads=not slot,
+                        is_leader=not slot,
                         lab=LabNode(not name.startswith("0x"), pid=slot + 1, actions=["stop", "kill", "pause"]),
                     )
                     for slot, name in enumerate(names)

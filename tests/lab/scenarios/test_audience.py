@@ -10,7 +10,7 @@ import msgspec
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, Classroom, CloseVoting, Phone, Question
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, Classroom, CloseVoting, Participant, Question
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
@@ -21,9 +21,9 @@ QUESTION = ScenarioQuestion("Who is the next leader?", ["node-5", "node-2"], 0.0
 class FakeClassroom:
     """A classroom with a poll and one participant, whose state is ``state``. If that is '', there is no participant."""
 
-    def __init__(self, state: str = "in") -> None:
+    def __init__(self, state: str = "active") -> None:
         self.poll = Poll()
-        self._phones = {"maple": Phone(state, 0.0, 1)} if state else {}  # type: ignore[arg-type]
+        self._phones = {"maple": Participant(state, 0.0, 1)} if state else {}  # type: ignore[arg-type]
         self.audience = Audience(self._value, self._dispatch)
 
     @property

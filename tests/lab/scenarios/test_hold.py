@@ -46,7 +46,7 @@ async def test_hold_keeps_the_final_state_until_reset() -> None:
     harness = await start_and_hold()
     run = get_current_run(harness)
     assert run.message == "1 check passed." and run.ended_at is None
-    assert run.until == pytest.approx(time.time() * 1000 + MAX_HOLD_SECONDS * 1000, abs=5_000)
+    assert run.reset_at == pytest.approx(time.time() * 1000 + MAX_HOLD_SECONDS * 1000, abs=5_000)
     assert [step.description for step in run.steps] == ["Break things"]
     await asyncio.sleep(0.05)
     assert harness.lab.down == {"2"} and harness.lab.nodes == 2 and get_current_run(harness).state == "holding"
@@ -54,7 +54,7 @@ async def test_hold_keeps_the_final_state_until_reset() -> None:
     await harness.engine.reset(RESET)
     await harness.engine.reset(RESET)
     finished_run = await harness.wait_for_end()
-    assert (finished_run.state, finished_run.message, finished_run.until) == ("passed", run.message, None)
+    assert (finished_run.state, finished_run.message, finished_run.reset_at) == ("passed", run.message, None)
     assert harness.lab.down == set() and harness.lab.nodes == 3
     assert [record.kind for record in harness.records] == ["scenario-started", "scenario-ended"]
 

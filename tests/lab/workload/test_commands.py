@@ -28,10 +28,10 @@ def make_commands(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
     "start_request",
     [
         StartWorkload(1),
-        StartWorkload(100_000, work=0),
+        StartWorkload(100_000, task_duration_ms=0),
         StartWorkload(rate=1, seconds=1),
         StartWorkload(rate=2_000, seconds=50),
-        StartWorkload(5, work=60_000),
+        StartWorkload(5, task_duration_ms=60_000),
     ],
 )
 def test_request_within_limits_is_accepted(start_request: StartWorkload) -> None:
@@ -48,8 +48,8 @@ def test_request_within_limits_is_accepted(start_request: StartWorkload) -> None
         (StartWorkload(rate=2_001), "'rate' is 2001"),
         (StartWorkload(rate=1, seconds=0), "'seconds' is 0. It must be from 1 to 600"),
         (StartWorkload(rate=1, seconds=601), "'seconds' is 601"),
-        (StartWorkload(1, work=60_001), "'work' is 60001"),
-        (StartWorkload(1, work=-1), "'work' is -1"),
+        (StartWorkload(1, task_duration_ms=60_001), "'task_duration_ms' is 60001"),
+        (StartWorkload(1, task_duration_ms=-1), "'task_duration_ms' is -1"),
         (StartWorkload(rate=500, seconds=600), "300,000 tasks. The limit is 100,000"),
     ],
 )

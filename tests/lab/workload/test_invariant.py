@@ -104,8 +104,8 @@ def make_locations(**overrides: object) -> TaskLocations:
 def test_lost_and_duplicated_tasks_are_suspects() -> None:
     assert not find_suspects(make_locations())
     assert find_suspects(make_locations(waiting={5})) == [(4, "lost")]
-    assert find_suspects(make_locations(assigned={"n_1": {3}, "n_2": {3}})) == [(3, "double")]
-    assert find_suspects(make_locations(results={1, 2})) == [(1, "double")], (
+    assert find_suspects(make_locations(assigned={"n_1": {3}, "n_2": {3}})) == [(3, "duplicated")]
+    assert find_suspects(make_locations(results={1, 2})) == [(1, "duplicated")], (
         "a task that is in the ledger and also has a result znode must be reported as duplicated"
     )
     assert find_suspects(make_locations(ledger=CompletedTasks(), results={2})) == [(0, "lost"), (1, "lost")]

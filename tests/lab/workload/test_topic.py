@@ -81,10 +81,16 @@ def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
     cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult("node-2", cluster.entry(2))))
     value = cluster.advance(1_200).workload
     assert (value.state, value.tasks, value.created, value.waiting, value.assigned) == ("creating", 10, 6, 2, 1)
-    assert (value.done, value.reassigned, value.work, value.checked, value.violation_count) == (3, 3, 20, 6, 0)
-    assert value.oldest is not None
+    assert (value.done, value.reassigned, value.task_duration_ms, value.located, value.violation_count) == (
+        3,
+        3,
+        20,
+        6,
+        0,
+    )
+    assert value.oldest_waiting_since is not None
     worker = value.workers[cluster.entry(2)]
-    assert (worker.node, worker.queue, worker.done, worker.gone) == ("node-2", 1, 1, False)
+    assert (worker.node, worker.queue_length, worker.done, worker.gone) == ("node-2", 1, 1, False)
     assert cluster.advance(1_000).workload.rate == 0.2 and sum(cluster.workload.rates) == 1
 
 
@@ -94,7 +100,7 @@ def test_dead_worker_is_listed_while_it_has_tasks() -> None:
     entry = cluster.entry(2)
     cluster.delete(cluster.registry_entries["node-2"])
     worker = cluster.advance(600).workload.workers[entry]
-    assert (worker.node, worker.queue, worker.gone) == ("node-2", 1, True)
+    assert (worker.node, worker.queue_length, worker.gone) == ("node-2", 1, True)
 
 
 def test_lost_and_duplicated_tasks_are_violations() -> None:
@@ -105,7 +111,7 @@ def test_lost_and_duplicated_tasks_are_violations() -> None:
     cluster.put(f"/status/{task_name(3)}", encode_json(TaskResult()))
     assert cluster.advance(3_000).workload.violation_count == 0, "no violation may be reported during the grace period"
     value = cluster.advance(5_000).workload
-    assert {(violation.task, violation.kind) for violation in value.violations} == {(3, "double"), (4, "lost")}
+    assert {(violation.task, violation.kind) for violation in value.violations} == {(3, "duplicated"), (4, "lost")}
     assert value.violation_count == 2
 
 
@@ -114,7 +120,7 @@ def test_duplicate_result_is_an_immediate_violation() -> None:
     cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
     cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
     assert [(violation.task, violation.kind) for violation in cluster.advance(600).workload.violations] == [
-        (2, "twice")
+        (2, "repeated")
     ]
 
 

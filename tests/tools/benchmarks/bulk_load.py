@@ -75,7 +75,12 @@ async def wait_until_reset(socket: Path) -> None:
     """Wait until the bridge uses the transaction stream, and has seen the deletion of the previous round's znodes."""
     async with asyncio.timeout(TIMEOUT_SECONDS):
         async for status in follow_status(str(socket)):
-            if status.state == "live" and status.transactions and status.znodes < MAX_DEMO_ZNODES and not status.rate:
+            if (
+                status.state == "live"
+                and status.has_transaction_stream
+                and status.znodes < MAX_DEMO_ZNODES
+                and not status.change_rate
+            ):
                 return
 
 

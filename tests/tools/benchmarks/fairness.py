@@ -136,7 +136,7 @@ async def read_and_acknowledge(socket: ClientConnection) -> None:
             await socket.recv(decode=False)
             received_count += 1
             if received_count % 16 == 0:
-                await socket.send(json.dumps({"op": "ack", "n": received_count}))
+                await socket.send(json.dumps({"op": "ack", "processed": received_count}))
 
 
 async def create_probe_client(stack: Stack) -> LiveClient:

@@ -50,13 +50,13 @@ from zkbridge.protocol.classroom import (
     CloseVoting,
     Departure,
     DepartureReason,
+    DepartureWave,
+    Participant,
     ParticipantHeartbeat,
     ParticipantIdentity,
     ParticipantRequest,
-    Phone,
     QuestionOpened,
     ShowPage,
-    Wave,
 )
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
@@ -168,7 +168,7 @@ class Candidate:
         self._election = election
         self.login = login
         self.name = name
-        self.phone = Phone(state="gone", since=0, number=0)
+        self.phone = Participant(state="gone", since=0, sequence_number=0)
         self.path = ""
         self.is_leader = False
         self.watched_path = ""
@@ -309,7 +309,7 @@ class Candidate:
                 self._election.record_departure(self.path, clock())
                 return
             if self.phone.state == "unresponsive" and self.silent_since is None:
-                self.update(state="in", since=clock(), reason="")
+                self.update(state="active", since=clock(), reason="")
             position = order.index(name_of(self.path))
             if position == 0:
                 if not self.is_leader:
@@ -611,7 +611,13 @@ class ClassroomElection:
         self._by_path[candidate.path] = candidate
         number = get_sequence_number(candidate.path) or 0
         candidate.update(
-            state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", immediate=False
+            state="active",
+            since=clock(),
+            sequence_number=number,
+            watches="",
+            fired_at=None,
+            fired_by="",
+            immediate=False,
         )
         for participant in self._by_path.values():
             # The successor may have started watching the znode before the create request returned.
@@ -644,7 +650,7 @@ class ClassroomElection:
         self._departures.pop(path, None)
         self._departures[path] = Departure(
             candidate.name,
-            candidate.phone.number,
+            candidate.phone.sequence_number,
             at,
             candidate.phone.reason,
             was_leader,
@@ -700,7 +706,7 @@ class ClassroomElection:
         task.add_done_callback(self._tasks.discard)
 
 
-def find_wave(departures: Sequence[Departure]) -> Wave | None:
+def find_wave(departures: Sequence[Departure]) -> DepartureWave | None:
     """Summarize the most recent departures if they form a wave. ``departures`` must be ordered oldest first."""
     wave: list[Departure] = []
     for departure in reversed(departures):
@@ -713,7 +719,7 @@ def find_wave(departures: Sequence[Departure]) -> Wave | None:
     reasons = {departure.reason for departure in wave}
     notified = {name for departure in wave for name in departure.notified} - departed
     reason = reasons.pop() if len(reasons) == 1 else ""
-    return Wave(len(departed), len(notified), wave[-1].at, wave[0].at, reason)
+    return DepartureWave(len(departed), len(notified), wave[-1].at, wave[0].at, reason)
 
 
 def _is_visible(candidate: Candidate, now: Ms) -> bool:
@@ -772,9 +778,9 @@ class RequestHandler:
                 value = self._election.value()
                 if value != last_sent:
                     await ipc.send(writer, value)
-                    has_grown = last_sent is not None and len(value.phones) > len(last_sent.phones)
+                    has_grown = last_sent is not None and len(value.participants) > len(last_sent.participants)
                     last_sent = value
-                    join_interval_seconds = len(value.phones) / MAX_JOIN_FRAMES_PER_SECOND if has_grown else 0
+                    join_interval_seconds = len(value.participants) / MAX_JOIN_FRAMES_PER_SECOND if has_grown else 0
                     await asyncio.sleep(max(MIN_PUBLISH_INTERVAL_SECONDS, join_interval_seconds))
                 await changed.wait()
                 changed.clear()

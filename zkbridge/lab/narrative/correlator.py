@@ -81,7 +81,7 @@ def normalize_link_record(record: ProcessRecord) -> ProcessRecord:
     """
     if record.kind not in ("fault", "healed") or not is_node(record.to):
         return record
-    action = record.action if record.both else f"{record.action}-back"
+    action = record.action if record.bidirectional else f"{record.action}-back"
     return msgspec.structs.replace(record, process_id=record.to, to=record.process_id, action=action)
 
 
@@ -176,9 +176,9 @@ class EventCorrelator:
     def has_single_leader(self, group: Path) -> bool:
         """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
         group_state = self.groups.get(group)
-        if group_state is None or any(member.shares for member in group_state.members):
+        if group_state is None or any(member.is_reader for member in group_state.members):
             return False
-        return group_state.kind == "election" or (group_state.kind == "lock" and group_state.line)
+        return group_state.kind == "election" or (group_state.kind == "lock" and group_state.is_queue)
 
     def _is_recognized_member(self, path: Path) -> bool:
         """Return whether the znode is a member of a group that was recognized as a known application or recipe."""
@@ -198,7 +198,7 @@ class EventCorrelator:
         if is_initial:
             self._first_read_at = now
         # Ignore groups whose analysis failed. Their members are unknown and must not be reported as having left.
-        groups = {path: group for path, group in groups.items() if group is None or not group.failed}
+        groups = {path: group for path, group in groups.items() if group is None or not group.analysis_failed}
         previous_groups = {path: self.groups.get(path) for path in groups}
         self._update_groups(groups, previous_groups)
         if self._reconnection is not None:
@@ -321,14 +321,14 @@ class EventCorrelator:
         if updated == logged:
             return
         self._group_leaders[group] = updated
-        if subject and subject == logged.subject and not new.line:
+        if subject and subject == logged.subject and not new.is_queue:
             return  # The same client still leads, and has only recreated its member znode, as Patroni does.
         cause: EventKey | None = None
         if is_initial:
             pass
         elif old is not None and old.leader:
             cause = ("deleted", old.leader)
-        elif path and new.line:
+        elif path and new.is_queue:
             cause = ("joined", path)
         # Give the event the same time as its cause if the cause is recent.
         cause_event = self.log.get(cause) if cause is not None else None
@@ -588,7 +588,7 @@ class EventCorrelator:
         one_way = ev.Direction.INBOUND if record.action.endswith("-back") else ev.Direction.OUTBOUND
         fields = {
             "peer": record.to,
-            "direction": ev.Direction.BOTH if record.both else one_way,
+            "direction": ev.Direction.BOTH if record.bidirectional else one_way,
             **_get_actor_fields(record.actor),
         }
         if record.action.startswith("link.slow"):
@@ -671,7 +671,7 @@ class EventCorrelator:
         Args:
             election: The ``leader-elected`` event that was reported since the previous call, if any.
         """
-        if ensemble.answered:
+        if ensemble.has_responded:
             if self.log.get(("reachable", "")) is None:
                 self._add(ev.EnsembleReached, now, key=("reachable", ""), is_inferred=True)
             for server in ensemble.servers.values():
@@ -681,7 +681,7 @@ class EventCorrelator:
             self.last_leader_since = now
         self.leader_id = ensemble.leader
         quorum = self.quorum = ensemble.quorum
-        lost_at = ensemble.lost_since
+        lost_at = ensemble.quorum_lost_since
         if quorum.has_quorum:
             self._had_quorum = True
             if self.quorum_loss is not None:

@@ -20,7 +20,7 @@ from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.narrative import Part, TimelineEventKind
+from zkbridge.protocol.narrative import SentencePart, TimelineEventKind
 
 
 class EventTemplate(NamedTuple):
@@ -70,7 +70,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.MemberUnregistered: EventTemplate("other", "{who} left {group}", is_implied=True),
     ev.JoinReported: EventTemplate("other", "{who} joined as {znode}"),
     ev.EphemeralDeleted: EventTemplate("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
-    ev.LeaderElected: EventTemplate("leads", "{who} leads {group}", "{group} changed leaders {n} times"),
+    ev.LeaderElected: EventTemplate("elected", "{who} leads {group}", "{group} changed leaders {n} times"),
     ev.LeaderLost: EventTemplate("other", "{group} has no leader", is_implied=True),
     ev.GroupRemoved: EventTemplate("other", "{group} was removed", is_implied=True),
     ev.ZnodeCreated: EventTemplate(
@@ -105,7 +105,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
 
 _DELETION_DISCOVERED = EventTemplate("deleted", "Zooscope found {znode} of {who} deleted")
 _DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
-_LOCK_ACQUIRED = EventTemplate("leads", "{who} holds {group}", "{group} changed holders {n} times")
+_LOCK_ACQUIRED = EventTemplate("elected", "{who} holds {group}", "{group} changed holders {n} times")
 _INITIAL_LEADER = EventTemplate("leading", "{who} leads the ensemble{detail}")
 _LEADER_RESPONDING = EventTemplate("following", "{who} responded again{later}", "the leader responded again {n} times")
 
@@ -224,7 +224,7 @@ def format_short_label(event: Event) -> str:
     return ""
 
 
-def _render(template: str, event: Event, correlator: EventCorrelator) -> list[Part]:
+def _render(template: str, event: Event, correlator: EventCorrelator) -> list[SentencePart]:
     fragment = Sentence(starts_sentence=False)
     ClauseWriter(fragment, correlator).write(template, [event])
     return fragment.parts
@@ -345,7 +345,7 @@ def format_sentence(event: Event, correlator: EventCorrelator) -> str:
 def format_leading_verb(group: Group | None, adverb: str = "") -> str:
     """Return the verb phrase for leading a group, with an optional adverb such as 'still' or 'now'."""
     if group is not None and has_role(group):
-        return f"is {adverb} the {group.role} of".replace("  ", " ")
+        return f"is {adverb} the {group.leader_title} of".replace("  ", " ")
     verb = "holds" if group is not None and group.kind == "lock" else "leads"
     return f"{adverb} {verb}".strip()
 

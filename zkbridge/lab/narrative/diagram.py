@@ -20,7 +20,7 @@ from zkbridge.model.znode import parent_of
 from zkbridge.overview.diagram import SESSION_END_LABELS, DiagramRenderer
 from zkbridge.overview.slots import GroupSlots, Slot
 from zkbridge.protocol.base import Hex, Ms, Path
-from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
+from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Participant
 from zkbridge.protocol.groups import Diagram, Member, Node, NodeState
 from zkbridge.protocol.lab import FiredWatch, LabNode
 from zkbridge.protocol.narrative import Lane
@@ -50,7 +50,7 @@ class LabDiagram(DiagramRenderer):
         self._correlator = correlator
         self._faults = faults
         # Maps znode paths to classroom participants. Their state comes from the classroom process, not the servers.
-        self._participants: dict[Path, Phone] = {}
+        self._participants: dict[Path, Participant] = {}
         # The events that ended memberships, by znode. A tombstone can outlast the event log.
         self._deletions: dict[Path, Event] = {}
         # The group that the current scenario acts on, or '' for the main group.
@@ -70,7 +70,7 @@ class LabDiagram(DiagramRenderer):
             slot = group_slots.slots.get(event.subject)
             if slot is not None and slot.member is None and event.group == group_slots.path:
                 # The member left before the group was first read.
-                slot.member = Member(event.path, number=get_sequence_number(event.path))
+                slot.member = Member(event.path, sequence_number=get_sequence_number(event.path))
                 slot.departed_at = event.at
             if slot is not None and slot.path == event.path:
                 put_bounded(self._deletions, event.path, event, _MAX_DELETIONS)
@@ -100,7 +100,8 @@ class LabDiagram(DiagramRenderer):
         """
         previous = self._participants
         participants = {
-            f"{CLASSROOM_PATH}/c_{participant.number:010d}": participant for participant in value.phones.values()
+            f"{CLASSROOM_PATH}/c_{participant.sequence_number:010d}": participant
+            for participant in value.participants.values()
         }
         self._participants = {
             path: participant for path, participant in participants.items() if participant.state != "gone"
@@ -228,9 +229,9 @@ class LabDiagram(DiagramRenderer):
         )
         return msgspec.structs.replace(
             node,
-            numeral=process.numeral,
+            short_label=process.numeral,
             server=node.server or reported_server,
-            leads_since=self._correlator.leader_since(path) if node.leads else None,
+            leader_since=self._correlator.leader_since(path) if node.is_leader else None,
             lab=lab_node,
         )
 
@@ -309,5 +310,5 @@ def _list_actions(process: Process, state: NodeState) -> list[str]:
     return ["stop", "kill"] if state == "starting" else ["stop", "kill", "pause"]
 
 
-def _unresponsive_paths(participants: dict[Path, Phone]) -> set[Path]:
+def _unresponsive_paths(participants: dict[Path, Participant]) -> set[Path]:
     return {path for path, participant in participants.items() if participant.state == "unresponsive"}

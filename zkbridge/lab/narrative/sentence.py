@@ -14,7 +14,7 @@ from typing import Literal
 from zkbridge.model.text import capitalize_name, sanitize_name, shorten_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.narrative import Mark, MarkerTarget, Part
+from zkbridge.protocol.narrative import MarkerTarget, SentencePart, SummaryMarker
 
 
 class Sentence:
@@ -27,14 +27,14 @@ class Sentence:
     """
 
     def __init__(self, *, starts_sentence: bool = True) -> None:
-        self.marks: list[Mark] = []
+        self.marks: list[SummaryMarker] = []
         self._starts_sentence = starts_sentence
-        # Each span as (text, kind, ref). The final `Part` objects are built on demand.
+        # Each span as (text, kind, ref). The final `SentencePart` objects are built on demand.
         self._parts: list[tuple[str, str, str]] = []
 
     @property
-    def parts(self) -> list[Part]:
-        return [Part(text, kind, ref) for text, kind, ref in self._parts]  # type: ignore[arg-type]
+    def parts(self) -> list[SentencePart]:
+        return [SentencePart(text, kind, ref) for text, kind, ref in self._parts]  # type: ignore[arg-type]
 
     def text(self, content: str) -> Sentence:
         if self._is_at_sentence_start():
@@ -90,20 +90,20 @@ class Sentence:
     ) -> Sentence:
         """Append a numbered mark that links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
-        self.marks.append(Mark(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
+        self.marks.append(SummaryMarker(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
         self.text(" ")
-        return self._add_reference(str(number), "numeral", "")
+        return self._add_reference(str(number), "marker", "")
 
     def _add_process_name(self, name: str, kind: Literal["node", "server"], process_id: str) -> Sentence:
         if self._is_at_sentence_start():
             name = capitalize_name(name)
         return self._add_reference(sanitize_name(name), kind, process_id)
 
-    def _add_reference(self, text: str, kind: Literal["node", "server", "znode", "numeral"], ref: str) -> Sentence:
+    def _add_reference(self, text: str, kind: Literal["node", "server", "znode", "marker"], ref: str) -> Sentence:
         self._parts.append((text, kind, ref))
         return self
 
 
-def format_plain(parts: Iterable[Part]) -> str:
+def format_plain(parts: Iterable[SentencePart]) -> str:
     """Return the spans as one line of plain text, with the numbers of marks in parentheses."""
-    return "".join(f"({part.text})" if part.kind == "numeral" else part.text for part in parts)
+    return "".join(f"({part.text})" if part.kind == "marker" else part.text for part in parts)

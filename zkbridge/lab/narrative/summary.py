@@ -33,7 +33,7 @@ from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.groups import Group
-from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, Part, Summary, SummaryEntry
+from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, SentencePart, Summary, SummaryEntry
 from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
 MAX_ENTRIES = 50
@@ -405,7 +405,7 @@ class SummaryBuilder:
     def _render(self, chain: EventChain, now: Ms) -> None:
         sentence = Sentence()
         if chain.category == "initial" and self._is_startup_over and chain.entry is not None:
-            chain.entry = msgspec.structs.replace(chain.entry, open=False, end=chain.latest_at)
+            chain.entry = msgspec.structs.replace(chain.entry, is_ongoing=False, end=chain.latest_at)
             chain.is_final = True
             self.version += 1
             return
@@ -473,7 +473,7 @@ class SummaryBuilder:
         for chain in self._chains:
             if not chain.is_final or chain.entry is None:
                 continue
-            parts = list[Part]()
+            parts = list[SentencePart]()
             events = {f"m{event.id}": event for event in chain.events}
             for part in chain.entry.parts:
                 if part.kind == "node":
@@ -485,9 +485,9 @@ class SummaryBuilder:
                 msgspec.structs.replace(mark, label=format_label(events[mark.event], self._correlator))
                 if mark.event in events
                 else mark
-                for mark in chain.entry.marks
+                for mark in chain.entry.markers
             ]
-            chain.entry = msgspec.structs.replace(chain.entry, parts=parts, marks=marks)
+            chain.entry = msgspec.structs.replace(chain.entry, parts=parts, markers=marks)
             self.version += 1
 
     def _write_events(self, sentence: Sentence, chain: EventChain) -> None:
@@ -693,7 +693,7 @@ class SummaryBuilder:
             return False
         fault = correlator.get_process(subject).fault
         election = correlator.log.get(("elected", group_state.leader))
-        if fault is not None and not isinstance(fault, ev.ClientSuspended) and group_state.line:
+        if fault is not None and not isinstance(fault, ev.ClientSuspended) and group_state.is_queue:
             sentence.text(" First in line at ").znode(group, full_path=True).text(" is ")
             writer.write_name(subject)
             sentence.text(f", which {_FAULT_STATES.get(type(fault), 'has exited')}.")
@@ -850,9 +850,9 @@ class SummaryBuilder:
         sentence.mark("node", subject, at, path=group.leader, label="leads")
         if member_count > 1:
             verb = "is" if member_count == 2 else "are"
-            status = "in line" if group.line else "registered"
+            status = "in line" if group.is_queue else "registered"
             sentence.text(f"; {member_count - 1:,} more {verb} {status}.")
-        elif group.line:
+        elif group.is_queue:
             sentence.text("; it is the only candidate.")
         else:
             # Without a queue, standby members need not have a znode, so the leader may not be the only candidate.

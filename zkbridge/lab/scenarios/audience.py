@@ -110,4 +110,4 @@ class Audience:
 
 
 def _has_active_participant(classroom: Classroom) -> bool:
-    return any(phone.state == "in" for phone in classroom.phones.values())
+    return any(phone.state == "active" for phone in classroom.participants.values())

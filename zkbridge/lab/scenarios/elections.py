@@ -69,7 +69,7 @@ def get_candidates(driver: LabDriver, group: Path = CHAIN.election, minimum: int
     nodes = tuple(node for node in driver.nodes("alive", group=group) if node.position is not None)
     if len(nodes) < minimum:
         raise ScenarioError(f"The scenario needs {minimum} candidates, but the election has {len(nodes)}.")
-    if not nodes[0].leads:
+    if not nodes[0].is_leader:
         raise ScenarioError("The election has no leader.")
     return Candidates(nodes)
 
@@ -148,7 +148,7 @@ def get_expiry_window(driver: LabDriver, node: Node) -> tuple[float, float]:
     The maximum is the timeout plus 1.5 ticks: the other servers report their clients' heartbeats to the ensemble's
     leader every half tick, and that leader expires sessions once per tick.
     """
-    return node.timeout * 2 / 3, node.timeout + 1.5 * driver.context.tick_ms
+    return node.timeout_ms * 2 / 3, node.timeout_ms + 1.5 * driver.context.tick_ms
 
 
 def is_in_expiry_window(driver: LabDriver, node: Node, duration_ms: float) -> bool:

@@ -73,7 +73,7 @@ class Hold:
 
     async def wait(self, script: Script, message: str) -> None:
         """Publish the run's result ``message`` and wait for `release`, or for at most `MAX_HOLD_SECONDS`."""
-        script.update(state="holding", message=message, until=script.driver.now + MAX_HOLD_SECONDS * 1000)
+        script.update(state="holding", message=message, reset_at=script.driver.now + MAX_HOLD_SECONDS * 1000)
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._released.wait(), MAX_HOLD_SECONDS)
 
@@ -297,7 +297,7 @@ class ScenarioEngine:
         script.slow = False
         if hold and state != "canceled":
             await self._hold.wait(script, message)
-        script.update(state="resetting", until=None)
+        script.update(state="resetting", reset_at=None)
         await self._finish(script, initial_state, state, message)
 
     def _recover(self, lock: IO[bytes]) -> None:

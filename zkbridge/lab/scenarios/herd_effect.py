@@ -102,7 +102,7 @@ async def _kill_leader(
 def _find_settled_herd(script: Script, size: int) -> Candidates | None:
     driver = script.driver
     nodes = driver.nodes("alive", group=HERD.election)
-    if len(nodes) < size or not nodes[0].leads:
+    if len(nodes) < size or not nodes[0].is_leader:
         return None
     leader = nodes[0]
     is_ready = all(node.lab.known_leader == leader.id and (node is leader or node.watches) for node in nodes)

@@ -74,7 +74,7 @@ async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
         )
         result.text = (
             f"<{leader.name}> was killed [process_killed {leader.id}]. Its session expires only after "
-            f"{leader.timeout / 1000:g} s without a heartbeat, so <{before.successor.name}> has to wait."
+            f"{leader.timeout_ms / 1000:g} s without a heartbeat, so <{before.successor.name}> has to wait."
         )
     script.check("Leader until the session expires", leader.name, driver.diagram().leader)
     async with script.step("Wait for its session to expire") as result:

@@ -31,7 +31,7 @@ SHORT_PARTITION_FRACTION = 0.5
 
 async def play(script: Script) -> None:
     driver = script.driver
-    if not driver.lab().network:
+    if not driver.lab().supports_link_faults:
         raise ScenarioError("Network faults are not supported on this operating system.")
     before = get_candidates(driver, minimum=3)
     leader = before.leader
@@ -48,7 +48,7 @@ async def play(script: Script) -> None:
     script.check("Session after the added latency", leader.session, driver.node(leader.id).session)
     script.check("Elections", 0, len(driver.find_records("elected")))
 
-    outage_ms = leader.timeout * SHORT_PARTITION_FRACTION
+    outage_ms = leader.timeout_ms * SHORT_PARTITION_FRACTION
     await script.ask(leader=leader.name, successor=before.successor.name)
     async with script.step(
         f"Partition the leader for {format_duration(outage_ms)}, half of its session timeout"

@@ -151,7 +151,7 @@ async def _wait_for_verdict(driver: LabDriver, client: TracedClient, since: Ms) 
 
     def find_judged() -> TracedClient | None:
         current = _reread_client(driver, client)
-        return current if current.judged_at >= since and current.verdict != "unknown" else None
+        return current if current.verdict_at >= since and current.verdict != "unknown" else None
 
     try:
         return await driver.wait_until("the client reacts", find_judged, EXPIRY_TIMEOUT_SECONDS)

@@ -19,7 +19,15 @@ from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.text import format_count
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Ms, Path
-from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
+from zkbridge.protocol.scenarios import (
+    FencedWrite,
+    ResultSpan,
+    ScenarioCheck,
+    ScenarioQuestion,
+    ScenarioRun,
+    ScenarioTable,
+    Step,
+)
 
 # Matches ' [event subject]' or '<reference>'. `StepResult` describes the markup.
 _MARKUP = re.compile(
@@ -182,7 +190,7 @@ class Script:
             answer: The correct option for the most recent question. The answer is revealed only if the check passes.
         """
         has_passed = expected == actual if passed is None else passed
-        check = Check(description, str(expected), str(actual), has_passed, self.driver.now, self._step_index)
+        check = ScenarioCheck(description, str(expected), str(actual), has_passed, self.driver.now, self._step_index)
         self.update(checks=[*self.run.checks, check])
         if answer is None or not has_passed:
             return
@@ -200,7 +208,7 @@ class Script:
     def show_write(self, actor: str, token: Hex, verdict: Literal["", "accepted", "refused"] = "") -> None:
         """Show in the diagram that the node ``actor`` wrote to external storage. This replaces its previous write."""
         others = [write for write in self.run.writes if write.node != actor]
-        self.update(writes=[*others, Write(actor, token, verdict)])
+        self.update(writes=[*others, FencedWrite(actor, token, verdict)])
 
     def highlight(self, at: Ms) -> None:
         """Mark a key event that was too fast to see, so that the dashboard offers to replay it slowly."""
@@ -212,7 +220,7 @@ class Script:
         """Add a table, or replace the one with this title. If ``shown`` is true, display it instead of the diagram."""
         cells = [[str(cell) for cell in row] for row in rows]
         others = [table for table in self.run.tables if table.title != title]
-        self.update(tables=[*others, Table(title, list(columns), cells, self._step_index, shown)])
+        self.update(tables=[*others, ScenarioTable(title, list(columns), cells, self._step_index, shown)])
 
     @property
     def _step_index(self) -> int:

@@ -18,7 +18,7 @@ from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.groups import Node
-from zkbridge.protocol.znodes import Children, Row
+from zkbridge.protocol.znodes import Children, ChildRow
 
 
 async def play(script: Script) -> None:
@@ -83,7 +83,7 @@ async def play(script: Script) -> None:
     script.check("Time with both entries", "more than 0 ms", format_duration(overlap_ms), overlap_ms > 0)
 
 
-def _list_entries(driver: LabDriver) -> dict[str, Row]:
+def _list_entries(driver: LabDriver) -> dict[str, ChildRow]:
     return driver.children(CHAIN.registry).rows
 
 

@@ -132,7 +132,7 @@ class WorkloadCommands:
             first=first_number,
             tasks=task_count,
             rate=0 if request.tasks else request.rate,
-            work=request.work,
+            work=request.task_duration_ms,
             state="creating",
         )
         # The spec is written last, so a client that sees it also finds the other two roots.
@@ -320,13 +320,13 @@ def validate_start(request: StartWorkload) -> None:
         raise CommandError(
             "bad-request",
             "Specify either 'tasks' or 'rate'.",
-            'For example {"tasks": 1000, "work": 20} or {"rate": 50, "seconds": 60}.',
+            'For example {"tasks": 1000, "task_duration_ms": 20} or {"rate": 50, "seconds": 60}.',
         )
     bounds: Mapping[str, tuple[int, int, int]] = {
         "tasks": (request.tasks, 0, MAX_TASKS),
         "rate": (request.rate, 0, MAX_TASKS_PER_SECOND),
         "seconds": (request.seconds, 1, MAX_DURATION_SECONDS),
-        "work": (request.work, 0, MAX_WORK_MS),
+        "task_duration_ms": (request.task_duration_ms, 0, MAX_WORK_MS),
     }
     for name, (value, minimum, maximum) in bounds.items():
         if not minimum <= value <= maximum:

@@ -46,7 +46,7 @@ class Anomaly(NamedTuple):
     """
 
     task_number: int
-    kind: Literal["lost", "double", "twice"]
+    kind: Literal["lost", "duplicated", "repeated"]
 
 
 class TaskLocations(msgspec.Struct):
@@ -106,7 +106,9 @@ def find_suspects(locations: TaskLocations) -> list[Anomaly]:
         seen.update(task_numbers)
     duplicated.update(number for number in seen if locations.ledger.contains(number))
     lost = [number for gap in _iter_ledger_gaps(locations) for number in gap if number not in seen]
-    return sorted([Anomaly(number, "double") for number in duplicated] + [Anomaly(number, "lost") for number in lost])
+    return sorted(
+        [Anomaly(number, "duplicated") for number in duplicated] + [Anomaly(number, "lost") for number in lost]
+    )
 
 
 def _iter_ledger_gaps(locations: TaskLocations) -> Iterable[range]:
@@ -156,7 +158,7 @@ class InvariantChecker:
 
     def record_duplicate_result(self, number: int, now: Ms) -> None:
         """Record that a task's result was written more than once. This counts as a violation immediately."""
-        self._violations.setdefault(Anomaly(number, "twice"), now)
+        self._violations.setdefault(Anomaly(number, "repeated"), now)
 
     @property
     def violation_count(self) -> int:

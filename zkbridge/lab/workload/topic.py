@@ -213,7 +213,7 @@ class WorkloadView:
         elif state == "done" and self._finished_run != spec.run:
             at = now if self._last_result_at is None else self._last_result_at
             # The report includes the number of violations, so wait until every task has been checked.
-            if self._value.checked >= self._value.created or now - at > COMPLETION_TIMEOUT_MS:
+            if self._value.located >= self._value.created or now - at > COMPLETION_TIMEOUT_MS:
                 self._finished_run = spec.run
                 self._reports.append(self._build_report("done", at, spec))
 
@@ -232,7 +232,7 @@ class WorkloadView:
             created_tasks=created_count,
             completed_tasks=value.done,
             reassigned_tasks=value.reassigned,
-            verified_tasks=value.checked,
+            verified_tasks=value.located,
             violations=value.violation_count,
             requested_at=self._started_at,
         )
@@ -267,17 +267,17 @@ class WorkloadView:
             stopped=spec.state == "stopped" and created_count < spec.tasks,
             tasks=spec.tasks,
             target_rate=spec.rate,
-            work=spec.work,
+            task_duration_ms=spec.work,
             created=created_count,
             waiting=len(waiting),
             assigned=sum(len(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)),
             done=done_count,
             reassigned=decode_json(assign.data, Reassignments).count,
-            oldest=float(oldest_task.ctime) if oldest_task is not None else None,
+            oldest_waiting_since=float(oldest_task.ctime) if oldest_task is not None else None,
             rate=self._results.rate(now),
             rates=self._results.history(now),
             workers=self._build_workers(now),
-            checked=checker.verified_count,
+            located=checker.verified_count,
             violations=checker.violations,
             violation_count=checker.violation_count + ledger.twice,
         )

@@ -1,6 +1,6 @@
 // Explains what an action would do to a node, and dismisses exited nodes, which otherwise stay in the diagram.
 //
-// `diagram.leaderless` means that the ensemble has no leader, so no session can expire. `node.leads` and
+// `diagram.leaderless` means that the ensemble has no leader, so no session can expire. `node.is_leader` and
 // `node.position` refer to the nodes' own election, in which the first position is 1.
 import { html, nothing, type TemplateResult } from "lit";
 import type { ApiClient } from "../../api/client";
@@ -25,8 +25,8 @@ export function describeNodeAction(action: Action, node: Node, diagram: Diagram)
     case "node.pause":
       if (!available) return node.state === "paused" ? "It is already paused." : "Only for a running node.";
       if (isRunningWithoutSession(node)) return "Pauses the process. Its session has already expired.";
-      return node.timeout
-        ? `Pauses the process. After ${formatDuration(node.timeout)} its session expires.`
+      return node.timeout_ms
+        ? `Pauses the process. After ${formatDuration(node.timeout_ms)} its session expires.`
         : "Pauses the process. Its session expires after its timeout.";
     case "node.resume":
       if (!available) return "Only for a paused node.";
@@ -82,7 +82,7 @@ export function describeNodeStop(node: Node, diagram: Diagram): string {
 
 /** Returns how long the session of a killed node survives, such as "2.7–6 s", or "" if that is unknown. */
 function formatExpiryRange(diagram: Diagram): string {
-  return diagram.expiry_high ? formatDurationRange(diagram.expiry_low ?? 0, diagram.expiry_high) : "";
+  return diagram.max_detection_ms ? formatDurationRange(diagram.min_detection_ms ?? 0, diagram.max_detection_ms) : "";
 }
 
 function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
@@ -93,9 +93,9 @@ function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
 
 /** Explains how losing the node affects the election. Returns "" if the node is neither the leader nor a candidate. */
 function describeSuccession(node: Node, diagram: Diagram): string {
-  if (!node.position) return node.leads ? "It is the leader." : "";
-  if (!node.leads) return `It is ${formatOrdinal(node.position)} in line. The leader does not change.`;
-  const successor = diagram.next ? diagram.nodes[diagram.next] : undefined;
+  if (!node.position) return node.is_leader ? "It is the leader." : "";
+  if (!node.is_leader) return `It is ${formatOrdinal(node.position)} in line. The leader does not change.`;
+  const successor = diagram.successor ? diagram.nodes[diagram.successor] : undefined;
   return successor
     ? `It is the leader. ${successor.name} is next in line and will take over.`
     : "It is the leader and has no successor.";

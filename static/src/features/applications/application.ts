@@ -34,10 +34,10 @@ export function getApplicationName(group: Group): string {
   return group.kind ? group.name || nameOf(group.path) || group.layout : group.path;
 }
 
-/** Names the group's layout. `certain` is false if the znodes would also fit another layout. */
+/** Names the group's layout. `is_layout_certain` is false if the znodes would also fit another layout. */
 export function formatLayout(group: Group): string {
   if (!group.kind) return "unrecognized layout";
-  return `${group.certain === false ? "possibly " : ""}${escapeInvisible(group.layout)}`;
+  return `${group.is_layout_certain === false ? "possibly " : ""}${escapeInvisible(group.layout)}`;
 }
 
 /**
@@ -99,9 +99,9 @@ export function renderProblemsOrStatus(group: Group): TemplateResult {
 export function renderStatusMessage(group: Group): TemplateResult {
   const problems = group.problems?.join(" ") ?? "";
   const description = renderTruncatedSentence(group.description ?? "");
-  // `subject` is the leader's name, which begins the sentence: "pg3" is followed by "is the primary."
-  const summaryHtml = group.subject
-    ? html`<b>${renderTruncatedSentence(group.subject)}</b> ${description}`
+  // `message_subject` is the leader's name, which begins the sentence: "pg3" is followed by "is the primary."
+  const summaryHtml = group.message_subject
+    ? html`<b>${renderTruncatedSentence(group.message_subject)}</b> ${description}`
     : description;
   const problemsHtml = problems ? renderTruncatedSentence(problems) : nothing;
   if (group.state === "critical") return html`<b class="is-critical">${summaryHtml} ${problemsHtml}</b>`;

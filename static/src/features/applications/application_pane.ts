@@ -77,10 +77,10 @@ export class ApplicationPane extends AppComponent {
   }
 
   private renderMembers(group: Group): TemplateResult {
-    // `line` means that the members wait in line, as for a lock. Their order then shows who is next, so keep it.
-    const entries = group.line ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
+    // `is_queue` means that the members wait in line, as for a lock. Their order then shows who is next, so keep it.
+    const entries = group.is_queue ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
     const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
-    const missingSuffix = group.missing?.length ? `, ${formatCount(group.missing.length)} missing` : "";
+    const missingSuffix = group.missing_members?.length ? `, ${formatCount(group.missing_members.length)} missing` : "";
     return html`<h3 class="pane-heading">${pluralize(group.members.length, "member")}${missingSuffix}</h3>
       <ul class="application-members">
         ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li>${this.renderMember(group, entry)}</li>`)}
@@ -137,21 +137,24 @@ function renderCurrentTerm(group: Group, term: Leadership | undefined, now: numb
 }
 
 function renderSuccessor(group: Group): unknown {
-  const successor = group.members.find(({ path }) => path === group.next);
+  const successor = group.members.find(({ path }) => path === group.successor);
   if (!successor) return nothing;
   return html`<dt>Successor</dt>
     <dd>${renderTruncatedName(getMemberName(successor))}</dd>`;
 }
 
-/** Returns a member's role, or "" for an ordinary member. `group.role` is the application's own word for its leader. */
+/**
+ * Returns a member's role, or "" for an ordinary member. `group.leader_title` is the application's own word for its
+ * leader.
+ */
 function getMemberRole(group: Group, member: Member): string {
-  if (member.path === group.leader) return group.role || "leader";
-  if (member.path === group.next) return "next in line";
+  if (member.path === group.leader) return group.leader_title || "leader";
+  if (member.path === group.successor) return "next in line";
   return member.session ? "" : "persistent znode";
 }
 
 function renderMissingMember(group: Group, entry: MemberEntry): TemplateResult {
-  const since = group.missing?.find(({ name }) => name === entry.name)?.since;
+  const since = group.missing_members?.find(({ name }) => name === entry.name)?.since;
   const status = since === undefined ? "missing" : `missing since ${formatTimeOfDay(since)}`;
   return html`<div>
     ${renderMemberAvatar(group, entry)}
@@ -203,7 +206,7 @@ function getCommonPrefix(names: readonly string[]): string {
 
 /** Returns the current and missing members. The order is that of the group, or by name if any member is missing. */
 function getMemberEntries(group: Group): MemberEntry[] {
-  const { members, missing = [] } = group;
+  const { members, missing_members: missing = [] } = group;
   const entries = [
     ...members.map((member) => ({ name: getMemberName(member), isLeader: member.path === group.leader, member })),
     ...missing.map(({ name }) => ({ name, isLeader: false, member: null })),

@@ -161,7 +161,7 @@ export class RowRenderer {
   private renderApplication(group: Group, tabIndex: number): TemplateResult {
     const { view } = this;
     const { allNames, leaderBarHours } = this.options;
-    const { path, members, missing = [] } = group;
+    const { path, members, missing_members: missing = [] } = group;
     const leader = members.find((member) => member.path === group.leader);
     // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
     const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";

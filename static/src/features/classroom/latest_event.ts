@@ -3,13 +3,21 @@
 // The `text` tag builds a sentence from strings, names and step numbers. A step number marks a phone in the diagram.
 import { formatCount, formatOrdinal, pluralize } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import type { Classroom, Departure, Diagram, Part, Phone, Summary, Wave } from "../../live/protocol";
+import type {
+  Classroom,
+  Departure,
+  Diagram,
+  SentencePart,
+  Participant,
+  Summary,
+  DepartureWave,
+} from "../../live/protocol";
 import { getQueue, hasRecentlyDeparted } from "./queue";
 
 /** The description of an event in the classroom's leader election, in which each student's phone is a candidate. */
 interface ClassEvent {
   /** Text, names and step numbers: "Ada left (1). […] Bob was notified and took over (2)." */
-  parts: readonly Part[];
+  parts: readonly SentencePart[];
   /** Maps the name of a phone to its step number, which appears both in the text and in the diagram. */
   steps: ReadonlyMap<string, number>;
   /** When the event happened, in milliseconds since the epoch. */
@@ -21,7 +29,7 @@ interface ClassEvent {
 const NO_STEPS: ClassEvent["steps"] = new Map();
 
 /** The verb for each reason why a phone stops taking part, as in "Ada fell asleep". */
-const DEPARTURE_VERBS: Record<NonNullable<Phone["reason"]>, string> = {
+const DEPARTURE_VERBS: Record<NonNullable<Participant["reason"]>, string> = {
   // The reason is "" if none was recorded.
   "": "left",
   left: "left",
@@ -36,8 +44,9 @@ const MIN_COUNT_TO_AGGREGATE = 4;
 
 /** Describes an outage, unresponsive phones, the last departure or else the queue, in that order of priority. */
 export function describeLatestEvent(classroom: Classroom, now: number): ClassEvent {
-  // `last` is the most recent deletion of a phone's znode. `wave` is set if many phones departed in a short time.
-  const { phones = {}, last: departure, wave } = classroom;
+  // `last_departure` is the most recent deletion of a phone's znode. `departure_wave` is set if many phones departed in
+  // a short time.
+  const { participants: phones = {}, last_departure: departure, departure_wave: wave } = classroom;
   if (classroom.unreachable) {
     const parts = text`The phones cannot reach any server, so there is no leader.`;
     return { parts, steps: NO_STEPS, at: now, isOngoing: true };
@@ -63,9 +72,9 @@ export function describeLatestEvent(classroom: Classroom, now: number): ClassEve
 
 /** Describes the current candidates when there is no event to report. */
 function describeQueue(
-  { phones = {}, leader, admission, last: lastDeparture }: Classroom,
+  { participants: phones = {}, leader, admission, last_departure: lastDeparture }: Classroom,
   queue: readonly string[],
-): Part[] {
+): SentencePart[] {
   if (!queue.length && admission === "closed")
     return lastDeparture ? text`The class is over. All sessions were closed.` : text`Joining is locked.`;
   if (!queue.length) return text`Scan the code, and your phone becomes a node.`;
@@ -81,8 +90,8 @@ function describeQueue(
 /** Describes phones that have stopped sending heartbeats. The first of `names` is the one that stopped last. */
 function describeUnresponsive(classroom: Classroom, names: readonly string[], queueLength: number): ClassEvent {
   const name = names[0]!;
-  const { since, reason = "" } = classroom.phones![name]!;
-  const timeout = formatDuration(classroom.timeout ?? 0);
+  const { since, reason = "" } = classroom.participants![name]!;
+  const timeout = formatDuration(classroom.timeout_ms ?? 0);
   if (names.length >= MIN_COUNT_TO_AGGREGATE) {
     const count = `${formatCount(names.length)} of ${formatCount(queueLength)}`;
     const parts = text`${count} phones are silent. Their sessions expire about ${timeout} after their last heartbeats.`;
@@ -103,7 +112,7 @@ function describeDeparture(classroom: Classroom, departure: Departure, now: numb
   const notifiedName = departure.notified?.[0];
   // The numbers (1) and (2) refer to the diagram, which shows a departed phone only for a short time.
   const steps = new Map<string, number>();
-  if (hasRecentlyDeparted(classroom.phones?.[name], now)) {
+  if (hasRecentlyDeparted(classroom.participants?.[name], now)) {
     steps.set(name, 1);
     if (notifiedName) steps.set(notifiedName, 2);
   }
@@ -124,8 +133,8 @@ function describeDeparture(classroom: Classroom, departure: Departure, now: numb
 }
 
 /** Describes how the phone `name` reacted when `departure` fired its watch. */
-function describeNotification(classroom: Classroom, departure: Departure, name: string, step?: number): Part[] {
-  const watchedName = classroom.phones?.[name]?.watches;
+function describeNotification(classroom: Classroom, departure: Departure, name: string, step?: number): SentencePart[] {
+  const watchedName = classroom.participants?.[name]?.watches;
   const newWatch = watchedName ? text` and now watches ${namePart(watchedName)}` : "";
   const sentence =
     name === classroom.leader
@@ -141,61 +150,60 @@ function describeNotification(classroom: Classroom, departure: Departure, name: 
 const SIMULTANEOUS_MS = 100;
 
 /** Example: "12 phones left at about the same time. 3 others lost their predecessors and were notified." */
-function describeMassDeparture(classroom: Classroom, wave: Wave, at: number): ClassEvent {
-  const { leader, phones = {} } = classroom;
+function describeMassDeparture(classroom: Classroom, wave: DepartureWave, at: number): ClassEvent {
+  const { leader, participants: phones = {} } = classroom;
   const { departed_count: departedCount, notified_count: notifiedCount } = wave;
   const durationMs = wave.until - wave.since;
   const timeSpan = durationMs < SIMULTANEOUS_MS ? "at about the same time" : `within ${formatDuration(durationMs)}`;
   const effect = notifiedCount > 1 ? "lost their predecessors and were" : "lost its predecessor and was";
   const notifications = notifiedCount > 0 ? ` ${pluralize(notifiedCount, "other")} ${effect} notified.` : "";
   const parts = text`${formatCount(departedCount)} phones left ${timeSpan}.${notifications}`;
-  const hasConnectedLeader = leader && phones[leader]?.state === "in";
+  const hasConnectedLeader = leader && phones[leader]?.state === "active";
   if (!hasConnectedLeader) return { parts, steps: NO_STEPS, at };
   return { parts: text`${parts} ${namePart(leader)} leads${stepPart(1)}.`, steps: new Map([[leader, 1]]), at };
 }
 
 /** A template tag that builds the parts of a sentence. Each interpolated value is a string or a list of parts. */
-function text(literals: TemplateStringsArray, ...values: (string | readonly Part[])[]): Part[] {
+function text(literals: TemplateStringsArray, ...values: (string | readonly SentencePart[])[]): SentencePart[] {
   return literals
     .flatMap((literal, index) => [literal, values[index] ?? ""])
     .filter((chunk) => chunk !== "")
     .flatMap((chunk) => (typeof chunk === "string" ? [{ text: chunk }] : chunk));
 }
 
-function namePart(name: string): Part[] {
+function namePart(name: string): SentencePart[] {
   return [{ kind: "node", text: name }];
 }
 
 /** Returns a step number with a leading space, or no parts if `step` is undefined. */
-function stepPart(step: number | undefined): Part[] {
-  return step ? [{ text: " " }, { kind: "numeral", text: String(step) }] : [];
+function stepPart(step: number | undefined): SentencePart[] {
+  return step ? [{ text: " " }, { kind: "marker", text: String(step) }] : [];
 }
 
 /** Returns a summary whose only entry is the latest event, with its names and step numbers linked to diagram nodes. */
 export function getClassSummary(classroom: Classroom, diagram: Diagram, now: number): Summary {
   const { parts, steps, at, isOngoing = false } = describeLatestEvent(classroom, now);
-  const findNode = (name: string) => findPhoneNode(diagram, classroom.phones?.[name]);
+  const findNode = (name: string) => findPhoneNode(diagram, classroom.participants?.[name]);
   // A part of the kind "node" is the name of a phone. Its `ref` is the ID of the node to link to.
   const linkedParts = parts.map((part) =>
     part.kind === "node" ? { ...part, ref: findNode(part.text)?.id ?? "" } : part,
   );
-  // A mark tells the diagram where to draw a step: the number `n` goes on the node whose ID is `ref`.
-  const marks = [...steps].flatMap(([name, step]) => {
+  const markers = [...steps].flatMap(([name, step]) => {
     const node = findNode(name);
-    return node ? [{ n: step, at, on: "node" as const, ref: node.id, path: node.znode ?? "" }] : [];
+    return node ? [{ number: step, at, target_kind: "node" as const, target: node.id, path: node.znode ?? "" }] : [];
   });
-  const progress = isOngoing ? { open: true } : { open: false, end: at };
-  const entry = { id: "class", at, parts: linkedParts, marks, ...progress };
+  const progress = isOngoing ? { is_ongoing: true } : { is_ongoing: false, end: at };
+  const entry = { id: "class", at, parts: linkedParts, markers, ...progress };
   return { entries: { class: entry }, order: ["class"] };
 }
 
 /** Finds the diagram's node for a phone, by the sequence number of its znode. */
-function findPhoneNode(diagram: Diagram, phone: Phone | undefined) {
+function findPhoneNode(diagram: Diagram, phone: Participant | undefined) {
   if (!phone) return undefined;
   // Sequence numbers restart with each class, so a dead node of the previous class can have the same number.
   const hasDeparted = phone.state === "gone";
   return Object.values(diagram.nodes).find((node) => {
     const isDead = node.state === "dead";
-    return node.number === phone.number && isDead === hasDeparted;
+    return node.sequence_number === phone.sequence_number && isDead === hasDeparted;
   });
 }

@@ -5,7 +5,7 @@ import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from 
 import { clusterUrl } from "../../api/urls";
 import { formatCount, formatOrdinal } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import type { Classroom, ErrorInfo, Phone, Question } from "../../live/protocol";
+import type { Classroom, ErrorInfo, Participant, Question } from "../../live/protocol";
 import type { PhoneAction } from "./phone_session";
 import { countVotes, getQuestionText } from "./question_text";
 import { formatPhoneZnode, getQueuePosition, type QueuePosition } from "./queue";
@@ -113,7 +113,7 @@ const RECENT_EVENT_MS = 20_000;
 function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosition): TemplateResult {
   const { phone, predecessor, index } = position;
   const watchEffect =
-    classroom.phones?.[predecessor]?.state === "unresponsive"
+    classroom.participants?.[predecessor]?.state === "unresponsive"
       ? ", which is silent. If its session expires, you are notified."
       : ". If it leaves, you are notified.";
   const watch = phone.watches
@@ -126,9 +126,9 @@ function renderQueued(view: PhoneView, classroom: Classroom, position: QueuePosi
 }
 
 /** Describes what has just happened to a waiting phone: it moved up, its watch fired, or it got a new session. */
-function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone: Phone): unknown {
+function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone: Participant): unknown {
   const isRecent = (at: number | undefined) => at !== undefined && now - at < RECENT_EVENT_MS;
-  const departure = classroom.last; // The latest deletion of any phone's znode.
+  const departure = classroom.last_departure; // The latest deletion of any phone's znode.
   if (departure && isRecent(departure.at) && hasMovedUpUnnotified(name, phone, departure))
     return html`<b>${departure.name}</b> left, so you moved up. You were not notified.`;
   // `fired_at` is when the phone's watch last fired.
@@ -145,8 +145,12 @@ function renderRecentEvent({ name, now }: PhoneView, classroom: Classroom, phone
 }
 
 /** Returns whether the latest news for a phone is the departure of a phone ahead of it that it was not watching. */
-function hasMovedUpUnnotified(name: string, phone: Phone, departure: NonNullable<Classroom["last"]>): boolean {
-  const wasAhead = departure.number < phone.number;
+function hasMovedUpUnnotified(
+  name: string,
+  phone: Participant,
+  departure: NonNullable<Classroom["last_departure"]>,
+): boolean {
+  const wasAhead = departure.sequence_number < phone.sequence_number;
   const isLatestEvent = departure.at > phone.since && departure.at > (phone.fired_at ?? 0);
   const wasNotified = departure.notified?.includes(name);
   // The departure can be published before this phone's watch fires.
@@ -161,7 +165,7 @@ const SUCCESSOR_X = 284;
 
 /**
  * Draws a student's place in the classroom's leader election, between the predecessor and the successor, with an arrow
- * for each watch. Each student takes part from a phone, so `classroom.phones` lists the participants.
+ * for each watch. Each student takes part from a phone, so `classroom.participants` lists the participants.
  */
 function renderNeighborDiagram(classroom: Classroom, position: QueuePosition): TemplateResult {
   // `index` starts at 0. `predecessor` and `successor` are nicknames, which are empty at the ends of the queue.
@@ -174,7 +178,7 @@ function renderNeighborDiagram(classroom: Classroom, position: QueuePosition): T
       <text class="queue-position" x=${OWN_X} y="100">${formatOrdinal(index + 1)}</text>
       <text x=${OWN_X} y="145">you</text>
     </g>
-    ${classroom.phones?.[successor]?.watches ? renderArrow(SUCCESSOR_X, OWN_X) : nothing}
+    ${classroom.participants?.[successor]?.watches ? renderArrow(SUCCESSOR_X, OWN_X) : nothing}
     ${successor ? renderNeighbor(classroom, successor, index + 1, SUCCESSOR_X) : nothing}
   </svg>`;
 }
@@ -190,7 +194,7 @@ function renderArrow(fromX: number, toX: number): SVGTemplateResult {
 
 function renderNeighbor(classroom: Classroom, name: string, index: number, x: number): SVGTemplateResult {
   const roleClass = classroom.leader === name ? "is-leader" : "";
-  const isUnresponsive = classroom.phones?.[name]?.state === "unresponsive";
+  const isUnresponsive = classroom.participants?.[name]?.state === "unresponsive";
   return svg`<g class=${isUnresponsive ? "is-unresponsive" : roleClass}>
     <circle cx=${x} cy="92" r="25"></circle>
     <text class="queue-position" x=${x} y="99">${formatOrdinal(index + 1)}</text>
@@ -199,7 +203,7 @@ function renderNeighbor(classroom: Classroom, name: string, index: number, x: nu
 }
 
 /** Renders the screen of the student's phone that leads the class's election, and explains why it leads. */
-function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): TemplateResult {
+function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Participant): TemplateResult {
   // A waiting phone watches the znode ahead of its own, so `fired_at` is unset if the phone has never had to wait.
   const explanation =
     phone.fired_at === undefined
@@ -214,9 +218,9 @@ function renderLeader({ name }: PhoneView, classroom: Classroom, phone: Phone): 
 }
 
 /** Points out that the departure that promoted this phone notified none of the other phones. */
-function renderOnlyNotifiedNote(name: string, classroom: Classroom, phone: Phone): unknown {
+function renderOnlyNotifiedNote(name: string, classroom: Classroom, phone: Participant): unknown {
   // Only the latest departure is known. It is relevant if the phone that departed is the one that fired this watch.
-  const departure = classroom.last;
+  const departure = classroom.last_departure;
   if (!departure || departure.name !== phone.fired_by) return nothing;
   const { notified: notifiedNames = [], remaining_count: phoneCount = 0 } = departure;
   const wasOnlyOneNotified = notifiedNames.length === 1 && notifiedNames[0] === name;
@@ -227,7 +231,7 @@ function renderOnlyNotifiedNote(name: string, classroom: Classroom, phone: Phone
 /** Renders the screen of a student's phone that has stopped sending heartbeats, but still has its session. */
 function renderUnresponsive(view: PhoneView, classroom: Classroom, { phone, successor }: QueuePosition): unknown {
   // `phone.since` is when the heartbeats stopped.
-  const sessionExpiresAt = phone.since + (classroom.timeout ?? 0);
+  const sessionExpiresAt = phone.since + (classroom.timeout_ms ?? 0);
   const secondsLeft = Math.ceil((sessionExpiresAt - view.now) / 1000);
   const countdown = secondsLeft > 0 ? html`In about <b>${secondsLeft} s</b>` : "Any moment now";
   const detail = html`Your heartbeats have stopped. ${countdown} your session expires, and your znode
@@ -239,9 +243,9 @@ function renderUnresponsive(view: PhoneView, classroom: Classroom, { phone, succ
 }
 
 /** Renders the screen of a student's phone whose znode in the class's election has been deleted. */
-function renderDeparted(view: PhoneView, classroom: Classroom, phone: Phone): unknown {
+function renderDeparted(view: PhoneView, classroom: Classroom, phone: Participant): unknown {
   // The class records whose watches fired only for the phone that departed last.
-  const notified = classroom.last?.name === view.name ? (classroom.last.notified ?? []) : [];
+  const notified = classroom.last_departure?.name === view.name ? (classroom.last_departure.notified ?? []) : [];
   const notification = notified.length
     ? html` Only <b>${notified.join(", ")}</b> ${notified.length > 1 ? "were" : "was"} notified.`
     : nothing;
@@ -253,7 +257,7 @@ function renderDeparted(view: PhoneView, classroom: Classroom, phone: Phone): un
       return [renderMessage("You left", [detail, notification]), rejoin];
     }
     case "crashed": {
-      const timeoutSeconds = (classroom.timeout ?? 0) / 1000;
+      const timeoutSeconds = (classroom.timeout_ms ?? 0) / 1000;
       const detail = html`ZooKeeper received no heartbeat for ${timeoutSeconds} s, so it deleted your znode ${znode}.`;
       return [renderMessage("Your session expired", [detail, notification]), rejoin];
     }
@@ -297,10 +301,10 @@ function renderQuestionResult(question: Question | undefined, answer: string): T
 }
 
 /** Explains to a student why the znode that their phone was watching was deleted. */
-function describeWatchTrigger(classroom: Classroom, phone: Phone): string {
+function describeWatchTrigger(classroom: Classroom, phone: Participant): string {
   const name = phone.fired_by ?? ""; // The phone that owned the deleted znode.
   // The cause is known only for the phone that departed last.
-  const departure = classroom.last;
+  const departure = classroom.last_departure;
   if (departure?.name !== name) return `${name}'s znode was deleted.`;
   if (departure.reason === "left") return `${name} left, and its znode was deleted immediately.`;
   // `silent_since` is set only if the session expired.

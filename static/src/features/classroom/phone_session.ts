@@ -1,6 +1,6 @@
 import type { ApiPath, Outcome } from "../../api/client";
 import type { ParticipantIdentity, AnswerQuestion } from "../../api/endpoints";
-import type { Classroom, ErrorInfo, Phone } from "../../live/protocol";
+import type { Classroom, ErrorInfo, Participant } from "../../live/protocol";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;
@@ -77,7 +77,7 @@ export class PhoneSession {
     const isClassroomRunning = Boolean(classroom.admission);
     // A request fails with "no-lab" while the classroom is unavailable. That error is now obsolete.
     if (isClassroomRunning && this.problem?.code === "no-lab") this.problem = null;
-    const phone = classroom.phones?.[this.name];
+    const phone = classroom.participants?.[this.name];
     if (phone) {
       this.reportFiredWatch(phone);
       const hasZnode = phone.state !== "gone";
@@ -87,7 +87,7 @@ export class PhoneSession {
     }
   }
 
-  private reportFiredWatch({ fired_at: firedAt }: Phone): void {
+  private reportFiredWatch({ fired_at: firedAt }: Participant): void {
     if (firedAt === undefined || firedAt === this.lastFiredAt) return;
     this.lastFiredAt = firedAt;
     this.options.onWatchFired();
@@ -111,6 +111,6 @@ export class PhoneSession {
 }
 
 /** Whether the phone's page stopped responding ("asleep"), or its session ended unexpectedly ("lost"). */
-function hasLeftUnintentionally({ reason }: Phone): boolean {
+function hasLeftUnintentionally({ reason }: Participant): boolean {
   return reason === "asleep" || reason === "lost";
 }

@@ -3,7 +3,7 @@ import { customElement } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import type { Classroom, Part } from "../../live/protocol";
+import type { Classroom, SentencePart } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
@@ -69,7 +69,7 @@ export function renderClassroom(view: ViewState): TemplateResult {
   </div>`;
 }
 
-function renderSentencePart(part: Part): unknown {
+function renderSentencePart(part: SentencePart): unknown {
   const { kind, text } = part;
   if (isStepNumber(part)) return html`<span class="step-number">${text}</span>`;
   return kind === "node" ? html`<b>${text}</b>` : text;
@@ -81,7 +81,7 @@ function renderDiagram(
   classroom: Classroom,
   steps: ReadonlyMap<string, number>,
 ): TemplateResult | null {
-  const phones = Object.values(classroom.phones ?? {});
+  const phones = Object.values(classroom.participants ?? {});
   const hasVisiblePhones = phones.some((phone) => phone.state !== "gone" || hasRecentlyDeparted(phone, view.now));
   if (!hasVisiblePhones || hasClassEnded(classroom)) return null;
   // `unreachable` means that no phone can reach ZooKeeper, so none of them is drawn as the leader.

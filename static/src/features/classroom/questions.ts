@@ -31,8 +31,7 @@ export function hideAnswers<View extends ViewState>(view: View): View {
   return {
     ...view,
     summary: null,
-    // `next` is the candidate that would become the next leader.
-    diagram: diagram && { ...diagram, next: "", nodes: mapValues(diagram.nodes, withoutPosition) },
+    diagram: diagram && { ...diagram, successor: "", nodes: mapValues(diagram.nodes, withoutPosition) },
     ensemble: ensemble && {
       ...ensemble,
       // Pretending that the membership is unknown hides the size of the majority.

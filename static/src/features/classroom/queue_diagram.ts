@@ -5,7 +5,7 @@ import { classMap } from "lit/directives/class-map.js";
 import { guard } from "lit/directives/guard.js";
 import { repeat } from "lit/directives/repeat.js";
 import { formatCount, formatOrdinal } from "../../format/numbers";
-import type { Classroom, Phone } from "../../live/protocol";
+import type { Classroom, Participant } from "../../live/protocol";
 import { styles } from "../../ui/styles_directive";
 import { formatPhoneZnode, getQueue, hasRecentlyDeparted } from "./queue";
 import "./queue_diagram.css";
@@ -25,13 +25,14 @@ export function splitQueue(
   now: number,
   featuredSlots: number,
 ): { featured: string[]; others: string[] } {
-  const { phones = {} } = classroom;
-  const bySequenceNumber = (a: string, b: string) => phones[a]!.number - phones[b]!.number;
+  const { participants: phones = {} } = classroom;
+  const bySequenceNumber = (a: string, b: string) => phones[a]!.sequence_number - phones[b]!.sequence_number;
   const queue = getQueue(classroom);
   const departed = Object.keys(phones).filter((name) => hasRecentlyDeparted(phones[name], now));
   // The front of the queue is its first `featuredSlots` phones. If the queue is shorter, every position counts.
   const lastAtFront = queue[featuredSlots - 1];
-  const wasAtFront = (name: string) => lastAtFront === undefined || phones[name]!.number < phones[lastAtFront]!.number;
+  const wasAtFront = (name: string) =>
+    lastAtFront === undefined || phones[name]!.sequence_number < phones[lastAtFront]!.sequence_number;
   const byLatestDeparture = (a: string, b: string) => phones[b]!.since - phones[a]!.since;
   // Phones that have just departed from the front keep a slot, and the queue fills the remaining slots.
   const featuredDepartures = departed.filter(wasAtFront).sort(byLatestDeparture).slice(0, MAX_FEATURED_DEPARTURES);
@@ -59,7 +60,7 @@ const CIRCLE_Y = 116;
 interface DiagramEntry {
   name: string;
   /** Its state is "gone" once its znode has been deleted. */
-  phone: Phone;
+  phone: Participant;
   /** The position in the queue, starting at 1. Undefined for departed phones and during an open quiz question. */
   position: number | undefined;
   /** The number of the step in the diagram's caption that mentions this phone. */
@@ -81,8 +82,8 @@ function renderFeaturedPhone(entry: DiagramEntry, slot: number): SVGTemplateResu
   const classes = classMap({
     "is-gone": hasDeparted,
     "is-unresponsive": phone.state === "unresponsive",
-    // The state "in" means that the phone has a znode and a live session.
-    "is-leader": isLeader && phone.state === "in",
+    // The state "active" means that the phone has a znode and a live session.
+    "is-leader": isLeader && phone.state === "active",
     "is-own": isOwn,
   });
   const transform = `translate(${getSlotX(slot)}px, ${CIRCLE_Y}px)`;
@@ -174,7 +175,7 @@ interface QueueDiagramOptions {
 
 /** Draws the front of the election queue with its watches, and all other phones as a grid of dots. */
 export function renderQueueDiagram(classroom: Classroom, now: number, options: QueueDiagramOptions): TemplateResult {
-  const { phones = {}, question, leader } = classroom;
+  const { participants: phones = {}, question, leader } = classroom;
   const layout = options.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
   const queue = getQueue(classroom);
   // While a quiz question is open, the positions could reveal its answer.

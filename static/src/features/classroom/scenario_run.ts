@@ -1,7 +1,7 @@
 // Finds the current run of a scenario, and renders the tables in which it reports its measurements.
 import { html, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
-import type { ScenarioRun, Scenarios, Table } from "../../live/protocol";
+import type { ScenarioRun, Scenarios, ScenarioTable } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import "./scenario_run.css";
 
@@ -42,7 +42,7 @@ export function describeRun(run: ScenarioRun): string {
 const EMPTY_CELL_PATTERN = /^[–(]/;
 
 /** Renders a table of results that a scenario has measured. */
-export function renderScenarioTable(table: Table): TemplateResult {
+export function renderScenarioTable(table: ScenarioTable): TemplateResult {
   const title = escapeInvisible(table.title);
   return html`<div class="scenario-table" tabindex="0" role="region" aria-label=${title}>
     <table>
@@ -68,10 +68,10 @@ export function renderScenarioTable(table: Table): TemplateResult {
 
 /**
  * Renders the featured tables of the current scenario, or returns null if there are none. A table is featured if its
- * `shown` flag is set, and then takes the place of the diagram.
+ * `is_main_result` flag is set, and then takes the place of the diagram.
  */
 export function renderFeaturedTables(view: ViewState): TemplateResult | null {
-  const tables = getRecentRun(view)?.tables?.filter((table) => table.shown) ?? [];
+  const tables = getRecentRun(view)?.tables?.filter((table) => table.is_main_result) ?? [];
   return tables.length ? html`<div class="featured-tables">${tables.map(renderScenarioTable)}</div>` : null;
 }
 

@@ -57,7 +57,7 @@ export function renderEnsembleBand(
     .filter(({ anchor }) => anchor === "ensemble")
     .map(({ step }, index) => {
       const x = STEP_MARKER_RADIUS + MARKER_PITCH * index;
-      return renderStepMarker(step.n, x, titleBaseline - MARKER_RISE, STEP_MARKER_RADIUS, step.label);
+      return renderStepMarker(step.number, x, titleBaseline - MARKER_RISE, STEP_MARKER_RADIUS, step.label);
     });
   const titleX = MARKER_PITCH * markers.length;
   const meterX = isMeterStacked ? 0 : width - measureQuorumMeter(ensemble).width;
@@ -70,7 +70,7 @@ export function renderEnsembleBand(
   const caption = overviewHooks.hidesExplanations(view)
     ? ""
     : firstFit(describeEnsemble(ensemble), captionRight - captionLeft, CAPTION_FONT_SIZE);
-  const hasNoServerResponded = ensemble.answered === false;
+  const hasNoServerResponded = ensemble.has_responded === false;
   return svg`
     ${renderReplicationArrows(layout.serverBoxes)}
     ${renderServers(view, ensemble, layout.serverBoxes)}
@@ -135,9 +135,9 @@ function getCenterX(box: ServerBox): number {
 function describeEnsemble(ensemble: Ensemble): string[] {
   const { quorum } = ensemble;
   const leader = escapeInvisible(ensemble.leader ?? "");
-  if (ensemble.answered === false) return ["No ZooKeeper server has responded yet."];
-  // `lower_bound` means that Zooscope cannot see every voting server, so there may be others.
-  const hasOnlyOneServer = Object.keys(ensemble.servers).length === 1 && !quorum.lower_bound;
+  if (ensemble.has_responded === false) return ["No ZooKeeper server has responded yet."];
+  // `is_lower_bound` means that Zooscope cannot see every voting server, so there may be others.
+  const hasOnlyOneServer = Object.keys(ensemble.servers).length === 1 && !quorum.is_lower_bound;
   if (hasOnlyOneServer) {
     const warning = leader
       ? "If it stops, nothing can be read or written."

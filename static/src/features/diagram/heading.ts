@@ -141,8 +141,8 @@ export function describeGroup(
   const groupPath = diagram.group;
   if (!groupPath) return "";
 
-  // A group without a kind matches no known ZooKeeper recipe. `reason` says why it counts as a group.
-  if (group?.kind === "") return escapeInvisible(group.reason ?? "");
+  // A group without a kind matches no known ZooKeeper recipe. `evidence` says why it counts as a group.
+  if (group?.kind === "") return escapeInvisible(group.evidence ?? "");
 
   if (group?.kind === "membership" || group?.kind === "registry") {
     const departure = describeDeparture(diagram, group, now);
@@ -170,8 +170,7 @@ function describeLockOrElection(
 
 /** Returns whether a lock or an election is described in its application's terms, instead of by sequence numbers. */
 function isApplicationSpecific(group: Group): boolean {
-  // `line` is set if the members wait in line, in the order of their sequence numbers.
-  if (!group.line) return true;
+  if (!group.is_queue) return true;
   // A group's label is normally its kind, such as "election". If Zooscope has recognized the application, the label is
   // the application's name instead, such as "Kafka". That name is in `layout`.
   const label = formatGroupKind(group);
@@ -179,8 +178,8 @@ function isApplicationSpecific(group: Group): boolean {
 }
 
 function describeRule(group: Group | undefined): string {
-  // `certain` is false if the znodes' names fit both a lock and an election.
-  if (group?.certain === false) return "A lock or an election. The lowest number wins";
+  // `is_layout_certain` is false if the znodes' names fit both a lock and an election.
+  if (group?.is_layout_certain === false) return "A lock or an election. The lowest number wins";
   return group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
 }
 
@@ -201,10 +200,9 @@ function describeDeparture(diagram: Diagram, group: Group, now: number): string 
 function describeApplication(diagram: Diagram, group: Group): string {
   const application = escapeInvisible(group.layout);
   const leader = diagram.leader ? diagram.nodes[diagram.leader] : undefined;
-  // `role` is the application's own word for its leader, such as "controller".
-  const role = escapeInvisible(group.role || "leader");
+  const role = escapeInvisible(group.leader_title || "leader");
   if (leader) return `${application}: ${escapeInvisible(leader.name)} is the ${role}.`;
-  return group.role ? `${application}: it has no ${role}.` : `${application}.`;
+  return group.leader_title ? `${application}: it has no ${role}.` : `${application}.`;
 }
 
 function abbreviateZnode(path: string): string {
@@ -222,7 +220,7 @@ export function describeWatches(diagram: Diagram, now = 0): string {
     getWatchedNodes(watcher, diagram).map((watched) => ({ watcher, watched })),
   );
   // The leader waits for no other node, so its watches do not affect the pattern.
-  const areSomeUnknown = nodes.some((node) => !node.leads && hasUnknownWatches(node));
+  const areSomeUnknown = nodes.some((node) => !node.is_leader && hasUnknownWatches(node));
   if (!watches.length) return areSomeUnknown ? "watches unknown" : "";
 
   // `watches_listed_at` is set only if the list of watches is more than a few seconds old.

@@ -264,7 +264,7 @@ export function layoutDiagram(
 /** Empty slots between nodes count too, and there is always at least one. */
 function countSlots(diagram: Diagram | null): number {
   const countsUpToEachNode = Object.values(diagram?.nodes ?? {}).map(({ slot }) => slot + 1);
-  return Math.max(1, diagram?.slots ?? 0, ...countsUpToEachNode);
+  return Math.max(1, diagram?.slot_count ?? 0, ...countsUpToEachNode);
 }
 
 /** Arranges the nodes and servers within `width` SVG units. Denser rows have smaller nodes and less text. */

@@ -106,7 +106,7 @@ function getContentBottom({ slots, text, workloadBar }: NodeOptions): number {
 /** Returns the suffix of the node's `is-*` CSS class. */
 function getDisplayState(node: Node): string {
   const hasSessionEnded = node.state === "dead";
-  if (!hasSessionEnded) return node.leads ? "leader" : node.state;
+  if (!hasSessionEnded) return node.is_leader ? "leader" : node.state;
   // A process can outlive its session. It is drawn as dead only once it has exited too.
   if (isPausedWithoutSession(node)) return "frozen";
   if (isRunningWithoutSession(node)) return "sessionless";
@@ -205,8 +205,7 @@ function renderNodeSymbol(node: Node, diagram: Diagram, radius: number, now: num
 function renderLiveNode(node: Node, diagram: Diagram, radius: number, now: number): SVGTemplateResult {
   const { ringStroke, fontSize: maxFontSize } = getSymbolStyle(radius);
   const discRadius = radius * DISC_RATIO;
-  // `numeral` is the short form of the name, such as "3" for node-3.
-  const label = escapeInvisible(node.numeral).slice(0, MAX_LABEL_LENGTH);
+  const label = escapeInvisible(node.short_label).slice(0, MAX_LABEL_LENGTH);
   const fontSize = shrinkFontToFit(label, maxFontSize, discRadius);
   const crownScale = clamp(radius / FULL_SIZE_CROWN_RADIUS, MIN_CROWN_SCALE, 1);
   const crownTransform = `translate(0 ${-radius - CROWN_GAP}) scale(${crownScale})`;
@@ -215,7 +214,7 @@ function renderLiveNode(node: Node, diagram: Diagram, radius: number, now: numbe
     <circle class="track" r=${radius} stroke-width=${ringStroke}></circle>
     ${isStartingOrOrphaned(node) ? nothing : renderSessionRing(node, diagram, radius, now)}
     ${renderDisc(node, radius)}
-    ${node.leads ? svg`<path class="crown" d=${CROWN_PATH} transform=${crownTransform}></path>` : nothing}
+    ${node.is_leader ? svg`<path class="crown" d=${CROWN_PATH} transform=${crownTransform}></path>` : nothing}
     <text class="digit" y=${fontSize * BASELINE_RATIO}
       font-size=${isMissingHeartbeats(node) ? fontSize * HATCHED_DISC_FONT_RATIO : fontSize}
       >${truncateToWidth(label, discRadius * LABEL_TRUNCATION_RATIO, fontSize, { bold: true })}</text>`;
@@ -237,8 +236,9 @@ function isStartingOrOrphaned(node: Node): boolean {
 /** The disc is hatched if the process does not respond. A responsive leader's disc has a double outline. */
 function renderDisc(node: Node, radius: number): SVGTemplateResult {
   const { discStroke, leaderStroke } = getSymbolStyle(radius);
-  if (isMissingHeartbeats(node)) return renderHatchedDisc(radius, node.leads ? "leader-disc ringed" : "disc-center");
-  if (node.leads)
+  if (isMissingHeartbeats(node))
+    return renderHatchedDisc(radius, node.is_leader ? "leader-disc ringed" : "disc-center");
+  if (node.is_leader)
     return svg`
       <circle class="leader-ring" r=${radius * 0.82} stroke-width=${leaderStroke}></circle>
       <circle class="leader-ring" r=${radius * 0.7} stroke-width=${leaderStroke}></circle>
@@ -352,7 +352,7 @@ function renderLabel(
   fontSize: number,
   baseline = fontSize * BASELINE_RATIO,
 ): SVGTemplateResult {
-  const label = truncateToWidth(escapeInvisible(node.numeral), maxWidth, fontSize, { bold: true });
+  const label = truncateToWidth(escapeInvisible(node.short_label), maxWidth, fontSize, { bold: true });
   return svg`<text class="digit" y=${baseline} font-size=${fontSize}>${label}</text>`;
 }
 

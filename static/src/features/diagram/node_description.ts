@@ -29,7 +29,7 @@ export function formatNodeRole(node: Node): string {
   if (isPausedWithoutSession(node) || isRunningWithoutSession(node)) return "no session";
   if (node.state === "dead") return "down";
   if (node.state === "starting") return "starting";
-  if (node.leads) return "leader";
+  if (node.is_leader) return "leader";
   if (node.position) return `${formatOrdinal(node.position)} in line`;
   return node.znode ? "member" : "not a candidate";
 }
@@ -39,7 +39,7 @@ export function describeNode(node: Node, diagram: Diagram, now: number): Sentenc
   const subject = linkTo(node.id, diagram);
   if (node.state === "dead") return [subject, describeEndedSession(node)];
   if (node.state === "starting") return [subject, " is starting. It has no session yet."];
-  const role = node.leads ? describeLeader(node, diagram) : describeFollower(node, diagram);
+  const role = node.is_leader ? describeLeader(node, diagram) : describeFollower(node, diagram);
   if (!isMissingHeartbeats(node)) return role;
   return [subject, describeMissingHeartbeats(node), describeExpiry(node, diagram, now), ...role];
 }
@@ -56,7 +56,7 @@ function describeExpiry(node: Node, diagram: Diagram, now: number): string {
   if (node.expires_at === undefined) return "";
   const remainingMs = node.expires_at - now;
   if (remainingMs <= 0) return "Its session is about to expire. ";
-  return `Its session expires in ${node.expiry === "estimated" ? "about " : ""}${formatCountdown(remainingMs)}. `;
+  return `Its session expires in ${node.expiry_source === "estimated" ? "about " : ""}${formatCountdown(remainingMs)}. `;
 }
 
 function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
@@ -65,7 +65,7 @@ function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
   // A leader that misses heartbeats keeps its znode, and therefore its role, until its session expires.
   if (!isChosenBySequenceNumber) return [isAlive ? "It leads." : "According to the tree it still leads."];
   const reason = isAlive ? "It leads, because its number is the lowest. " : "According to the tree it still leads. ";
-  const successorId = diagram.next;
+  const successorId = diagram.successor;
   if (!successorId) return [reason, "It has no successor."];
   return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(successorId, diagram), " leads."];
 }
@@ -95,7 +95,7 @@ function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | 
     parts.push(linkTo(watched.id, diagram));
     // The state is then "paused" or "unresponsive".
     if (isMissingHeartbeats(watched)) parts.push(`, which is ${watched.state}`);
-    else if (watched.leads) parts.push(", the leader");
+    else if (watched.is_leader) parts.push(", the leader");
   }
   if (predecessor && !watchedNodes.includes(predecessor))
     parts.push("; not its predecessor, ", linkTo(predecessor.id, diagram));
@@ -181,8 +181,8 @@ function describeConnectionClaim(node: Node): string {
 }
 
 function isContradictedByTree(node: Node, diagram: Diagram): boolean {
-  // `node.leads` and `diagram.leader` both come from the tree.
-  if (claimsToLead(node)) return !node.leads;
+  // `node.is_leader` and `diagram.leader` both come from the tree.
+  if (claimsToLead(node)) return !node.is_leader;
   const actualLeaderId = diagram.leader;
   const believedLeaderId = node.lab?.known_leader;
   if (!actualLeaderId || !believedLeaderId) return false;

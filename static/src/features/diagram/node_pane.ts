@@ -77,7 +77,7 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
   // A fact with a falsy value is omitted.
   const facts: [string, unknown][] = [
     ["Session", node.session && html`<span class="mono">${escapeInvisible(node.session)}</span>`],
-    ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick ?? 0)],
+    ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick_time_ms ?? 0)],
     [node.state === "alive" && isConnected(view) ? "Connected" : "Last server", hasSession && renderServer(view, node)],
     ["Network", networkFault && html`<b class="broken-link">${networkFault}</b>`],
     ["Ephemerals", renderEphemerals(view, node)],
@@ -97,13 +97,13 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
 }
 
 function renderTimeout(node: Node, tickTimeMs: number): TemplateResult | null {
-  if (!node.timeout) return null;
+  if (!node.timeout_ms) return null;
   const requested = node.lab?.requested_timeout_ms
     ? ` negotiated (requested ${formatDuration(node.lab.requested_timeout_ms)})`
     : "";
   const reason = explainTimeout(node, tickTimeMs);
   const note = reason ? html`<br /><small>${reason}</small>` : nothing;
-  return html`<b>${formatDuration(node.timeout)}</b>${requested}${note}`;
+  return html`<b>${formatDuration(node.timeout_ms)}</b>${requested}${note}`;
 }
 
 function renderServer(view: ViewState, { server: id, last_seen_at: lastSeenAt }: Node): TemplateResult | null {
@@ -165,7 +165,7 @@ function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateR
 
 /** Explains why the negotiated session timeout differs from the requested one. Returns "" if no reason is known. */
 export function explainTimeout(node: Node, tickTimeMs: number): string {
-  const { timeout } = node;
+  const { timeout_ms: timeout } = node;
   const requested = node.lab?.requested_timeout_ms;
   if (!timeout || !requested) return "";
   if (timeout === 2 * tickTimeMs && requested < timeout) return "the server’s minimum is 2 × tickTime";

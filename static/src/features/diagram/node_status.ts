@@ -36,7 +36,7 @@ function line(tone: StatusLine["tone"], ...variants: string[]): StatusLine {
 
 /** Returns "LEADER", or the application's own name for that role, in uppercase. */
 function formatLeaderRole(diagram: Diagram): string {
-  return escapeInvisible(diagram.role || "leader").toUpperCase();
+  return escapeInvisible(diagram.leader_title || "leader").toUpperCase();
 }
 
 /**
@@ -52,7 +52,7 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
   if (node.lab?.connection === "lost") return getLostSessionLines(node);
   if (node.lab?.connection === "suspended") return getDisconnectedLines(node, diagram, now);
-  return node.leads ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
+  return node.is_leader ? getConnectedLeaderLines(node, diagram, now) : getConnectedFollowerLines(node, diagram, now);
 }
 
 /** Describes a node that reports the loss of its session, and names any network fault, such as "partitioned". */
@@ -68,7 +68,7 @@ function getDisconnectedLines(node: Node, diagram: Diagram, now: number): Status
   const connectionLine = networkPartition
     ? line("fail", networkPartition)
     : line("fail", "connection lost", "conn. lost", "lost");
-  return [connectionLine, node.leads ? line("lead", formatLeaderRole(diagram)) : getPositionAndAgeLine(node, now)];
+  return [connectionLine, node.is_leader ? line("lead", formatLeaderRole(diagram)) : getPositionAndAgeLine(node, now)];
 }
 
 /** The first line is always the role. The second has room for one fault: an election bug, or else a network fault. */
@@ -103,8 +103,8 @@ function getLeaderTermLines(node: Node, now: number): StatusLine[] {
   const isUnawareOfLeading = node.lab?.is_managed && !claimsToLead(node);
   if (isUnawareOfLeading) return [line("fail", "not notified yet", "unaware")];
   // The start of the term is unknown if the node already led when Zooscope connected.
-  if (node.leads_since === undefined) return [];
-  const duration = formatAge(now - node.leads_since);
+  if (node.leader_since === undefined) return [];
+  const duration = formatAge(now - node.leader_since);
   return [line("plain", `for ${duration}`, duration)];
 }
 
@@ -156,7 +156,9 @@ function getEndedSessionLines(node: Node): StatusLine[] {
 /** Describes a node that has stopped sending heartbeats, with a countdown to the expiry of its session. */
 function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
   const cause = node.state === "paused" ? "paused" : escapeInvisible(node.cause || "unresponsive");
-  const causeLine = node.leads ? line("fail", `${formatLeaderRole(diagram)}, ${cause}`, cause) : line("fail", cause);
+  const causeLine = node.is_leader
+    ? line("fail", `${formatLeaderRole(diagram)}, ${cause}`, cause)
+    : line("fail", cause);
   // Sessions cannot expire while the ZooKeeper ensemble has no leader.
   if (diagram.leaderless) return [causeLine, line("fail", "no quorum: cannot expire", "cannot expire", "on hold")];
   if (node.expires_at === undefined) return [causeLine];
@@ -166,9 +168,9 @@ function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine
 function getCountdownVariants(node: Node, remainingMs: number): string[] {
   if (remainingMs <= 0) return ["expires now", "due"];
   const countdown = formatCountdown(remainingMs);
-  if (node.expiry === "estimated") return [`about ${countdown} left`, `~${countdown} left`, `~${countdown}`];
+  if (node.expiry_source === "estimated") return [`about ${countdown} left`, `~${countdown} left`, `~${countdown}`];
   const variants = [`${countdown} left`, countdown];
-  return node.timeout ? [`${countdown} left of ${formatDuration(node.timeout)}`, ...variants] : variants;
+  return node.timeout_ms ? [`${countdown} left of ${formatDuration(node.timeout_ms)}`, ...variants] : variants;
 }
 
 /** Returns everything that the diagram shows about a node, for screen readers. */

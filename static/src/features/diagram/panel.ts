@@ -133,7 +133,7 @@ function getSummarySteps(view: ViewState, ensemble: Ensemble | null): AnchoredSt
 /** Renders a numbered badge for each step of the summary. */
 function renderStepMarkers(steps: readonly AnchoredStep[], scene: DiagramScene): TemplateResult[] {
   return layoutStepMarkers(steps, scene).map(({ step, center, radius }) =>
-    renderStepMarker(step.n, center.x, center.y, radius, step.label),
+    renderStepMarker(step.number, center.x, center.y, radius, step.label),
   );
 }
 

@@ -61,8 +61,8 @@ const MAJORITY_OVERHANG = 5;
 
 function describeQuorum({ quorum, servers }: Ensemble): { label: string; description: string } {
   const description = escapeInvisible(quorum.message);
-  // `lower_bound` means that Zooscope cannot see every voting server, so there may be others.
-  const hasOnlyOneServer = Object.keys(servers).length === 1 && quorum.size <= 1 && !quorum.lower_bound;
+  // `is_lower_bound` means that Zooscope cannot see every voting server, so there may be others.
+  const hasOnlyOneServer = Object.keys(servers).length === 1 && quorum.size <= 1 && !quorum.is_lower_bound;
   if (hasOnlyOneServer)
     return { label: "one server", description: quorum.has_quorum ? "no fault tolerance" : description };
   return { label: isQuorumLost(quorum) ? "no quorum:" : "quorum", description };

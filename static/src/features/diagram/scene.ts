@@ -1,7 +1,7 @@
 // Labels the nodes, and positions the text, lines and cards around them once the layout is known.
 import { repeat } from "lit/directives/repeat.js";
 import { getShortLabels } from "../../format/groups";
-import type { Diagram, Ensemble, Node, Write } from "../../live/protocol";
+import type { Diagram, Ensemble, Node, FencedWrite } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import type { BoundingBox, Point } from "../../ui/geometry";
 import type { AnchoredStep } from "../summary";
@@ -30,7 +30,7 @@ export interface DiagramScene {
 }
 
 /**
- * Returns the nodes in the order of their slots. Each has a `numeral`, which is the short label inside
+ * Returns the nodes in the order of their slots. Each has a `short_label`, which is the short label inside
  * its circle. If the backend supplies none, it is derived from the node's name.
  */
 export function getLabeledNodes(diagram: Diagram | null): Node[] {
@@ -39,9 +39,9 @@ export function getLabeledNodes(diagram: Diagram | null): Node[] {
   const clients = nodes.filter((node) => node.state !== "orphaned");
   const labels = getShortLabels(clients.map(({ name }) => name));
   return nodes.map((node) => {
-    if (node.numeral) return node;
+    if (node.short_label) return node;
     const numeral = node.state === "orphaned" ? "" : (labels[clients.indexOf(node)] ?? "");
-    return { ...node, numeral };
+    return { ...node, short_label: numeral };
   });
 }
 
@@ -103,7 +103,7 @@ export function layoutScene(
   layout: DiagramLayout,
   nodes: readonly Node[],
   steps: readonly AnchoredStep[],
-  writes: readonly Write[],
+  writes: readonly FencedWrite[],
 ): Required<Omit<DiagramScene, "workloadBars">> {
   const { diagram, now } = view;
   const { slots, serverBoxes, width, height, bandTop: ensembleTop } = layout;

@@ -14,10 +14,10 @@ type Variants = string[];
 export function getServerStatusLines(server: Server, now: number): [Variants, Variants] {
   if (server.role === "unknown") return [getUnknownVariants(server), [""]];
   if (server.role === "down") return [getDownVariants(server), [formatRoleDuration(server, now)]];
-  // `link` is set only while the server's network links have a fault.
-  if (server.link) {
-    const faultDuration = server.link_since === undefined ? "" : `for ${formatAge(now - server.link_since)}`;
-    return [getLinkVariants(server.link), [faultDuration]];
+  if (server.link_fault) {
+    const faultDuration =
+      server.link_fault_since === undefined ? "" : `for ${formatAge(now - server.link_fault_since)}`;
+    return [getLinkVariants(server.link_fault), [faultDuration]];
   }
   if (server.role === "looking") {
     const explanation = [escapeInvisible(server.reason || "no leader elected"), "no leader"];
@@ -53,8 +53,8 @@ function getLinkVariants(link: string): Variants {
 
 /** Returns null if the server has reported neither its latency nor its connections. */
 function getLoadVariants(server: Server): Variants | null {
-  const lifetimeAverage = server.latency === undefined ? "" : `avg ${formatDuration(server.latency)}`;
-  const latency = server.recent_latency === undefined ? lifetimeAverage : formatDuration(server.recent_latency);
+  const lifetimeAverage = server.latency_ms === undefined ? "" : `avg ${formatDuration(server.latency_ms)}`;
+  const latency = server.recent_latency_ms === undefined ? lifetimeAverage : formatDuration(server.recent_latency_ms);
   const count = server.connections;
   const connections = count === undefined ? [] : [pluralize(count, "connection"), `${count} conn.`];
   if (latency) return [...connections.map((variant) => `${latency} · ${variant}`), latency];

@@ -262,7 +262,8 @@ function addNodeObstacles({ boxes, circles, rings }: Required<Obstacles>, node: 
     const chipCenter = offset(cornerOffset, ringRadius * CHIP_OFFSET_Y_RATIO);
     boxes.push(boxAround(chipCenter, CHIP_HALF_WIDTH, CHIP_HALF_HEIGHT));
   }
-  if (node.leads) boxes.push(boxAround(offset(0, -ringRadius - CROWN_DISTANCE), CROWN_HALF_WIDTH, CROWN_HALF_HEIGHT));
+  if (node.is_leader)
+    boxes.push(boxAround(offset(0, -ringRadius - CROWN_DISTANCE), CROWN_HALF_WIDTH, CROWN_HALF_HEIGHT));
 }
 
 /** The sum of the badge's left and right margins. */

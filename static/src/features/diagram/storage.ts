@@ -3,7 +3,7 @@
 import { nothing, svg, type SVGTemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatZxid } from "../../format/numbers";
-import type { Node, Write } from "../../live/protocol";
+import type { Node, FencedWrite } from "../../live/protocol";
 import { firstFit } from "../../ui/text_width";
 import type { Point } from "../../ui/geometry";
 import { CHECK_PATH, CROSS_PATH } from "../../ui/geometry";
@@ -11,7 +11,7 @@ import "./storage.css";
 
 /** A card that shows the latest write of a node. */
 export interface WriteCard {
-  write: Write;
+  write: FencedWrite;
   writerName: string;
   x: number;
   y: number;
@@ -50,13 +50,13 @@ const VERDICT_BASELINE = 60;
  * the point at which its arrow starts.
  */
 export function layoutWriteCards(
-  writes: readonly Write[],
+  writes: readonly FencedWrite[],
   nodes: Readonly<Record<string, Node>>,
   arrowStarts: ReadonlyMap<string, Point>,
   top: number,
   width: number,
 ): WriteCard[] {
-  const getWriterX = (write: Write): number => arrowStarts.get(write.node)?.x ?? 0;
+  const getWriterX = (write: FencedWrite): number => arrowStarts.get(write.node)?.x ?? 0;
   const maxX = width - CARD_WIDTH;
   let nextFreeX = 0;
   return writes

@@ -52,14 +52,14 @@ function getWorkerBar(workload: Workload, nodeId: string): WorkloadBar | null {
   // A node registers as a new worker in each session, so one node can have several workers.
   const workers = Object.values(workload.workers ?? {}).filter((worker) => worker.node === nodeId);
   // Tasks in the queue of a worker that is gone are orphaned until the leader reassigns them.
-  const orphaned = sum(workers.map(({ gone, queue = 0 }) => (gone ? queue : 0)));
+  const orphaned = sum(workers.map(({ gone, queue_length: queue = 0 }) => (gone ? queue : 0)));
   if (orphaned > 0) {
     const variants = [`${orphaned} orphaned`, `${orphaned} left`, `${orphaned}`];
     return { fraction: orphaned / MAX_WORKER_QUEUE, tone: "fail", variants };
   }
   // A node without a live worker has no bar. `every` is also true for a node that never registered.
   if (workers.every((worker) => worker.gone)) return null;
-  const queued = sum(workers.map((worker) => worker.queue ?? 0));
+  const queued = sum(workers.map((worker) => worker.queue_length ?? 0));
   const rate = formatTaskRate(sum(workers.map((worker) => worker.rate ?? 0)));
   const variants = [`${queued} queued · ${rate}`, `${queued} · ${rate}`, `${queued}`];
   return { fraction: queued / MAX_WORKER_QUEUE, tone: "worker", variants };

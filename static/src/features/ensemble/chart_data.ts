@@ -5,7 +5,7 @@ import { formatBytes, formatCount } from "../../format/numbers";
 import { compareServerIds } from "../../format/servers";
 import type { Charts } from "../../live/protocol";
 
-export type MetricKind = NonNullable<Charts["lines"]>[number]["kind"];
+export type MetricKind = NonNullable<Charts["series"]>[number]["kind"];
 
 /** Time is divided into buckets of equal length. The array has a value for each bucket, or null for no data. */
 type BucketValues = (number | null)[];
@@ -34,7 +34,7 @@ export interface ChartData {
 }
 
 const METRIC_ORDER: readonly MetricKind[] = [
-  "rate",
+  "change_rate",
   "latency",
   "average",
   "fsync",
@@ -43,7 +43,7 @@ const METRIC_ORDER: readonly MetricKind[] = [
   "outstanding",
   "connections",
   "connection_rate",
-  "sessions",
+  "ended_sessions",
   "watches",
   "znodes",
   "data_size",
@@ -51,13 +51,17 @@ const METRIC_ORDER: readonly MetricKind[] = [
 ];
 
 /**
- * Decodes the backend's chart data for the time range that ends at `now`. The range lasts `length` ms, and each bucket
- * lasts `step` ms.
+ * Decodes the backend's chart data for the time range that ends at `now`. The range lasts `duration_ms` ms, and each
+ * bucket lasts `step_ms` ms.
  *
- * The data is a table. `lines` describes its columns, one for each time series. `rows` maps a bucket number (the time
- * divided by `step`) to a string of space-separated cells. A cell is "min/mean/max", a single value, or "-" for none.
+ * The data is a table. `series` describes its columns, one for each time series. `rows` maps a bucket number (the time
+ * divided by `step_ms`) to a string of space-separated cells. A cell is "min/mean/max", a single value, or "-" for
+ * none.
  */
-export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, now: number): ChartData {
+export function parseChartData(
+  { step_ms: step, duration_ms: length, rows = {}, series: lines = [] }: Charts,
+  now: number,
+): ChartData {
   const bucketCount = Math.round(length / step);
   const firstBucket = getLastBucket(Object.keys(rows), step, now) - bucketCount + 1;
   const times = Array.from({ length: bucketCount }, (_, index) => ((firstBucket + index) * step) / 1000);
@@ -83,7 +87,7 @@ export function parseChartData({ step, length, rows = {}, lines = [] }: Charts, 
 export type MetricPeriod = Pick<IncidentReport, "since" | "until" | "charts">;
 
 /** Converts the metrics of a period, in which each series is a list of points, to the same form as the live charts. */
-export function parsePeriod({ since, until, charts: { step, series } }: MetricPeriod): ChartData {
+export function parsePeriod({ since, until, charts: { step_ms: step, series } }: MetricPeriod): ChartData {
   const firstBucket = Math.floor(since / step);
   const length = Math.ceil(until / step) - firstBucket;
   const times = Array.from({ length }, (_, index) => ((firstBucket + index) * step) / 1000);

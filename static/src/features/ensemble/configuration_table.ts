@@ -27,9 +27,8 @@ export function renderConfiguration(view: ViewState, servers: Servers | null): T
   const configurations = servers?.configurations ?? {};
   const serverIds = Object.keys(configurations).sort(compareServerIds);
   if (!servers || !serverIds.length) return nothing;
-  // `missing` holds the reasons why a server did not report its settings.
   const missingByServer = Object.fromEntries(
-    serverIds.map((id) => [id, { missing: configurations[id]!.missing ?? [] }]),
+    serverIds.map((id) => [id, { missing_sources: configurations[id]!.missing_sources ?? [] }]),
   );
   const hasValues = serverIds.some((id) => Object.keys(configurations[id]!.values).length > 0);
   const missingNote = renderMissingSource(serverIds, missingByServer, "conf");

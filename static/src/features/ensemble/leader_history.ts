@@ -3,9 +3,9 @@
 // A term is the period in which one server was the leader, from `since` to `until`. Its other fields are:
 // - `first_observed`: the term was already running when Zooscope started.
 // - `last_observed`: the term was still running when Zooscope stopped.
-// - `exact`: `since` was reported by the leader, rather than observed by polling.
-// - `outage`: how long there was no leader before the term, as measured by the new leader.
-// - `election`: the part of the outage that the election took.
+// - `is_since_exact`: `since` was reported by the leader, rather than observed by polling.
+// - `outage_ms`: how long there was no leader before the term, as measured by the new leader.
+// - `election_ms`: the part of the outage that the election took.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatAge, formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
@@ -27,14 +27,14 @@ export function getLeaderTerms(servers: Servers): LeaderTerm[] {
 
 /** Whether the term began at an unknown time before `since`. */
 export function hasUnknownStart(term: LeaderTerm): boolean {
-  return Boolean(term.first_observed && !term.exact);
+  return Boolean(term.first_observed && !term.is_since_exact);
 }
 
 /**
  * Formats how long there was no leader before the term. Polling yields only a range, such as "1 s to 3 s". Returns ""
  * if the range is unknown.
  */
-export function formatPolledOutage({ gap_low: minMs, gap_high: maxMs }: LeaderTerm): string {
+export function formatPolledOutage({ min_leaderless_ms: minMs, max_leaderless_ms: maxMs }: LeaderTerm): string {
   if (minMs === undefined || maxMs === undefined) return "";
   const min = formatDuration(minMs);
   const max = formatDuration(maxMs);
@@ -44,7 +44,7 @@ export function formatPolledOutage({ gap_low: minMs, gap_high: maxMs }: LeaderTe
 
 /** Formats the outage before the term as the leader measured it, and falls back to the polled range. */
 export function formatElectionTime(term: LeaderTerm): string {
-  if (term.outage !== undefined) return formatDuration(term.outage);
+  if (term.outage_ms !== undefined) return formatDuration(term.outage_ms);
   return formatPolledOutage(term) || "not observed";
 }
 
@@ -123,8 +123,8 @@ function formatTermDuration(term: LeaderTerm, now: number): string {
 function renderElection(term: LeaderTerm): unknown {
   if (term.first_observed) return "Election not observed.";
   const reportedTimes = [
-    term.outage === undefined ? "" : formatDuration(term.outage),
-    term.election === undefined ? "" : `${formatDuration(term.election)} for the election`,
+    term.outage_ms === undefined ? "" : formatDuration(term.outage_ms),
+    term.election_ms === undefined ? "" : `${formatDuration(term.election_ms)} for the election`,
   ].filter(Boolean);
   const report = reportedTimes.length
     ? html`; <small>the leader reported ${reportedTimes.join(", including ")}</small>`
@@ -133,7 +133,7 @@ function renderElection(term: LeaderTerm): unknown {
 }
 
 function renderAccuracyNote(terms: readonly LeaderTerm[]): TemplateResult {
-  const hasReportedTimes = terms.some((term) => term.election !== undefined || term.exact);
+  const hasReportedTimes = terms.some((term) => term.election_ms !== undefined || term.is_since_exact);
   const hint = hasReportedTimes
     ? "Times reported by the leader (mntr, AdminServer) are exact."
     : "Exact times come from the leader's mntr or AdminServer.";

@@ -136,7 +136,7 @@ function describeMetric(metric: ChartMetric): string {
 }
 
 const METRIC_LABELS: Record<MetricKind, { title: string; unit: string; description: string }> = {
-  rate: { title: "Changes", unit: "per second", description: "Znode changes per second." },
+  change_rate: { title: "Changes", unit: "per second", description: "Znode changes per second." },
   latency: {
     title: "Latency",
     unit: "ms, 5 s average",
@@ -162,7 +162,7 @@ const METRIC_LABELS: Record<MetricKind, { title: string; unit: string; descripti
     description: "Requests that each server has received but not yet processed.",
   },
   session_count: { title: "Sessions", unit: "", description: "Open sessions. Requires cons or the AdminServer." },
-  sessions: {
+  ended_sessions: {
     title: "Session churn",
     unit: "sessions ended per minute",
     description: "Sessions that were closed or expired in the preceding minute. Local sessions are estimated.",

@@ -1,4 +1,4 @@
-// The "Charts" section of the Servers page, which shows the `charts` topic. A bucket is `step` milliseconds long.
+// The "Charts" section of the Servers page, which shows the `charts` topic. A bucket is `step_ms` milliseconds long.
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
@@ -97,7 +97,7 @@ export class MetricCharts extends AppComponent {
       return;
     }
     const { now } = this.view;
-    const currentBucket = Math.floor(now / topicValue.step);
+    const currentBucket = Math.floor(now / topicValue.step_ms);
     const isUpToDate = this.parsed?.source === topicValue && this.parsed.currentBucket === currentBucket;
     if (!isUpToDate)
       this.parsed = { data: parseChartData(fitTimeRange(topicValue, now), now), source: topicValue, currentBucket };
@@ -145,7 +145,7 @@ export class MetricCharts extends AppComponent {
     if (this.period) return renderMessage("No metrics are stored for this period. They are kept for 24 hours.");
     const { value, problem } = this.topic;
     if (!value && problem) return renderMessage(problem.message);
-    const delay = value && value.step > MAX_SHORT_BUCKET_MS ? "a minute or two" : "a few seconds";
+    const delay = value && value.step_ms > MAX_SHORT_BUCKET_MS ? "a minute or two" : "a few seconds";
     return renderMessage(`Collecting data. The first values appear within ${delay}.`);
   }
 
@@ -258,7 +258,7 @@ const MIN_BUCKET_COUNT = 60;
  * The range still ends at `now`, so gaps after the first value remain visible.
  */
 export function fitTimeRange(charts: Charts, now: number): Charts {
-  const { step, length, rows = {} } = charts;
+  const { step_ms: step, duration_ms: length, rows = {} } = charts;
   const rowKeys = Object.keys(rows);
   // If there is older data, an empty start is an outage, which must stay visible. Nothing older than 24 hours is
   // retained, so for that range an outage cannot be ruled out.
@@ -266,5 +266,5 @@ export function fitTimeRange(charts: Charts, now: number): Charts {
   if (mayStartWithOutage || rowKeys.length === 0) return charts;
   const firstBucket = Math.min(...rowKeys.map(Number).filter(Number.isFinite));
   const collectedBucketCount = getLastBucket(rowKeys, step, now) - firstBucket + 1;
-  return { ...charts, length: Math.min(length, Math.max(collectedBucketCount, MIN_BUCKET_COUNT) * step) };
+  return { ...charts, duration_ms: Math.min(length, Math.max(collectedBucketCount, MIN_BUCKET_COUNT) * step) };
 }

@@ -20,7 +20,7 @@ const METRICS_BY_SOURCE: Record<MetricSource, string> = {
   hidden: "Watches, ephemerals and data size",
 };
 
-type MissingByServer = Record<string, Pick<ServerDetail, "missing">>;
+type MissingByServer = Record<string, Pick<ServerDetail, "missing_sources">>;
 
 interface MissingMetricsCause extends MissingMetrics {
   serverIds: string[];
@@ -57,7 +57,7 @@ export function groupMissingMetrics(
 ): Map<MetricSource, MissingMetricsCause[]> {
   const causesBySource = new Map<MetricSource, MissingMetricsCause[]>();
   for (const serverId of serverIds) {
-    for (const report of details[serverId]?.missing ?? []) {
+    for (const report of details[serverId]?.missing_sources ?? []) {
       const causes = causesBySource.get(report.source) ?? [];
       const cause = causes.find(({ reason, setting }) => reason === report.reason && setting === report.setting);
       if (cause) cause.serverIds.push(serverId);

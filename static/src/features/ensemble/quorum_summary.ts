@@ -42,15 +42,15 @@ function getPlaceholder(ensemble: ViewState["ensemble"], problem: ErrorInfo | nu
 }
 
 function hasAnyServerResponded(ensemble: Ensemble): boolean {
-  return ensemble.answered !== false;
+  return ensemble.has_responded !== false;
 }
 
 function renderContent(view: ViewState, ensemble: Ensemble, servers: Servers): TemplateResult {
   const { now } = view;
   const { quorum } = servers;
   const hasResponded = hasAnyServerResponded(ensemble);
-  // `foreign` lists the addresses in the connect string that belong to a different ZooKeeper installation.
-  const hasForeignServers = Boolean(ensemble.foreign?.length);
+  // `foreign_addresses` lists the addresses in the connect string that belong to a different ZooKeeper installation.
+  const hasForeignServers = Boolean(ensemble.foreign_addresses?.length);
   const isCritical = isQuorumLost(ensemble.quorum) || hasForeignServers;
   // In classroom mode, explanations are hidden while students vote on a question, because they could reveal the answer.
   const showsExplanations = !overviewHooks.hidesExplanations(view);
@@ -104,8 +104,8 @@ function formatSince(since: number, now: number): string {
 function renderLastElection(term: LeaderTerm): TemplateResult | typeof nothing {
   // This term was already in progress when Zooscope started, so Zooscope did not see its election.
   if (term.first_observed) return nothing;
-  // `outage` is the leader's own measurement. It starts only when the leader noticed the failure.
-  const isMeasuredByLeader = term.outage !== undefined;
+  // `outage_ms` is the leader's own measurement. It starts only when the leader noticed the failure.
+  const isMeasuredByLeader = term.outage_ms !== undefined;
   return renderFact("Last election", formatElectionTime(term), isMeasuredByLeader ? "excluding detection" : "");
 }
 

@@ -3,7 +3,7 @@ import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
-import type { Preview, Reconfigure, ServerSpec } from "../../api/endpoints";
+import type { ReconfigPreview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { ErrorInfo, Quorum } from "../../live/protocol";
@@ -39,7 +39,7 @@ export class ReconfigDialog extends Dialog {
   /** The configuration with the user's edits, or null until it has loaded. Each edit replaces the object. */
   @state() private draft: ReconfigDraft | null = null;
   /** The last successful preview. It can belong to an earlier draft. */
-  @state() private preview: Preview | null = null;
+  @state() private preview: ReconfigPreview | null = null;
   /** Why the last request for a preview failed. */
   @state() private previewProblem: ErrorInfo | null = null;
   /** True from an edit until the preview of that edit has arrived. */
@@ -105,7 +105,7 @@ export class ReconfigDialog extends Dialog {
 
   /** Why the draft cannot be submitted: its preview failed to load, or says that the change would be refused. */
   private get rejection(): ErrorInfo | null {
-    return this.previewProblem ?? this.preview?.refused ?? null;
+    return this.previewProblem ?? this.preview?.refusal ?? null;
   }
 
   private edit(draft: ReconfigDraft): void {
@@ -147,7 +147,7 @@ export class ReconfigDialog extends Dialog {
     return this.form.render(fields, { label: draft.describe() });
   }
 
-  private renderPreview(preview: Preview): TemplateResult {
+  private renderPreview(preview: ReconfigPreview): TemplateResult {
     if (this.isPreviewStale) return html`<p class="reconfig-loading" aria-live="polite">Loading the preview…</p>`;
     return html`<section class="reconfig-preview" aria-live="polite">
       <dl>
@@ -194,7 +194,7 @@ const CHANGE_LABELS: Record<MemberChange, string> = {
 function renderMember(
   member: ServerSpec,
   draft: ReconfigDraft,
-  preview: Preview,
+  preview: ReconfigPreview,
   onEdit: (draft: ReconfigDraft) => void,
 ): TemplateResult {
   const name = `server ${escapeInvisible(member.id)}`;
@@ -224,9 +224,9 @@ function renderMember(
 /** Renders "host:quorumPort:electionPort" as in zoo.cfg, followed by the client address if there is one. */
 function renderAddresses({
   host,
-  quorum: quorumPort,
-  election: electionPort,
-  client: clientPort,
+  quorum_port: quorumPort,
+  election_port: electionPort,
+  client_port: clientPort,
   client_host: clientHost,
 }: ServerSpec): TemplateResult {
   const peerAddress = html`<span>${escapeInvisible(formatHostPort(host, quorumPort))}:${electionPort}</span>`;
@@ -248,7 +248,7 @@ const ROLE_CHOICES: Choice<MemberRole>[] = [
 /** Renders the fields of the draft's new server, or a button that adds one. */
 function renderNewServer(
   draft: ReconfigDraft,
-  preview: Preview,
+  preview: ReconfigPreview,
   onEdit: (draft: ReconfigDraft) => void,
 ): TemplateResult {
   const { newServer } = draft.edits;
@@ -263,7 +263,7 @@ function renderAddButton(draft: ReconfigDraft, onEdit: (draft: ReconfigDraft) =>
 function renderFields(
   server: NewServerInput,
   draft: ReconfigDraft,
-  preview: Preview,
+  preview: ReconfigPreview,
   onEdit: (draft: ReconfigDraft) => void,
 ): TemplateResult {
   const update = (newServer: NewServerInput) => onEdit(draft.with({ newServer }));

@@ -2,7 +2,7 @@ import type { Reconfigure, ServerSpec } from "../../api/endpoints";
 
 const MAX_SERVER_ID = 255;
 const MAX_PORT = 65_535;
-/** The names match those of `ServerSpec`, in which `client`, `quorum` and `election` are port numbers. */
+/** The last three fields are ports. */
 const FIELDS = ["id", "host", "client", "quorum", "election"] as const;
 
 export type NewServerField = (typeof FIELDS)[number];
@@ -27,9 +27,9 @@ export function createNewServer(members: readonly ServerSpec[]): NewServerInput 
     id: String(highestId + 1),
     host: "",
     // The client port is optional in a server's configuration line, and is 0 if it is missing.
-    client: String(lastMember?.client || DEFAULT_PORTS.client),
-    quorum: String(lastMember?.quorum ?? DEFAULT_PORTS.quorum),
-    election: String(lastMember?.election ?? DEFAULT_PORTS.election),
+    client: String(lastMember?.client_port || DEFAULT_PORTS.client),
+    quorum: String(lastMember?.quorum_port ?? DEFAULT_PORTS.quorum),
+    election: String(lastMember?.election_port ?? DEFAULT_PORTS.election),
   };
   return { values, role: "participant", editedFields: new Set() };
 }
@@ -61,7 +61,7 @@ function isNewServerValid(server: NewServerInput): boolean {
 
 export function toServerSpec({ values, role }: NewServerInput): ServerSpec {
   const { id, host, client, quorum, election } = values;
-  return { id, host, client: Number(client), quorum: Number(quorum), election: Number(election), role };
+  return { id, host, client_port: Number(client), quorum_port: Number(quorum), election_port: Number(election), role };
 }
 
 function isIntegerUpTo(text: string, max: number): boolean {

@@ -29,18 +29,17 @@ export function renderRollingRestart(view: ViewState, restart: RollingRestart | 
   const startedPrefix = restart.user ? `started by ${escapeInvisible(restart.user)} at` : "since";
   const servers = Object.entries(restart.servers).map(
     ([id, server]) =>
-      html`<li data-state=${server.state ?? "pending"} ?data-next=${id === restart.next}>
+      html`<li data-state=${server.state ?? "pending"} ?data-next=${id === restart.next_server}>
         <b>${formatShortServerId(id)}</b> ${formatProgress(server, view.now)}
       </li>`,
   );
-  // `restart.safe` says whether the next server can be restarted now.
   return html`<section class="restart" aria-labelledby="restart-title">
     <header class="status-header">
       <h2 id="restart-title">Rolling restart</h2>
       <p>${startedPrefix} ${formatTimeOfDay(restart.started_at)}</p>
     </header>
-    <p class="restart-message" data-safe=${restart.safe} role="status">
-      ${icon(restart.safe ? "i-right" : "i-clock")}<span>${escapeInvisible(restart.message)}</span>
+    <p class="restart-message" data-safe=${restart.can_restart_next} role="status">
+      ${icon(restart.can_restart_next ? "i-right" : "i-clock")}<span>${escapeInvisible(restart.message)}</span>
     </p>
     <ol class="restart-servers">
       ${servers}
@@ -69,7 +68,7 @@ export function renderRollingRestartButton(view: ViewState, lastRestart: Rolling
   </div>`;
 }
 
-function renderControls(view: ViewState, { next }: RollingRestart): TemplateResult {
+function renderControls(view: ViewState, { next_server: next }: RollingRestart): TemplateResult {
   return html`<div class="restart-buttons">
     ${next ? renderButton(view, `Skip server ${escapeInvisible(next)}`, skipRequest(next)) : nothing}
     ${renderButton(view, html`${icon("i-stop")}Cancel rolling restart`, CANCEL_REQUEST)}

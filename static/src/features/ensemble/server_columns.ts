@@ -81,7 +81,7 @@ export const SERVER_COLUMNS: readonly ServerColumn[] = [
     label: "Open files",
     description: "Open file descriptors. Second line: the limit",
     requires: "mntr",
-    getCell: (_, { open_files: count, max_files: limit }) => {
+    getCell: (_, { open_files: count, max_open_files: limit }) => {
       if (count === undefined || limit === undefined) return getCountCell(count);
       const isWarning = count > OPEN_FILES_WARNING_RATIO * limit;
       return { value: formatCount(count), secondLine: `of ${formatCount(limit)}`, isWarning };
@@ -92,7 +92,7 @@ export const SERVER_COLUMNS: readonly ServerColumn[] = [
     label: "Uptime",
     description: "Time in the current role. Resets at each leader election",
     requires: "mntr",
-    getCell: (_, { serving: servingSince }, now) =>
+    getCell: (_, { serving_since: servingSince }, now) =>
       servingSince === undefined
         ? UNKNOWN_CELL
         : { value: formatAge(now - servingSince), secondLine: formatTimeOfDay(servingSince) },
@@ -118,8 +118,8 @@ function getLagCell(server: Server): ServerCell {
   return { value: formatCount(server.lag), secondLine, isWarning: server.lag > 0 };
 }
 
-function getLatencyCell(server: Server, { latency_min: min, latency_max: max }: ServerDetail): ServerCell {
-  const { latency: longTermLatency, recent_latency: recentLatency, requests: recentRequestCount } = server;
+function getLatencyCell(server: Server, { min_latency_ms: min, max_latency_ms: max }: ServerDetail): ServerCell {
+  const { latency_ms: longTermLatency, recent_latency_ms: recentLatency, recent_requests: recentRequestCount } = server;
   if (longTermLatency === undefined) return UNKNOWN_CELL;
   const average = formatDecimal(longTermLatency);
   const range =

@@ -56,7 +56,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
     ${reasonNote ? html`<p class="pane-note">${escapeInvisible(reasonNote)}</p>` : nothing}
     ${renderServerFacts(server, detail, ensemble, view.now)}
     ${isCritical ? html`<p class="pane-note">If it fails, the quorum is lost.</p>` : nothing}
-    ${detail.missing?.map(renderMissingMetricsNote)} ${renderLabActions(view, server, ensemble)}
+    ${detail.missing_sources?.map(renderMissingMetricsNote)} ${renderLabActions(view, server, ensemble)}
   `;
 }
 
@@ -134,8 +134,9 @@ function renderServerFacts(server: Server, detail: ServerDetail, ensemble: Ensem
     Quorum: ensemble.quorum.message,
     Version: escapeInvisible(server.version ?? ""),
     Process: server.pid && server.process === "running" ? String(server.pid) : server.process,
-    // `link` is a network fault that the demo lab has injected, such as "partitioned".
-    Network: server.link && html`<b class="broken-link">${server.link === "slow" ? "slow links" : server.link}</b>`,
+    Network:
+      server.link_fault &&
+      html`<b class="broken-link">${server.link_fault === "slow" ? "slow links" : server.link_fault}</b>`,
   };
   const rows = Object.entries(facts)
     .filter(([, value]) => value)
@@ -157,7 +158,7 @@ export function formatRoleStart(server: Server, detail: ServerDetail, now: numbe
   const formatExactStart = (start: number) => `since ${formatTimeOfDay(start)}, ${formatTimeAgo(now - start)}`;
   const sawRoleChange = !server.since_or_earlier;
   if (sawRoleChange) return formatExactStart(server.since);
-  const { serving: reportedStart } = detail;
+  const { serving_since: reportedStart } = detail;
   if (isServing(server) && reportedStart !== undefined) return formatExactStart(reportedStart);
   return `since ${formatTimeOfDay(server.since)} or earlier`;
 }
@@ -173,9 +174,9 @@ export function renderLastSeen({ zxid, at }: LastSeen, now: number): TemplateRes
   return html`<span class="mono">${formatZxid(zxid)}</span> at ${formatPointInTime(at, now)}`;
 }
 
-function formatLatency(server: Server, { latency_min: min, latency_max: max }: ServerDetail): string {
+function formatLatency(server: Server, { min_latency_ms: min, max_latency_ms: max }: ServerDetail): string {
   // "Recent" refers to the interval between the last two polls of the server.
-  const { latency: average, recent_latency: recentAverage, requests: recentRequestCount } = server;
+  const { latency_ms: average, recent_latency_ms: recentAverage, recent_requests: recentRequestCount } = server;
   if (average === undefined) return "";
   const formatMs = (ms: number) => ms.toFixed(ms < 10 ? 1 : 0);
   // `Number` drops a trailing ".0".
@@ -202,7 +203,7 @@ function formatData({ znodes }: Server, { ephemerals, data_size: bytes }: Server
   );
 }
 
-function formatOpenFiles({ open_files: count, max_files: limit }: ServerDetail): string {
+function formatOpenFiles({ open_files: count, max_open_files: limit }: ServerDetail): string {
   if (count === undefined) return "";
   return limit === undefined ? formatCount(count) : `${formatCount(count)} of ${formatCount(limit)}`;
 }

@@ -107,7 +107,11 @@ function renderRow(
   </tr>`;
 }
 
-function formatStatus(server: Server, { followers, observers }: ServerDetail, now: number): string {
+function formatStatus(
+  server: Server,
+  { synced_followers: followers, synced_observers: observers }: ServerDetail,
+  now: number,
+): string {
   const problem = formatServerProblem(server, now);
   const reportsFollowers = server.role === "leading" && followers !== undefined;
   if (problem || !reportsFollowers) return problem;
@@ -116,8 +120,9 @@ function formatStatus(server: Server, { followers, observers }: ServerDetail, no
 
 function renderCell(column: ServerColumn, server: Server, detail: ServerDetail, now: number): TemplateResult {
   const { value, secondLine, isWarning = false } = column.getCell(server, detail, now);
-  // A source is a monitoring command, such as mntr. `detail.missing` lists those that this server does not provide.
-  const isSourceMissing = !value && detail.missing?.some(({ source }) => source === column.requires);
+  // A source is a monitoring command, such as mntr. `detail.missing_sources` lists those that this server does not
+  // provide.
+  const isSourceMissing = !value && detail.missing_sources?.some(({ source }) => source === column.requires);
   return html`<td
     role="cell"
     class=${classMap({ "is-warning": isWarning, "is-empty": !value })}

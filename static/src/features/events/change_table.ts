@@ -111,7 +111,7 @@ function renderChangeRow(
   // prettier-ignore
   return html`<tr class="is-${change.kind}" aria-rowindex=${rowIndex}>
       <td class="log-time">${timeTravelLink(view, change.at, time, { exact: true })}</td>
-      <td class="log-delta">${change.delta === undefined ? "" : `+${formatDuration(change.delta)}`}</td>
+      <td class="log-delta">${change.since_previous_ms === undefined ? "" : `+${formatDuration(change.since_previous_ms)}`}</td>
       ${renderZxidCell(change)}
       <td>
         <div class="log-description">
@@ -122,8 +122,8 @@ function renderChangeRow(
     </tr>`;
 }
 
-/** Renders a change's zxid. If `certain` is false, the zxid is only an upper bound. */
-function renderZxidCell({ zxid, certain = true }: Change): TemplateResult {
+/** Renders a change's zxid. If `is_zxid_exact` is false, the zxid is only an upper bound. */
+function renderZxidCell({ zxid, is_zxid_exact: certain = true }: Change): TemplateResult {
   if (!zxid) return html`<td class="log-zxid"></td>`;
   return html`<td class="log-zxid" data-tooltip=${certain ? zxid : `${zxid}, at most`}>
     ${certain ? "" : "≤ "}${formatZxid(zxid)}
@@ -212,8 +212,8 @@ function isBefore(change: Change, other: Change): boolean {
 }
 
 function toChange(pastChange: PastChange, id: number): Change {
-  const { at, kind, path, zxid, certain, version, writes, session, author, from: gapStart } = pastChange;
-  const change: Change = { id, at, kind, path, zxid, certain, writes, session, session_name: author };
+  const { at, kind, path, zxid, is_zxid_exact: certain, version, writes, session, author, from: gapStart } = pastChange;
+  const change: Change = { id, at, kind, path, zxid, is_zxid_exact: certain, writes, session, session_name: author };
   if (version !== null) change.version = version;
   if (gapStart) change.gap_ms = at - gapStart;
   return change;

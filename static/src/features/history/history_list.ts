@@ -43,8 +43,8 @@ function renderChangeTime(view: ViewState, change: RecordedChange): TemplateResu
     exact: true,
     tooltip: `Time travel to ${tooltip}`,
   });
-  // If `certain` is false, the zxid is only an upper bound, so it is omitted.
-  const zxid = showsZxids(view) && change.certain ? `zxid ${formatZxid(change.zxid)}, ` : nothing;
+  // If `is_zxid_exact` is false, the zxid is only an upper bound, so it is omitted.
+  const zxid = showsZxids(view) && change.is_zxid_exact ? `zxid ${formatZxid(change.zxid)}, ` : nothing;
   return html`<time datetime=${new Date(change.at).toISOString()} data-tooltip=${tooltip}>${zxid}${link}</time>`;
 }
 

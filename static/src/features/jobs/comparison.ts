@@ -146,7 +146,7 @@ function createUnreadableFileSide(path: string, error: string): DiffSide {
 
 /** Returns why a recorded value is missing or truncated, or "" if it is complete. */
 function explainIncompleteRecording(znode: Partial<Znode>): string {
-  const { missing_reason: reason, stat, preview: loadedBytes = 0 } = znode;
+  const { missing_reason: reason, stat, preview_bytes: loadedBytes = 0 } = znode;
   if (reason) return MISSING_VALUE_MESSAGES[reason];
   const isTruncated = (stat?.data_length ?? 0) > loadedBytes;
   return isTruncated ? "This value is too large to compare here. See the History tab." : "";

@@ -1,7 +1,7 @@
 // Describes and lists the active faults, with the buttons that undo them.
 //
 // A fault affects its `subject`, a node or a server. A link fault affects the packets from `subject` to `to`, and also
-// those in the other direction if `both` is true. `undo` names the action that ends the fault.
+// those in the other direction if `bidirectional` is true. `undo_command` names the action that ends the fault.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { join } from "lit/directives/join.js";
@@ -37,20 +37,20 @@ export function getFaults(lab: Lab | null): Fault[] {
   return Object.values(lab?.faults ?? {}).sort((a, b) => a.since - b.since || a.id.localeCompare(b.id));
 }
 
-export function getUndoAction({ undo, subject, to = "", both = true }: Fault): LabAction {
+export function getUndoAction({ undo_command: undo, subject, to = "", bidirectional = true }: Fault): LabAction {
   const method = undo as ActionMethod;
-  if (method === "link.heal") return { method, id: getLinkId(subject, to), body: { from: subject, to, both } };
+  if (method === "link.heal") return { method, id: getLinkId(subject, to), body: { from: subject, to, bidirectional } };
   return { method, id: stripServerPrefix(subject) };
 }
 
-export function describeFault({ kind, subject, to = "", both = true, message = "slow" }: Fault): string {
+export function describeFault({ kind, subject, to = "", bidirectional = true, message = "slow" }: Fault): string {
   const name = formatEndpoint(subject);
-  const link = `${name} ${both ? "and" : "to"} ${formatPeer(subject, to)}`;
+  const link = `${name} ${bidirectional ? "and" : "to"} ${formatPeer(subject, to)}`;
   switch (kind) {
     case "link.cut":
-      return both ? `Network partition between ${link}` : `One-way partition from ${link}`;
+      return bidirectional ? `Network partition between ${link}` : `One-way partition from ${link}`;
     case "link.slow":
-      return `${both ? "Between" : "From"} ${link}: ${escapeInvisible(message)}`;
+      return `${bidirectional ? "Between" : "From"} ${link}: ${escapeInvisible(message)}`;
     case "node.pause":
     case "server.pause":
       return `${name} is paused`;
@@ -64,14 +64,14 @@ export function describeFault({ kind, subject, to = "", both = true, message = "
 }
 
 export function describeFaultBriefly(fault: Fault): string {
-  const { kind, subject, to = "", both = true } = fault;
+  const { kind, subject, to = "", bidirectional = true } = fault;
   if (!kind.startsWith("link.")) return describeFault(fault);
   const state = kind === "link.cut" ? "partitioned" : "slow";
   // Name both ends of the link, unless one of them is "all servers".
   if (subject !== ALL_SERVERS && to !== ALL_SERVERS)
-    return `${formatEndpoint(subject)} ${both ? "↔" : "→"} ${formatEndpoint(to)} ${state}`;
+    return `${formatEndpoint(subject)} ${bidirectional ? "↔" : "→"} ${formatEndpoint(to)} ${state}`;
   const name = formatEndpoint(subject === ALL_SERVERS ? to : subject);
-  return kind === "link.cut" && !both ? `${name} ${state} one way` : `${name} ${state}`;
+  return kind === "link.cut" && !bidirectional ? `${name} ${state} one way` : `${name} ${state}`;
 }
 
 /** Returns a countdown such as "heals in 42 s", or "" if the fault has no time limit. */
@@ -81,7 +81,7 @@ export function formatFaultCountdown(fault: Fault, now: number): string {
   if (remainingMs <= 0) return "ends now";
   // `formatAge` rounds down. Adding just under a second makes it round the seconds up, so that 200 ms is "1 s".
   const remaining = formatAge(remainingMs + 999);
-  return `${UNDO_LABELS[fault.undo]?.verb ?? "heals"} in ${remaining}`;
+  return `${UNDO_LABELS[fault.undo_command]?.verb ?? "heals"} in ${remaining}`;
 }
 
 /** Returns the toast for "Heal everything". Its detail names the exited nodes, which that action does not restart. */

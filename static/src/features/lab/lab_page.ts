@@ -168,7 +168,7 @@ interface ResourceTotals {
 /** Renders the memory and CPU usage of the demo lab: its servers, its nodes and Zooscope itself. */
 function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
   if (!lab?.machine) return nothing;
-  const { free, total } = lab.machine;
+  const { free_memory_bytes: free, total_memory_bytes: total } = lab.machine;
   const servers = sumUsage(lab, isServer);
   const nodes = sumUsage(lab, isNode);
   const rows = [
@@ -207,8 +207,8 @@ function sumUsage(lab: Lab, matches: (name: string) => boolean): ResourceTotals 
   for (const [name, process] of Object.entries(lab.processes)) {
     if (!matches(name)) continue;
     totals.processCount += 1;
-    totals.memoryBytes += process.memory;
-    totals.cpuCores += process.cpu ?? 0;
+    totals.memoryBytes += process.memory_bytes;
+    totals.cpuCores += process.cpu_cores ?? 0;
   }
   return totals;
 }

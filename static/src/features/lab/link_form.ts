@@ -76,8 +76,8 @@ const DURATIONS = [
 
 /** Returns the endpoints of a link action, in the direction of the affected packets. */
 export function toLinkRequest({ from, to }: SelectedLink, direction: LinkDirection): LinkTarget {
-  if (direction === "inbound") return { from: to, to: from, both: false };
-  return { from, to, both: direction === "both" };
+  if (direction === "inbound") return { from: to, to: from, bidirectional: false };
+  return { from, to, bidirectional: direction === "both" };
 }
 
 /** Partitions, slows down or heals the selected link. */

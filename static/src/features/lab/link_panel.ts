@@ -48,7 +48,7 @@ export class LinkPanel extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const isSupported = this.view.lab?.network !== false;
+    const isSupported = this.view.lab?.supports_link_faults !== false;
     return html`<section class="lab-section" aria-label="Links">
       <h2>Links</h2>
       ${isSupported ? this.renderLinks() : html`<p class="lab-hint">${UNSUPPORTED_HINT}</p>`}

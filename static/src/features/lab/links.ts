@@ -73,8 +73,8 @@ export function getLinkState(lab: Lab | null, endpoint: string, peers: readonly 
   return [...outbound, ...inbound].some(Boolean) ? "slow" : "open";
 }
 
-/** The body of the `link.cut` action, which blocks traffic from `from` to `to` or, with `both`, in both directions. */
-export type PartitionRequest = Pick<PartitionLink, "from" | "to" | "both" | "seconds">;
+/** The body of the `link.cut` action, which blocks traffic from `from` to `to`, and back if `bidirectional`. */
+export type PartitionRequest = Pick<PartitionLink, "from" | "to" | "bidirectional" | "seconds">;
 
 const DEFAULT_PARTITION_SECONDS = 60;
 
@@ -86,13 +86,16 @@ export function getQuorumWarning(lab: Lab | null, { from, to }: PartitionRequest
 }
 
 /** Returns the content of the confirmation dialog for a partition that would lose the quorum. */
-export function getPartitionConfirmation({ from, to, both = true, seconds }: PartitionRequest, warning: string) {
+export function getPartitionConfirmation(
+  { from, to, bidirectional = true, seconds }: PartitionRequest,
+  warning: string,
+) {
   // `formatPeer(a, b)` names `b` as seen from `a`, such as "the other servers" if `a` is a server.
   const origin = formatPeer(to, from);
   const target = formatPeer(from, to);
   const duration = formatDuration((seconds ?? DEFAULT_PARTITION_SECONDS) * 1000);
   return {
-    title: both
+    title: bidirectional
       ? `Partition the link between ${origin} and ${target}?`
       : `Partition the link from ${origin} to ${target}?`,
     paragraphs: [
@@ -111,8 +114,7 @@ const REVERSIBLE_SEVERITY = 1;
 
 /** Renders the inspector's buttons that partition, slow down or heal all links of a node or server. */
 export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult | typeof nothing {
-  // `network` is true if the lab simulates the network.
-  if (!view.lab?.network) return nothing;
+  if (!view.lab?.supports_link_faults) return nothing;
   const peers = getPeers(view, endpoint);
   const actions = LINK_ACTIONS.filter((action) => view.permissions.has(action.method));
   if (!actions.length || !peers.length) return nothing;
@@ -126,7 +128,7 @@ export function renderLinkActions(view: ViewState, endpoint: string): TemplateRe
 
 function renderAction(view: ViewState, endpoint: string, action: Action, state: LinkState): TemplateResult {
   const { method } = action;
-  const link = { from: endpoint, to: ALL_SERVERS, both: true }; // In both directions.
+  const link = { from: endpoint, to: ALL_SERVERS, bidirectional: true }; // In both directions.
   const disabled = (method === "link.heal" && state === "open") || (method === "link.cut" && state === "cut");
   const warning = method === "link.cut" && !disabled ? getQuorumWarning(view.lab, link) : "";
   // An action with a warning asks for confirmation, which the ellipsis in its label indicates.

@@ -31,9 +31,8 @@ export function isWaitingForLecturer({ classroom }: ViewState, run: ScenarioRun)
 
 /** Formats the time until the automatic reset as "9:42". Returns "" if the end state is kept indefinitely. */
 export function formatResetCountdown(run: ScenarioRun, now: number): string {
-  // `until` is the time of the automatic reset.
-  if (run.until === undefined) return "";
-  const seconds = Math.max(0, Math.ceil((run.until - now) / 1_000));
+  if (run.reset_at === undefined) return "";
+  const seconds = Math.max(0, Math.ceil((run.reset_at - now) / 1_000));
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
 }
 

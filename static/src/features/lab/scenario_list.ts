@@ -3,7 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
-import type { Check, FinishedRun, Scenario, ScenarioRun, Scenarios, Step } from "../../live/protocol";
+import type { ScenarioCheck, FinishedRun, Scenario, ScenarioRun, Scenarios, Step } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { getScenarios, isRunActive, renderScenarioTable } from "../classroom";
@@ -152,7 +152,7 @@ function renderStep(run: ScenarioRun, step: Step, index: number, now: number): T
   </li>`;
 }
 
-function renderCheck({ description, expected, actual, passed }: Check): TemplateResult {
+function renderCheck({ description, expected, actual, passed }: ScenarioCheck): TemplateResult {
   const expectation = expected === actual ? nothing : html` <small>(expected ${escapeInvisible(expected)})</small>`;
   return html`<li data-passed=${passed}>
     ${icon(passed ? "i-check" : "i-x")}<span class="visually-hidden">${passed ? "Passed: " : "Failed: "}</span>

@@ -19,7 +19,7 @@ const FIELDS = {
   tasks: { label: "Tasks", unit: "", errorLabel: "Tasks", min: 1, max: MAX_TASKS },
   rate: { label: "Tasks per second", unit: "", errorLabel: "Tasks per second", min: 1, max: 2_000 },
   seconds: { label: "Duration", unit: "s", errorLabel: "Seconds", min: 1, max: 600 },
-  work: { label: "Time per task", unit: "ms", errorLabel: "Milliseconds per task", min: 0, max: 60_000 },
+  task_duration_ms: { label: "Time per task", unit: "ms", errorLabel: "Milliseconds per task", min: 0, max: 60_000 },
 };
 
 type WorkloadField = keyof typeof FIELDS;
@@ -27,8 +27,8 @@ type WorkloadField = keyof typeof FIELDS;
 type WorkloadMode = "count" | "rate";
 
 const FIELDS_BY_MODE: Record<WorkloadMode, WorkloadField[]> = {
-  count: ["tasks", "work"],
-  rate: ["rate", "seconds", "work"],
+  count: ["tasks", "task_duration_ms"],
+  rate: ["rate", "seconds", "task_duration_ms"],
 };
 
 /** Starts, stops and clears the workload. While one is running, the fields show its settings and are disabled. */
@@ -42,7 +42,7 @@ export class WorkloadForm extends AppComponent {
     tasks: "1000",
     rate: "50",
     seconds: "60",
-    work: "20",
+    task_duration_ms: "20",
   });
   @state() private isConfirmingClear = false;
 
@@ -101,8 +101,12 @@ export class WorkloadForm extends AppComponent {
     >`;
   }
 
-  private renderRunningSettings({ target_rate: rate, tasks = 0, work: msPerTask = 0 }: Workload): TemplateResult[] {
-    const fields = [this.renderField("tasks", tasks), this.renderField("work", msPerTask)];
+  private renderRunningSettings({
+    target_rate: rate,
+    tasks = 0,
+    task_duration_ms: msPerTask = 0,
+  }: Workload): TemplateResult[] {
+    const fields = [this.renderField("tasks", tasks), this.renderField("task_duration_ms", msPerTask)];
     return rate ? [this.renderField("rate", rate), ...fields] : fields;
   }
 

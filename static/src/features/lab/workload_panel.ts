@@ -49,7 +49,7 @@ const MAX_LISTED_VIOLATIONS = 5;
 /** The queue length that fills a worker's bar, unless some queue is longer. */
 const MIN_QUEUE_SCALE = 24;
 
-const VIOLATION_LABELS = { lost: "is lost", double: "is assigned twice", twice: "has two results" };
+const VIOLATION_LABELS = { lost: "is lost", duplicated: "is assigned twice", repeated: "has two results" };
 
 // The throughput chart, in SVG units.
 const MAX_BAR_HEIGHT = 38;
@@ -61,7 +61,7 @@ const BAR_WIDTH = 3;
 function renderWorkloadProgress(view: ViewState, workload: Workload): TemplateResult {
   // All of these are numbers of tasks.
   const { tasks = 0, done = 0, waiting = 0, assigned = 0, reassigned = 0 } = workload;
-  const { rate: currentRate = 0, rates: rateHistory = [], oldest: waitingSince } = workload;
+  const { rate: currentRate = 0, rates: rateHistory = [], oldest_waiting_since: waitingSince } = workload;
   const outcome = workload.stopped ? "stopped" : "complete";
   const status = workload.state === "done" ? outcome : html`<b>${formatTaskRate(currentRate)}</b>`;
   const waitingNote = waitingSince !== undefined && waiting > 0 ? `oldest: ${formatAge(view.now - waitingSince)}` : "";
@@ -104,7 +104,7 @@ function renderCounter(label: string, count: number, { swatch = "", note = "" })
 }
 
 function renderConsistencyCheck(workload: Workload): TemplateResult {
-  const { checked = 0, violation_count: violationCount = 0, violations = [] } = workload;
+  const { located: checked = 0, violation_count: violationCount = 0, violations = [] } = workload;
   if (violationCount === 0)
     return html`<p class="workload-check" data-passed="true">
       ${icon("i-check")}<span>${pluralize(checked, "task")} checked. None was lost or duplicated.</span>
@@ -138,7 +138,7 @@ function renderWorkers(view: ViewState, workload: Workload): TemplateResult | ty
   const workers = Object.entries(workload.workers ?? {}).sort(compareWorkers);
   if (!workers.length && workload.state === "done") return nothing;
   if (!workers.length) return html`<p class="workload-note">There are no workers. Tasks are waiting.</p>`;
-  const queueScale = Math.max(MIN_QUEUE_SCALE, ...workers.map(([, worker]) => worker.queue ?? 0));
+  const queueScale = Math.max(MIN_QUEUE_SCALE, ...workers.map(([, worker]) => worker.queue_length ?? 0));
   const unlistedCount = workers.length - MAX_LISTED_WORKERS;
   return html`<table class="workload-workers">
       <thead>
@@ -163,7 +163,7 @@ function compareWorkers([znodeA, workerA]: [string, Worker], [znodeB, workerB]: 
 }
 
 function renderWorker(view: ViewState, znode: string, worker: Worker, queueScale: number): TemplateResult {
-  const { node: processId = "", queue: queueLength = 0, done = 0, rate = 0, gone = false } = worker;
+  const { node: processId = "", queue_length: queueLength = 0, done = 0, rate = 0, gone = false } = worker;
   const name = view.diagram?.nodes[processId]?.name ?? processId;
   const nameLabel = name ? html`<span>${escapeInvisible(name)}</span> ` : nothing;
   return html`<tr data-gone=${gone}>

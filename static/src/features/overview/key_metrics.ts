@@ -135,8 +135,9 @@ const SERVER_CHARTS = { page: "servers", params: { range: "2h" } } as const;
 function getLatencyTile(view: ViewState, charts: ChartData | null): Tile {
   const servers = Object.values(view.ensemble?.servers ?? {}).filter(isServing);
   // A server that reports no request count has no recent latency either, only its average since the last election.
-  const isSinceElection = servers.length > 0 && servers.every(({ requests }) => requests === undefined);
-  const getLatency = (server: Server) => (isSinceElection ? server.latency : server.recent_latency);
+  const isSinceElection =
+    servers.length > 0 && servers.every(({ recent_requests: requests }) => requests === undefined);
+  const getLatency = (server: Server) => (isSinceElection ? server.latency_ms : server.recent_latency_ms);
   const latencies = servers.map(getLatency).filter((latency) => latency !== undefined);
   // The chart "average" is the latency since the election, and the chart "latency" is the recent latency.
   const chartKind = isSinceElection ? "average" : "latency";
@@ -151,14 +152,14 @@ function getLatencyTile(view: ViewState, charts: ChartData | null): Tile {
 }
 
 function getWritesTile(view: ViewState, charts: ChartData | null): Tile {
-  // `rates` has the number of writes in each second, oldest first.
-  const rates = view.status?.rates?.slice(-WRITE_RATE_SECONDS) ?? [];
+  // `change_rates` has the number of writes in each second, oldest first.
+  const rates = view.status?.change_rates?.slice(-WRITE_RATE_SECONDS) ?? [];
   return {
     label: "Writes",
     value: areStatesCurrent(view) ? formatDecimal(sum(rates) / WRITE_RATE_SECONDS) : NO_VALUE,
     note: "per second",
     target: { page: "usage", params: { sort: "writes", hours: "1" } },
-    ...getSparkline(charts, "rate", view.now),
+    ...getSparkline(charts, "change_rate", view.now),
   };
 }
 
@@ -171,7 +172,7 @@ function getSessionsTile(view: ViewState, charts: ChartData | null, sessions: Se
   // Without a quorum, the servers close all connections, so the list lacks sessions that still exist.
   if (!sessions || !areStatesCurrent(view)) return { ...tile, value: NO_VALUE, note: "no data" };
   // If the servers do not list their connections, some sessions may be unknown.
-  const isLowerBound = sessions.connections === false;
+  const isLowerBound = sessions.lists_connections === false;
   const value = `${isLowerBound ? "≥ " : ""}${formatCount(sessions.total)}`;
   return { ...tile, value, note: `(${pluralize(sessions.ephemerals ?? 0, "ephemeral")})` };
 }
@@ -206,8 +207,8 @@ function getDataSizeTile(view: ViewState, charts: ChartData | null, detailsBySer
 }
 
 function explainMissingDataSize(details: ServerDetail[]): string {
-  // `missing` lists the metrics that a server does not report, each with the `source` that it would come from.
-  const sources = details.flatMap(({ missing = [] }) => missing.map(({ source }) => source));
+  // `missing_sources` lists the metrics that a server does not report, each with the `source` that it would come from.
+  const sources = details.flatMap(({ missing_sources: missing = [] }) => missing.map(({ source }) => source));
   if (!sources.length) return "no data";
   // "hidden" means that the size is withheld because it would include hidden znodes.
   return sources.includes("hidden") ? "hidden" : "requires mntr";
@@ -226,7 +227,7 @@ const MAX_ICON_LABEL_LENGTH = 3;
 /** Returns the overview tile that shows how many servers are up, with an icon for each server. */
 function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {
   const tile = { label: "Quorum", target: { page: "servers" } } as const;
-  if (!ensemble || ensemble.answered === false) {
+  if (!ensemble || ensemble.has_responded === false) {
     return { ...tile, value: NO_VALUE, note: "no server has responded", chart: null, tone: "stale" };
   }
   const icons = sortServers(ensemble.servers)
@@ -254,8 +255,8 @@ export function describeQuorum(quorum: Quorum): Pick<Tile, "value" | "note" | "t
   const value = `${up} of ${size}${unit === "servers" ? "" : ` ${unit}`}`;
   if (quorum.uncertain) return { value: "Unknown", note: "too few servers respond", tone: "stale" };
   if (isQuorumLost(quorum)) return { value, note: "no quorum", tone: "critical" };
-  // `lower_bound` means that Zooscope cannot see every voter, so the count could understate how many are up.
-  if (quorum.lower_bound) return { value: "Available", note: "some voters are unknown" };
+  // `is_lower_bound` means that Zooscope cannot see every voter, so the count could understate how many are up.
+  if (quorum.is_lower_bound) return { value: "Available", note: "some voters are unknown" };
   const note = tolerance ? `tolerates ${pluralize(tolerance, "failure")}` : "tolerates no failure";
   return { value, note, tone: up < size ? "warning" : undefined };
 }
@@ -292,8 +293,8 @@ export class KeyMetrics extends AppComponent {
       return;
     }
     const { serverNow } = this.view;
-    // A chart has one point per bucket, which lasts `step` ms.
-    const bucket = Math.floor(serverNow / source.step);
+    // A chart has one point per bucket, which lasts `step_ms` ms.
+    const bucket = Math.floor(serverNow / source.step_ms);
     const isUpToDate = this.parsedCharts?.source === source && this.parsedCharts.bucket === bucket;
     if (!isUpToDate) this.parsedCharts = { source, bucket, data: parseChartData(source, serverNow) };
   }

@@ -99,13 +99,13 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
   },
   {
     label: "Requests/s",
-    render: ({ session: { requests }, ended }) => {
+    render: ({ session: { requests_per_second: requests }, ended }) => {
       if (ended || requests === undefined) return NO_VALUE;
       return requests === 0 ? 0 : formatDecimal(requests);
     },
     sort: { order: "requests", label: "requests" },
     isNumeric: true,
-    hasValue: (session) => session.requests !== undefined,
+    hasValue: (session) => session.requests_per_second !== undefined,
   },
   {
     label: "Watches",
@@ -159,7 +159,7 @@ function nameCell({ view, session, ended, isNew, isExpanded, onToggle }: CellCon
   return html`${renderRowToggle(name, isExpanded, onToggle, ended !== null)}
     <small class="sessions-id">
       <span class="mono">${session.name ? session.id : nothing}</span>
-      ${session.own ? html`<em>Zooscope’s own</em>` : nothing} ${isNew ? html`<em>new</em>` : nothing}
+      ${session.is_zooscope ? html`<em>Zooscope’s own</em>` : nothing} ${isNew ? html`<em>new</em>` : nothing}
     </small>
     ${renderProblemMarker(view, "session", session.id)}`;
 }
@@ -181,7 +181,7 @@ function serverCell({ session, view }: CellContext): unknown {
 }
 
 function timeoutCell({ session }: CellContext): unknown {
-  const { timeout, requested_timeout: requested } = session;
+  const { timeout_ms: timeout, requested_timeout_ms: requested } = session;
   const negotiated = timeout ? formatDuration(timeout) : NO_VALUE;
   if (!requested || requested === timeout) return negotiated;
   return html`${negotiated}<small>requested ${formatDuration(requested)}</small>`;
@@ -199,7 +199,7 @@ function rolesCell({ session, view }: CellContext): unknown {
 }
 
 function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
-  const { path, group, kind, leads, znodes: znodeCount = 1 } = role;
+  const { path, group, kind, is_leader: leads, znodes: znodeCount = 1 } = role;
   const symbol = leads
     ? html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`
     : glyph("ephemeral", { sequential: parseSequentialName(path) !== null });
@@ -212,7 +212,7 @@ function renderRoleLink(view: ViewState, role: GroupRole): TemplateResult {
   </button>`;
 }
 
-function formatRole({ kind, leads, znodes: znodeCount = 1 }: GroupRole): string {
+function formatRole({ kind, is_leader: leads, znodes: znodeCount = 1 }: GroupRole): string {
   if (leads) return kind === "lock" ? "holds lock" : "leader of";
   const isRecognizedGroup = Boolean(kind);
   return !isRecognizedGroup && znodeCount > 1 ? `${formatCount(znodeCount)} ephemerals in` : ROLE_LABELS[kind];
@@ -230,8 +230,7 @@ function renderExpiryCountdown(session: Session, now: number, hasLeader: boolean
       ${renderRing(null)}<span><b>—</b><small>${hasLeader ? "unknown" : "suspended"}</small></span>
     </span>`;
   }
-  // `expiry` is the source of the expiry time. "server" means the ensemble's leader.
-  const isExact = session.expiry === "server";
+  const isExact = session.expiry_source === "server";
   const source = isExact
     ? "as reported by the leader. The leader rounds up to the next tick, so this can exceed the timeout"
     : "estimated from its last heartbeat";
@@ -253,11 +252,11 @@ export function getRemainingTime(session: Session, now: number): { ms: number; f
   const ms = Math.max(0, session.expires_at - now);
   if (ms === 0) return { ms, fraction: 0 };
   // If the timeout is unknown, the fraction is 1.
-  const timeoutMs = session.timeout || ms;
+  const timeoutMs = session.timeout_ms || ms;
   return { ms, fraction: Math.min(1, ms / timeoutMs) };
 }
 
-function isAtRisk({ connected, last_seen_at: lastSeenAt, timeout }: Session, now: number): boolean {
+function isAtRisk({ connected, last_seen_at: lastSeenAt, timeout_ms: timeout }: Session, now: number): boolean {
   if (connected === false) return true;
   return lastSeenAt !== undefined && !!timeout && now - lastSeenAt > timeout * AT_RISK_TIMEOUT_FRACTION;
 }

@@ -65,7 +65,7 @@ export class EndedSessions extends AppComponent {
 
   private renderRow(session: EndedSession): TemplateResult {
     const { view } = this;
-    const { id, at, name, client, last_seen_at: lastSeenAt, timeout } = session;
+    const { id, at, name, client, last_seen_at: lastSeenAt, timeout_ms: timeout } = session;
     const isExpanded = id === this.expandedId.value;
     const toggle = () => (this.expandedId.value = isExpanded ? "" : id);
     const cells = [

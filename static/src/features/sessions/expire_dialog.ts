@@ -212,9 +212,8 @@ function renderOverflowItem({ total, listed }: { total: number; listed: number }
 
 /** Lists what the expiry of a session would do to elections, locks and other groups. */
 export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>, footer?: unknown): TemplateResult {
-  // `led` is true if the session is the group's leader or holds its lock.
   const items = impacts.map(
-    ({ led = false, message = "" }) => html`<li data-leader=${led}>${escapeInvisible(message)}</li>`,
+    ({ is_leader: led = false, message = "" }) => html`<li data-leader=${led}>${escapeInvisible(message)}</li>`,
   );
   return html`<ul class="sessions-impacts">
     ${items}${footer}

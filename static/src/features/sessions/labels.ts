@@ -47,8 +47,8 @@ export function formatActivityState({ exists, ended_at: endedAt, cause, user }: 
 export function formatSessionTotals(sessions: Sessions): string {
   const { total, unconnected = 0, ephemerals = 0 } = sessions;
   if (total === 0) return "No sessions found.";
-  // `connections` is false if some servers do not list their connections, so that sessions may be missing.
-  const qualifier = sessions.connections === false ? "At least " : "";
+  // `lists_connections` is false if some servers do not list their connections, so that sessions may be missing.
+  const qualifier = sessions.lists_connections === false ? "At least " : "";
   // Zero is not stated, because the tree may be unread or partly hidden.
   const owned = ephemerals ? ` and ${pluralize(ephemerals, "ephemeral znode")}` : "";
   const totals = `${qualifier}${pluralize(total, "session")}${owned}`;

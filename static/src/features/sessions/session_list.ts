@@ -167,7 +167,7 @@ export class SessionList {
     const { filter, show: subset } = this.params.query;
     if (sessions.total === 0) return EMPTY_MESSAGES.all;
     if (filter) return "No session matches.";
-    const { connections: allServersListConnections } = sessions;
+    const { lists_connections: allServersListConnections } = sessions;
     if (subset === "unconnected" && allServersListConnections === false)
       return "Unknown: not every server lists its connections.";
     return EMPTY_MESSAGES[subset];
@@ -191,7 +191,11 @@ export class SessionList {
 
 /** Explains what the servers do not report, and which setting would change that. */
 function renderLimitations(sessions: Sessions): unknown {
-  const { has_leader: hasLeader, connections: allServersListConnections, countdowns: leaderReportsExpiry } = sessions;
+  const {
+    has_leader: hasLeader,
+    lists_connections: allServersListConnections,
+    reports_expiry: leaderReportsExpiry,
+  } = sessions;
   // These flags may be absent. Only an explicit `false` reports a limitation.
   const notes = [];
   if (hasLeader === false) notes.push("The ensemble has no leader. Until it has one, no session expires.");
@@ -199,7 +203,7 @@ function renderLimitations(sessions: Sessions): unknown {
     notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
-  return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.missing) : nothing;
+  return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.limitations) : nothing;
 }
 
 const NEW_SESSION_HIGHLIGHT_MS = 6_000;

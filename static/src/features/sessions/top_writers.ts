@@ -163,7 +163,7 @@ function getActiveMs(session: SessionActivity, since: number, now: number): numb
 }
 
 /** Explains why some writes have no session. `unknown` is the number of such writes, and `writes` is the total. */
-function renderUnattributedWrites({ writes, unknown, sessions }: SessionActivityList): unknown {
+function renderUnattributedWrites({ writes, unattributed_writes: unknown, sessions }: SessionActivityList): unknown {
   if (unknown === 0) return nothing;
   const total = pluralize(writes, "write");
   const share = unknown === writes ? total : `${formatCount(unknown)} of ${total}`;
@@ -243,7 +243,7 @@ export class WriterDetails extends AppComponent {
   }
 
   private renderLifetime(session: SessionActivity): TemplateResult {
-    const { started_at: startedAt, ended_at: endedAt, timeout, client } = session;
+    const { started_at: startedAt, ended_at: endedAt, timeout_ms: timeout, client } = session;
     const now = this.view.serverNow;
     return html`<section>
       <h3>Lifetime</h3>

@@ -48,7 +48,7 @@ export function getNextEntryId(view: ViewState): string | null {
 export function withGroupSummary<View extends ViewState>(view: View): View {
   const { diagram, summary, timeline } = view;
   if (!diagram?.group || !summary) return view;
-  const { group: displayedGroup, followed: mainGroup } = diagram;
+  const { group: displayedGroup, default_group: mainGroup } = diagram;
   if (displayedGroup === mainGroup) return view;
   // The list of all applications takes the place of the diagram, so no single group is displayed.
   if (hasApplicationList(view)) return view;
@@ -66,8 +66,8 @@ function filterSummary(summary: Summary, diagram: Diagram, timeline: Timeline | 
 }
 
 function involvesOnlyServers(entry: SummaryEntry): boolean {
-  const steps = entry.marks ?? [];
-  return steps.length > 0 && steps.every((step) => step.on === "server");
+  const steps = entry.markers ?? [];
+  return steps.length > 0 && steps.every((step) => step.target_kind === "server");
 }
 
 function involvesDisplayedNode(entry: SummaryEntry, diagram: Diagram, timeline: Timeline | null): boolean {
@@ -106,9 +106,9 @@ export function getSummaryAt(
   // If the recorded summary has the entry, it was already published at this time.
   if (!entry || recorded.entries[entry.id]) return recorded;
 
-  // `marks` are the entry's numbered steps. Each appears when playback reaches it.
-  const stepsSoFar = (entry.marks ?? []).filter((step) => step.at <= playbackAt);
-  const entrySoFar = { ...entry, marks: stepsSoFar };
+  // `markers` are the entry's numbered steps. Each appears when playback reaches it.
+  const stepsSoFar = (entry.markers ?? []).filter((step) => step.at <= playbackAt);
+  const entrySoFar = { ...entry, markers: stepsSoFar };
   return { entries: { ...recorded.entries, [entry.id]: entrySoFar }, order: [...recorded.order, entry.id] };
 }
 

@@ -64,7 +64,7 @@ function classifyLength(characters: number): string {
 function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): TemplateResult {
   // An entry is open while more of its events are expected, such as a pending session expiry. An open entry is
   // dated by its start, and a finished one by its end.
-  const time = entry.open ? entry.at : (entry.end ?? entry.at);
+  const time = entry.is_ongoing ? entry.at : (entry.end ?? entry.at);
   const ageMs = view.now - time;
   const link = timeTravelLink(view, time);
   // During the playback of recorded history, "now" and "ago" would be read as relative to the present.
@@ -72,7 +72,7 @@ function renderTime(view: ViewState, { entry, nextId }: SummaryPosition): Templa
     return html`<b>${link}</b>
       <span>${ageMs < MIN_DISPLAYED_AGE_MS ? nothing : `${formatDuration(ageMs)} earlier`}</span>`;
   const isLatest = nextId === null;
-  if (entry.open && isLatest) return html`<b>Now</b> <span>since ${link}</span>`;
+  if (entry.is_ongoing && isLatest) return html`<b>Now</b> <span>since ${link}</span>`;
   return html`<b>${isLatest ? "Last event" : "Earlier"}</b>
     <span>${link}<span class="ago">, ${formatTimeAgo(ageMs)}</span></span>`;
 }
@@ -109,7 +109,7 @@ function getEmptyMessage({ status, diagram }: ViewState): string {
   if (!status || status.state === "connecting") return "Waiting for ZooKeeper.";
   // A group is an election, a lock or a list of members. Any group but the default one shows only its own events.
   const displayedGroup = diagram?.group;
-  const defaultGroup = diagram?.followed;
+  const defaultGroup = diagram?.default_group;
   if (displayedGroup && displayedGroup !== defaultGroup)
     return `No recent events in ${escapeInvisible(displayedGroup)}.`;
   return `Watching ${status.cluster}. No events yet.`;

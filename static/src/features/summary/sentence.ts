@@ -5,11 +5,11 @@ import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";
 import { applyTypography } from "../../format/text";
 import { renderTruncatedName } from "../../format/truncated_names";
-import type { Part } from "../../live/protocol";
+import type { SentencePart } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
 
-/** Either a plain word with its trailing space, or the `Part` for a name or step number. */
-type SentenceToken = string | Part;
+/** Either a plain word with its trailing space, or the `SentencePart` for a name or step number. */
+type SentenceToken = string | SentencePart;
 
 /**
  * Matches after each space, except between a number and its unit: "in 20 ms flat" splits into "in ", "20 ms " and
@@ -17,15 +17,15 @@ type SentenceToken = string | Part;
  */
 const WORD_BOUNDARY = /(?<=(?:^|\D) )|(?<=\d )(?!(?:ms|s|min)\b)/;
 
-export function isStepNumber(part: Part | undefined): boolean {
-  return part?.kind === "numeral";
+export function isStepNumber(part: SentencePart | undefined): boolean {
+  return part?.kind === "marker";
 }
 
 /**
  * Splits a sentence into phrases, between which a line may break. Step numbers and punctuation stay with the preceding
  * word: "node-1 crashed ①, then" becomes "node-1 ", "crashed ①, " and "then".
  */
-function splitIntoPhrases(parts: readonly Part[]): SentenceToken[][] {
+function splitIntoPhrases(parts: readonly SentencePart[]): SentenceToken[][] {
   const phrases: SentenceToken[][] = [[]];
   for (const [partIndex, part] of parts.entries()) {
     const isPlainText = (part.kind ?? "text") === "text";
@@ -54,12 +54,12 @@ const MAX_NOWRAP_LENGTH = 40;
 const NO_BREAK_SPACE = "\u00a0";
 
 /** Renders a summary sentence. Its names are links, and its step numbers match the markers in the diagram. */
-export function renderSentence(view: ViewState, parts: readonly Part[]): unknown[] {
+export function renderSentence(view: ViewState, parts: readonly SentencePart[]): unknown[] {
   return splitIntoPhrases(parts).map((phrase) => renderPhrase(view, phrase));
 }
 
 /** Returns a sentence for screen readers, without its step numbers and the extra spaces that they leave behind. */
-export function toPlainText(parts: readonly Part[]): string {
+export function toPlainText(parts: readonly SentencePart[]): string {
   return parts
     .map((part) => (isStepNumber(part) ? "" : part.text))
     .join("")
@@ -80,7 +80,7 @@ export function getSentenceLength(tokens: readonly SentenceToken[]): number {
 
 /**
  * Renders a phrase that should stay on one line, such as "crashed ①, ". Each token is either a string, which is a word
- * with its trailing space, or the `Part` for a name or step number.
+ * with its trailing space, or the `SentencePart` for a name or step number.
  */
 function renderPhrase(view: ViewState, phrase: readonly SentenceToken[]): unknown {
   const isPlainText = phrase.every((token) => typeof token === "string");
@@ -102,7 +102,7 @@ function endsWithSpace(token: SentenceToken | undefined): boolean {
 }
 
 /** Renders a step number or a name. A name is a link if it has a `ref`, which is the ID or path of what it names. */
-function renderPart(view: ViewState, part: Part): TemplateResult {
+function renderPart(view: ViewState, part: SentencePart): TemplateResult {
   const { kind, text, ref } = part;
   if (isStepNumber(part)) return html`<span class="step-number" role="img" aria-label="step ${text}">${text}</span>`;
   const isZnode = kind === "znode";
@@ -120,7 +120,7 @@ function renderPart(view: ViewState, part: Part): TemplateResult {
 }
 
 /** Returns the command that selects a znode, a server or a client ("node"). */
-function getLinkCommand(kind: Part["kind"], ref: string): Command {
+function getLinkCommand(kind: SentencePart["kind"], ref: string): Command {
   if (kind === "znode") return { type: "select", selection: { kind, path: ref } };
   return { type: "select", selection: { kind: kind === "server" ? "server" : "node", id: ref } };
 }

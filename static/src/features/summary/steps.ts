@@ -2,10 +2,13 @@
 // anchor.
 import { svg, type SVGTemplateResult } from "lit";
 import { parentOf } from "../../format/paths";
-import type { Diagram, Mark, Node, SummaryEntry, Timeline } from "../../live/protocol";
+import type { Diagram, SummaryMarker, Node, SummaryEntry, Timeline } from "../../live/protocol";
 
-/** One numbered step. `on` is the kind of its subject, such as "server", and `ref` is that subject's ID or path. */
-export type SummaryStep = Mark;
+/**
+ * One numbered step. `target_kind` is the kind of its subject, such as "server", and `target` is that subject's ID or
+ * path.
+ */
+export type SummaryStep = SummaryMarker;
 
 type StepAnchor =
   | "disc" // The disc that stands for a node, which is a client process.
@@ -48,20 +51,20 @@ export function anchorSteps(
   timeline: Timeline | null,
   serverIds: readonly string[],
 ): AnchoredStep[] {
-  const steps = entry?.marks ?? [];
-  const chainInvolvesServer = steps.some((step) => step.on === "server");
+  const steps = entry?.markers ?? [];
+  const chainInvolvesServer = steps.some((step) => step.target_kind === "server");
   return steps.flatMap((step): AnchoredStep[] => {
     // `event` is the ID of the timeline event that the step describes.
     const eventKind = timeline?.events[step.event ?? ""]?.kind ?? "";
-    // `also` lists the further subjects of a step that has several.
-    const otherRefs = step.also ?? [];
+    const otherTargets = step.other_targets ?? [];
     // "reconnected" is reported for clients, and also for Zooscope's own connection. Only clients reconnect in numbers,
     // which happens when their server fails. Show that step once, at the ensemble.
-    const isMassReconnect = chainInvolvesServer && eventKind === "reconnected" && otherRefs.length > 0;
+    const isMassReconnect = chainInvolvesServer && eventKind === "reconnected" && otherTargets.length > 0;
     if (isMassReconnect) return [{ step, anchor: "ensemble", targetId: "" }];
 
-    const stepsBySubject = [step, ...otherRefs.map((ref) => ({ ...step, ref }))];
-    if (step.on === "server") return stepsBySubject.map((copy) => anchorServerStep(copy, eventKind, serverIds));
+    const stepsBySubject = [step, ...otherTargets.map((target) => ({ ...step, target }))];
+    if (step.target_kind === "server")
+      return stepsBySubject.map((copy) => anchorServerStep(copy, eventKind, serverIds));
     return stepsBySubject.map((copy) => anchorNodeStep(copy, eventKind, diagram));
   });
 }
@@ -69,21 +72,23 @@ export function anchorSteps(
 function anchorServerStep(step: SummaryStep, eventKind: string, serverIds: readonly string[]): AnchoredStep {
   // In a server step, these events mean that Zooscope itself lost ("gap") or regained its connection to the ensemble.
   const concernsOwnConnection = eventKind === "gap" || eventKind === "reconnected";
-  const concernsEnsemble = concernsOwnConnection || !serverIds.includes(step.ref);
-  return concernsEnsemble ? { step, anchor: "ensemble", targetId: "" } : { step, anchor: "server", targetId: step.ref };
+  const concernsEnsemble = concernsOwnConnection || !serverIds.includes(step.target);
+  return concernsEnsemble
+    ? { step, anchor: "ensemble", targetId: "" }
+    : { step, anchor: "server", targetId: step.target };
 }
 
 function anchorNodeStep(step: SummaryStep, eventKind: string, diagram: Diagram | null): AnchoredStep {
   const node = diagram && findStepNode(diagram, step);
   if (!node) return { step, anchor: "none", targetId: "" };
   // A process can belong to several groups. Steps about the process itself are shown in all of them.
-  const concernsProcess = step.on === "session" || PROCESS_EVENT_KINDS.has(eventKind);
+  const concernsProcess = step.target_kind === "session" || PROCESS_EVENT_KINDS.has(eventKind);
   if (!concernsProcess && isInOtherGroup(step, diagram)) return { step, anchor: "none", targetId: "" };
   return { step, anchor: getNodeAnchor(node, step, eventKind), targetId: node.id };
 }
 
 /** The diagram shows one group of nodes at a time. A group is identified by the parent path of its members' znodes. */
-function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: defaultGroup }: Diagram): boolean {
+function isInOtherGroup(step: SummaryStep, { group: displayedGroup, default_group: defaultGroup }: Diagram): boolean {
   // `path` is the znode that the step concerns. A step without one belongs to the group that is shown by default.
   const stepGroup = step.path ? parentOf(step.path) : defaultGroup;
   return Boolean(stepGroup && displayedGroup && stepGroup !== displayedGroup);
@@ -92,25 +97,25 @@ function isInOtherGroup(step: SummaryStep, { group: displayedGroup, followed: de
 /** Finds the node that a step refers to, by node id, by session id or by a znode that the node owns. */
 function findStepNode(diagram: Diagram, step: SummaryStep): Node | undefined {
   const nodes = Object.values(diagram.nodes);
-  const nodeById = diagram.nodes[step.ref];
+  const nodeById = diagram.nodes[step.target];
   if (nodeById) return nodeById;
-  const nodeBySession = nodes.find((node) => node.session && node.session === step.ref);
+  const nodeBySession = nodes.find((node) => node.session && node.session === step.target);
   if (nodeBySession) return nodeBySession;
-  const path = step.path || (step.on === "znode" ? step.ref : "");
+  const path = step.path || (step.target_kind === "znode" ? step.target : "");
   if (!path) return undefined;
   // Prefer the znode that represents a node in its group to the node's other ephemeral znodes.
   return nodes.find((node) => node.znode === path) ?? nodes.find((node) => node.ephemerals?.includes(path));
 }
 
 function getNodeAnchor(node: Node, step: SummaryStep, eventKind: string): StepAnchor {
-  if (step.on === "session") return getSessionAnchor(node, step);
-  if (step.on === "znode") return "znode";
+  if (step.target_kind === "session") return getSessionAnchor(node, step);
+  if (step.target_kind === "znode") return "znode";
   // If several watches fired, their arcs converge and a marker on one arc would be ambiguous, so use the discs.
-  const hasSeveralSubjects = Boolean(step.also?.length);
+  const hasSeveralSubjects = Boolean(step.other_targets?.length);
   if (eventKind === "watch") return hasSeveralSubjects ? "disc" : "watch";
-  if (step.on === "storage") return "storage";
+  if (step.target_kind === "storage") return "storage";
   // The first status line shows that a node has become the leader, or has acknowledged a new leader.
-  return eventKind === "leads" || eventKind === "acknowledged" ? "status" : "disc";
+  return eventKind === "elected" || eventKind === "acknowledged" ? "status" : "disc";
 }
 
 function getSessionAnchor(node: Node, step: SummaryStep): StepAnchor {

@@ -122,7 +122,7 @@ function measureLabel(text: string, { bold }: { bold: boolean }): { text: string
 }
 
 const PRIORITIES: Partial<Record<TimelineEvent["kind"], number>> = {
-  leads: 8, // A client became its application's leader, or acquired a lock.
+  elected: 8, // A client became its application's leader, or acquired a lock.
   leading: 8, // A server became the ensemble's leader.
   expired: 7.5,
   killed: 7,
@@ -199,8 +199,8 @@ function getEventTexts(placed: PlacedEvent, burst: Burst | undefined, isNarrow: 
 /** Outside bursts, an event has no label if a more important event in its row is closer than this. */
 const MIN_LABELED_DISTANCE_PX = 26;
 
-/** "leads" means that a client became its application's leader, and "leading" that a server became the ensemble's. */
-const BOLD_KINDS = new Set<TimelineEvent["kind"]>(["leads", "leading", "killed", "expired", "paused", "cut"]);
+/** "elected" means that a client became its application's leader, and "leading" that a server became the ensemble's. */
+const BOLD_KINDS = new Set<TimelineEvent["kind"]>(["elected", "leading", "killed", "expired", "paused", "cut"]);
 /** The labels of these events go to the left of their symbol if there is space. */
 const LEFT_SIDE_KINDS = new Set<TimelineEvent["kind"]>([
   "killed",
@@ -248,7 +248,7 @@ function requestEventLabel(placed: PlacedEvent, burst: Burst | undefined, isNarr
 /** Returns the ways in which a text may be placed, in order of preference. */
 function getVariants(text: string, placed: PlacedEvent, isBold: boolean): LabelVariant | LabelVariant[] {
   const variant = measureLabel(text, { bold: isBold });
-  const isKeyEvent = isNumberedStep(placed) || placed.event.kind === "leads";
+  const isKeyEvent = isNumberedStep(placed) || placed.event.kind === "elected";
   const isNameOfKeyEvent = isKeyEvent && text === getEventName(placed.event);
   // If a key event's name finds no free space, it may cover the symbols of minor events before a shorter text is tried.
   return isNameOfKeyEvent ? [variant, { ...variant, canCoverMinorSymbols: true }] : variant;
@@ -308,7 +308,7 @@ function requestSpanLabel(span: PlacedSpan, events: readonly PlacedEvent[]): Sty
 function containsElectionEvent(span: PlacedSpan, events: readonly PlacedEvent[]): boolean {
   return events.some(({ event, x, y }) => {
     const isInSameRow = y === span.y;
-    return event.kind === "leads" && isInSameRow && x >= span.left && x <= span.right;
+    return event.kind === "elected" && isInSameRow && x >= span.left && x <= span.right;
   });
 }
 

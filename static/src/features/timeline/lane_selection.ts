@@ -2,7 +2,7 @@
 // and the znodes. Lanes with nothing to show share one collapsed row.
 import { escapeInvisible } from "../../format/names";
 import { formatList } from "../../format/text";
-import type { Lane, Mark, SummaryEntry, Timeline } from "../../live/protocol";
+import type { Lane, SummaryMarker, SummaryEntry, Timeline } from "../../live/protocol";
 import type { TimelineRange } from "./scale";
 
 interface LaneActivity {
@@ -43,13 +43,13 @@ function getLaneActivity(timeline: Timeline, range: TimelineRange, selectedChain
   for (const { lane, at } of Object.values(timeline.events)) {
     if (at >= range.start && at <= range.end) activeIds.add(lane);
   }
-  return { activeIds, aliveIds, involvedIds: getInvolvedLaneIds(timeline, selectedChain?.marks ?? []), leaderId };
+  return { activeIds, aliveIds, involvedIds: getInvolvedLaneIds(timeline, selectedChain?.markers ?? []), leaderId };
 }
 
 /** Returns the lanes that the numbered steps of a chain of events refer to. */
-function getInvolvedLaneIds(timeline: Timeline, steps: readonly Mark[]): Set<string> {
+function getInvolvedLaneIds(timeline: Timeline, steps: readonly SummaryMarker[]): Set<string> {
   const laneIds = new Set<string>();
-  for (const { event: eventId, ref: subjectId } of steps) {
+  for (const { event: eventId, target: subjectId } of steps) {
     const event = eventId ? timeline.events[eventId] : undefined;
     if (event?.lane) laneIds.add(event.lane);
     // A node's ID is also the ID of its lane. The IDs of other subjects, such as servers, match no lane.

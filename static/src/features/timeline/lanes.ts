@@ -246,7 +246,7 @@ function renderEventSymbol({ lane, kind }: TimelineEvent): SVGTemplateResult {
     case "resumed":
     case "started":
       return svg`${NODE_RING}<path class="node-glyph" d="M-2 -3.2L3.4 0L-2 3.2Z"></path>`;
-    case "leads": // A node became the leader.
+    case "elected": // A node became the leader.
     case "leading": // A ZooKeeper server became the leader.
       return svg`<circle class="leader-dot" r="6"></circle>`;
     case "acknowledged": // A node recognized the new leader.

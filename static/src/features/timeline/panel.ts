@@ -266,13 +266,13 @@ function renderEventDetails(placed: PlacedEvent, timeline: Timeline, timelineWid
 /** Returns the event's exact time, label, delay after its cause, zxid and path. */
 function describeEvent(event: TimelineEvent, timeline: Timeline): string {
   const cause = timeline.events[event.cause ?? ""];
-  // `event.delta` is the time since the event's cause. If there is no cause, it is the time since the start of the
+  // `event.delay_ms` is the time since the event's cause. If there is no cause, it is the time since the start of the
   // event's burst.
   const reference = cause ? `“${escapeInvisible(cause.label)}”` : "the burst began";
   const parts = [
     formatTimeOfDay(event.at, 3),
     escapeInvisible(event.label),
-    event.delta ? `+${formatDuration(event.delta)} after ${reference}` : "",
+    event.delay_ms ? `+${formatDuration(event.delay_ms)} after ${reference}` : "",
     event.zxid ? `zxid ${formatZxid(event.zxid)}` : "",
     escapeInvisible(event.path ?? ""),
   ];

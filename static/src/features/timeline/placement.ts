@@ -56,8 +56,8 @@ export function placeTimeline(
   left: number,
   right: number,
 ): TimelinePlacement {
-  const steps = (entry?.marks ?? []).filter((step) => step.event);
-  const stepNumbers = new Map(steps.map((step) => [step.event!, step.n]));
+  const steps = (entry?.markers ?? []).filter((step) => step.event);
+  const stepNumbers = new Map(steps.map((step) => [step.event!, step.number]));
   // Among simultaneous events, the steps come first, in the order of their numbers.
   const getStepOrder = ({ id }: TimelineEvent): number => stepNumbers.get(id) ?? Number.MAX_SAFE_INTEGER;
   const visibleEvents = Object.values(timeline.events)

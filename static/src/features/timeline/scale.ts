@@ -1,8 +1,8 @@
 // Chooses the displayed time range, and maps times to x coordinates. `start` and `end` are always times in
 // milliseconds, and `left` and `right` are pixels.
 //
-// The range depends on the summary entry, which covers the events from `at` to `end`, and is `open` while more are
-// expected. Within the range, the scale magnifies bursts: events so close together that they would overlap.
+// The range depends on the summary entry, which covers the events from `at` to `end`, and is `is_ongoing` while more
+// are expected. Within the range, the scale magnifies bursts: events so close together that they would overlap.
 import type { SummaryEntry } from "../../live/protocol";
 
 export interface TimelineRange {
@@ -26,7 +26,7 @@ const SELECTED_RANGE_FACTOR = 1.7;
  * entry in view. Once the entry is too old for that, the default range is used.
  */
 export function getTimelineRange(
-  entry: Pick<SummaryEntry, "at" | "end" | "open"> | null,
+  entry: Pick<SummaryEntry, "at" | "end" | "is_ongoing"> | null,
   isSelected: boolean,
   now: number,
 ): TimelineRange {
@@ -36,7 +36,7 @@ export function getTimelineRange(
     const durationMs = Math.max(MIN_FOLLOW_DURATION_MS, now - entry.at + FOLLOW_LEAD_MS);
     return durationMs > MAX_FOLLOW_DURATION_MS ? defaultRange : { start: now - durationMs, end: now };
   }
-  const entryEnd = entry.open ? now : (entry.end ?? entry.at);
+  const entryEnd = entry.is_ongoing ? now : (entry.end ?? entry.at);
   const durationMs = Math.max(MIN_SELECTED_DURATION_MS, (entryEnd - entry.at) * SELECTED_RANGE_FACTOR);
   const end = Math.min(now, (entry.at + entryEnd) / 2 + durationMs / 2);
   return { start: end - durationMs, end };

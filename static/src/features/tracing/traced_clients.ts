@@ -66,7 +66,8 @@ export class TracedClients extends AppComponent {
           </span>
         </summary>
         <div class="clients-detail">
-          ${this.renderPaths("Znodes", client.znodes)} ${this.renderPaths("Watches", client.watches, client.children)}
+          ${this.renderPaths("Znodes", client.znodes)}
+          ${this.renderPaths("Watches", client.watches, client.child_watches)}
           <section>
             <h3>Requests and events</h3>
             <ol>
@@ -98,7 +99,7 @@ export class TracedClients extends AppComponent {
 }
 
 function describeClient(client: TracedClient, now: number): { name: string; facts: string[]; isConnected: boolean } {
-  const { session, group, position, timeout } = client;
+  const { session, group, position, timeout_ms: timeout } = client;
   // Developers recognize their client by its znode rather than by its session ID. `group` is the path of the election
   // that the client has joined, so the client's znode is a child of that path.
   const memberPath = client.znodes.find((path) => parentOf(path) === group);

@@ -3,7 +3,7 @@
 // A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
 // names, starting with the child at index `offset`, and its `rows` has their details by name.
 import { pluralize } from "../../format/numbers";
-import type { Children, Row } from "../../live/protocol";
+import type { Children, ChildRow } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
 import type { ChildSource, PlacedTombstone, Tombstone } from "./layout";
 import { placeTombstones } from "./tombstone_placement";
@@ -117,7 +117,7 @@ export class ChildList implements ChildSource {
   }
 
   /** Returns the child at an index, or undefined if it is not loaded. */
-  at(index: number): Row | undefined {
+  at(index: number): ChildRow | undefined {
     for (const { offset = 0, order, rows } of this.usablePages) {
       const name = index >= offset ? order[index - offset] : undefined;
       if (name !== undefined) return rows[name];

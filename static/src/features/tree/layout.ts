@@ -1,13 +1,13 @@
 // Flattens the znode tree into numbered lines, so that the virtualized list can render only the visible ones.
 import { joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
-import type { Row } from "../../live/protocol";
+import type { ChildRow } from "../../live/protocol";
 
 /** A deleted child that remains visible in the tree for a while. */
 export interface Tombstone {
   name: string;
   /** When the child was deleted. */
   at: number;
-  kind: Row["kind"] | null;
+  kind: ChildRow["kind"] | null;
   /** The name of the client that owned the znode. */
   owner_name?: string;
   /**
@@ -33,13 +33,13 @@ export interface ChildSource {
   /** Sorted by position. */
   tombstones: readonly PlacedTombstone[];
   /** Returns the child at an index, if it is loaded. */
-  at(index: number): Row | undefined;
+  at(index: number): ChildRow | undefined;
   indexOf(name: string): number | undefined;
 }
 
 /** One line of the flattened tree. For a znode, `path` and `row` are null until it is loaded. */
 export type TreeLine = { parent: string; depth: number } & (
-  | { kind: "znode"; index: number; total: number; path: string | null; row: Row | null }
+  | { kind: "znode"; index: number; total: number; path: string | null; row: ChildRow | null }
   | { kind: "deleted"; path: string; tombstone: Tombstone }
   | { kind: "toolbar" }
   | { kind: "note"; text: string }

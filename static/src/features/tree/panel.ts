@@ -55,7 +55,7 @@ export class TreePanel extends AppComponent {
    * distinguish persistent znodes from containers and TTL znodes. The demo lab omits this entry.
    */
   private get hasUnknownKinds(): boolean {
-    return !this.view.status?.lab && !this.view.status?.transactions;
+    return !this.view.status?.lab && !this.view.status?.has_transaction_stream;
   }
 
   /**

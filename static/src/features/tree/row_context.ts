@@ -80,12 +80,11 @@ function getViewHighlights(view: ViewState, isSummaryVisible: boolean): ViewHigh
   const { selection, summary, diagram } = view;
   // Unless the user has chosen a chain of events, the summary shows the latest one.
   const eventChainId = view.eventChainId ?? summary?.order.at(-1);
-  // The protocol calls the steps `marks`, and their numbers `n`.
-  const steps = summary?.entries[eventChainId ?? ""]?.marks ?? [];
+  const steps = summary?.entries[eventChainId ?? ""]?.markers ?? [];
   return {
     selectedPath: selection?.kind === "znode" ? selection.path : null,
     ownedPaths: (selection?.kind === "node" && diagram?.nodes[selection.id]?.ephemerals) || [],
-    summaryZnodes: steps.flatMap(({ path, at, n: step }) =>
+    summaryZnodes: steps.flatMap(({ path, at, number: step }) =>
       path && path !== ROOT ? [{ path, at, step: isSummaryVisible ? step : null }] : [],
     ),
   };

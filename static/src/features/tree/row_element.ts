@@ -5,7 +5,7 @@ import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { parseSequentialName } from "../../format/sequential_names";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { formatZnodeKind, REDACTED_MESSAGE } from "../../format/znode_labels";
-import type { Row } from "../../live/protocol";
+import type { ChildRow } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";
 import type { Tombstone, TreeLine } from "./layout";
 import "./row_element.css";
@@ -48,7 +48,7 @@ const PLACEHOLDER_CONTENT: RowContent = {
 };
 
 /** Returns the markup, accessible name and tooltip of the row for an existing znode. */
-function znodeContent(row: Row, { path, depth, isExpanded, changeSign, steps }: RowDetails): RowContent {
+function znodeContent(row: ChildRow, { path, depth, isExpanded, changeSign, steps }: RowDetails): RowContent {
   const kind = row.unreadable ? "unreadable" : formatZnodeKind(row.kind, row.sequential);
   const tooltip = [escapeInvisible(path), kind, row.redacted && REDACTED_MESSAGE].filter(Boolean).join(" · ");
   const labelParts = [
@@ -94,7 +94,7 @@ function renderName(name: string, depth: number, isSequential: boolean, tooltip:
 }
 
 /** Renders the most relevant fact about a znode: its owner, its child count or its size. */
-function renderInfo(row: Row): TemplateResult | string {
+function renderInfo(row: ChildRow): TemplateResult | string {
   const { children = 0, owner_name: owner, size, version } = row;
   if (row.unreadable) return "unreadable";
   if (row.is_leader || owner)
@@ -107,7 +107,7 @@ function renderInfo(row: Row): TemplateResult | string {
 }
 
 /** Renders the facts about a znode whose data is hidden. The size is omitted, because it describes that data. */
-function renderRedactedInfo(row: Row): TemplateResult {
+function renderRedactedInfo(row: ChildRow): TemplateResult {
   const notice = html`<span class="redacted-notice">data hidden</span>`;
   return row.children || row.is_leader || row.owner_name ? html`${renderInfo(row)} ${notice}` : notice;
 }
@@ -124,7 +124,7 @@ function formatSteps(steps: readonly number[]): string {
 const CHANGE_HIGHLIGHT_MS = 10_000;
 
 /** Returns the sign for a recent change: "+" if created, "~" if the data changed, "±" if the children did, or "". */
-function getChangeSign(row: Row, now: number, isExpanded: boolean): ChangeSign {
+function getChangeSign(row: ChildRow, now: number, isExpanded: boolean): ChangeSign {
   if (row.changed_at == null || now - row.changed_at >= CHANGE_HIGHLIGHT_MS) return "";
   if (row.change === "created") return "+";
   if (row.change === "data") return "~";

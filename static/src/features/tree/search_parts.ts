@@ -1,8 +1,8 @@
 // The parts of the search box: the status line, the hits and the option buttons.
 //
 // A search covers two fields, paths and data, and has a separate result for each. The mirror has only the first
-// `preview` bytes of each znode's data, so a normal search covers only those. The user can then request a full data
-// search (`search.fullData`), which reads the rest from ZooKeeper.
+// `preview_bytes` bytes of each znode's data, so a normal search covers only those. The user can then request a full
+// data search (`search.fullData`), which reads the rest from ZooKeeper.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
@@ -58,7 +58,7 @@ function getSlowestResult({ fields, results }: ZnodeSearch): Search | undefined 
 /** Returns text such as "first 100 in paths, none in data" or "no matches in paths or data". */
 function formatHitCounts(search: ZnodeSearch): string {
   const { fields, results, fullData } = search;
-  const previewBytes = results.data?.preview;
+  const previewBytes = results.data?.preview_bytes;
   const hasFullData = fullData && !fullData.isLoading && !fullData.problem;
   const describeField = (field: SearchField): string =>
     field === "data" && previewBytes && !hasFullData
@@ -77,7 +77,7 @@ function formatHitCounts(search: ZnodeSearch): string {
 
 function renderFullDataStatus(search: ZnodeSearch): unknown {
   const { fullData } = search;
-  const previewBytes = search.results.data?.preview;
+  const previewBytes = search.results.data?.preview_bytes;
   if (!previewBytes) return nothing;
   if (!fullData) return renderAction("Search all data", () => void search.searchFullData());
   if (fullData.isLoading)

@@ -1,6 +1,6 @@
 // Handles clicks, keys and long presses in the tree, including the selection of several znodes.
 import { pluralize } from "../../format/numbers";
-import type { Row } from "../../live/protocol";
+import type { ChildRow } from "../../live/protocol";
 import type { ZnodeActionId } from "../../live/view";
 import type { AppComponent } from "../../ui/app_component";
 import { type ActionTarget, currentTargets, type SelectedZnode, type ZnodeSelection } from "../znodes";
@@ -11,7 +11,7 @@ import { ROW_HEIGHT_PX } from "./viewport";
 import type { VirtualTree } from "./virtual_tree";
 
 /** A line of the flattened tree that shows a znode whose details (`row`) have been loaded. */
-type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: Row };
+type LoadedLine = Extract<TreeLine, { kind: "znode" }> & { path: string; row: ChildRow };
 
 /** A range selection, such as a Shift-click, examines at most this many lines after its first line. */
 const MAX_RANGE_LINES = 2_000;

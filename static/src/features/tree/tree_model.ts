@@ -1,6 +1,6 @@
 // The state from which the tree is laid out: the expanded paths, the queries for their children, and the loaded pages.
 import { ancestorsOf, isUnder, isValidPath, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
-import type { Row } from "../../live/protocol";
+import type { ChildRow } from "../../live/protocol";
 import type { ChildOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import type { QueryParams, Services } from "../../ui/services";
@@ -175,7 +175,7 @@ export class TreeModel {
     return row.children ?? 0;
   }
 
-  private findRow(path: string): Row | undefined {
+  private findRow(path: string): ChildRow | undefined {
     const siblings = this.cache.lists.get(parentOf(path));
     const index = siblings?.indexOf(nameOf(path));
     return index === undefined ? undefined : siblings?.at(index);

@@ -8,7 +8,7 @@ import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { isUnder, ROOT } from "../../format/paths";
 import { formatTimeAgo } from "../../format/times";
-import type { ErrorInfo, Hit, Search } from "../../live/protocol";
+import type { ErrorInfo, Search, SearchHit as TopicHit } from "../../live/protocol";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { formatChangeTime } from "../../playback/point_in_time";
@@ -23,7 +23,7 @@ const TIMEOUT_MS = 40_000;
  */
 interface FullDataSearch {
   isLoading: boolean;
-  hits: readonly (Hit & { matched_in: "name" | "data" })[];
+  hits: readonly (TopicHit & { matched_in: "name" | "data" })[];
   /** The number of znodes that were not read in time, or whose last known value is incomplete. */
   partialCount: number;
   /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
@@ -48,7 +48,7 @@ const SEARCH_MODES: readonly SearchMode[] = ["substring", "glob", "regex"];
 export const SEARCH_FIELDS = ["name", "data"] as const;
 export type SearchField = (typeof SEARCH_FIELDS)[number];
 
-export interface SearchHit extends Hit {
+export interface SearchHit extends TopicHit {
   matched_in: SearchField;
 }
 

@@ -54,7 +54,7 @@ export class DataTab extends AppComponent {
 
   /** The number of bytes in `znode.data`. For a large value, the browser receives only the beginning. */
   private get previewLength(): number {
-    return this.znode.preview ?? 0;
+    return this.znode.preview_bytes ?? 0;
   }
 
   private get isTruncated(): boolean {

@@ -81,8 +81,9 @@ export function renderEmptyMessage(message: string): TemplateResult {
 }
 
 export function renderWatcherName(view: ViewState, watches: Watches, sessionId: string): TemplateResult {
-  // `node` is the ID of the session's client process in the diagram, if any. `own` marks Zooscope's own session.
-  const { node, own, name } = watches.sessions[sessionId] ?? {};
+  // `node` is the ID of the session's client process in the diagram, if any. `is_zooscope` marks Zooscope's own
+  // session.
+  const { node, is_zooscope: own, name } = watches.sessions[sessionId] ?? {};
   const label = own ? "Zooscope" : escapeInvisible(name || `session ${sessionId}`);
   if (!node) return html`<span class="watcher-name" data-tooltip=${sessionId}>${label}</span>`;
   const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id: node } });

@@ -17,22 +17,22 @@ const action = (method: string) => findAction(method) as Action;
 const NOW = 1_000_000;
 
 // A leader election among three running nodes. `node` takes a zero-based index, so `node(0)` is named "node-1".
-const node1 = node(0, { position: 1, leads: true });
+const node1 = node(0, { position: 1, is_leader: true });
 const node2 = node(1, { position: 2, watches: ["node-1"] });
 const node3 = node(2, { position: 3, watches: ["node-2"] });
-// A session expires between `expiry_low` and `expiry_high` ms after its process is killed. 0 means unknown.
+// A session expires between `min_detection_ms` and `max_detection_ms` ms after its process is killed. 0 means unknown.
 const diagram = buildDiagram([node1, node2, node3], {
   leader: "node-1",
-  next: "node-2",
-  expiry_low: 2700,
-  expiry_high: 6000,
+  successor: "node-2",
+  min_detection_ms: 2700,
+  max_detection_ms: 6000,
 });
 
 it("states when a killed node's znodes are deleted", () => {
   expect(describeNodeAction(action("node.kill"), node2, diagram)).toBe(
     "Its znodes are deleted when its session expires, after 2.7–6 s.",
   );
-  expect(describeNodeAction(action("node.kill"), node2, { ...diagram, expiry_high: 0 })).toBe(
+  expect(describeNodeAction(action("node.kill"), node2, { ...diagram, max_detection_ms: 0 })).toBe(
     "Its znodes are deleted when its session expires.",
   );
 });

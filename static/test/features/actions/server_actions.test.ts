@@ -200,7 +200,11 @@ describe("while a server is looking for a leader", () => {
 });
 
 it("shows how long a server has been partitioned, not how long it has had its role", () => {
-  const partitioned = server(1, { link: "partial partition", since: NOW - 480_000, link_since: NOW - 9_000 });
+  const partitioned = server(1, {
+    link_fault: "partial partition",
+    since: NOW - 480_000,
+    link_fault_since: NOW - 9_000,
+  });
   const [, durationLine] = getServerStatusLines(partitioned, NOW);
   expect(durationLine).toEqual(["for 9 s"]);
 });

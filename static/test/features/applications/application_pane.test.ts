@@ -36,7 +36,7 @@ it("lists the members with their notes, the leader first", async () => {
     layout: "Patroni",
     members: [replica, primary],
     leader: primary.path,
-    role: "primary",
+    leader_title: "primary",
   });
   expect(text).toMatch(/pg3 primary, 10\.0\.3\.13:5432.*pg1 replica, 3,200,000,000 bytes behind/);
 });
@@ -60,7 +60,7 @@ it("marks the successor", async () => {
     kind: "election",
     layout: "Curator LeaderLatch",
     members,
-    next: `${PATH}/worker-2`,
+    successor: `${PATH}/worker-2`,
   });
   expect(text).toContain("worker-2 next in line");
 });

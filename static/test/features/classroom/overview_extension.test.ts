@@ -16,29 +16,31 @@ const EMBER = { sessionId: "0xa", sequenceNumber: 0 };
 const BASIL = { sessionId: "0xb", sequenceNumber: 1 };
 
 function diagramNode({ sessionId: id, sequenceNumber: number }: typeof EMBER): Node {
-  const irrelevantFields = { slot: 0, numeral: "", state: "alive", since: 0 } as const;
-  return { ...irrelevantFields, id, name: id, group: "/class", number, znode: `/class/c_${number}` };
+  const irrelevantFields = { slot: 0, short_label: "", state: "alive", since: 0 } as const;
+  return { ...irrelevantFields, id, name: id, group: "/class", sequence_number: number, znode: `/class/c_${number}` };
 }
 
 /** Returns the state of the overview just after the leader, the phone named ember, has crashed. */
 function viewAfterCrash(): ViewState {
   const classroom: Classroom = {
     admission: "open",
-    timeout: 4_000,
+    timeout_ms: 4_000,
     leader: "ember",
-    phones: {
-      ember: { state: "unresponsive", since: 9_000, number: EMBER.sequenceNumber, reason: "crashed" },
-      basil: { state: "in", since: 1_000, number: BASIL.sequenceNumber },
+    participants: {
+      ember: { state: "unresponsive", since: 9_000, sequence_number: EMBER.sequenceNumber, reason: "crashed" },
+      basil: { state: "active", since: 1_000, sequence_number: BASIL.sequenceNumber },
     },
   };
   const diagram: Diagram = {
     group: "/class",
-    followed: "/election", // The election that the ordinary summary describes.
+    default_group: "/election", // The election that the ordinary summary describes.
     nodes: { [EMBER.sessionId]: diagramNode(EMBER), [BASIL.sessionId]: diagramNode(BASIL) },
   };
   // This summary is about a server. The tests expect it to be replaced.
   const ordinarySummary: Summary = {
-    entries: { server: { id: "server", at: 0, parts: [], marks: [{ n: 1, at: 0, on: "server", ref: "1" }] } },
+    entries: {
+      server: { id: "server", at: 0, parts: [], markers: [{ number: 1, at: 0, target_kind: "server", target: "1" }] },
+    },
     order: ["server"],
   };
   const otherViewFields = sample("five");
@@ -48,7 +50,7 @@ function viewAfterCrash(): ViewState {
 it("shows the classroom's own summary", () => {
   const element = document.createElement("div");
   render(renderSummary(viewAfterCrash()), element);
-  // The "1" after "crashed" is a step number, and 4 s is the classroom's `timeout`.
+  // The "1" after "crashed" is a step number, and 4 s is the classroom's `timeout_ms`.
   expect(element.querySelector(".headline")!.textContent.trim().replace(/\s+/g, " ")).toBe(
     "ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone " +
       "can take over.",
@@ -56,7 +58,7 @@ it("shows the classroom's own summary", () => {
 });
 
 it("marks step 1 at the crashed phone's node in the diagram", () => {
-  // The classroom's summary has a single entry, "class". A mark draws the step number `n` at the node `ref`.
-  const { marks } = viewAfterCrash().summary!.entries["class"]!;
-  expect(marks).toMatchObject([{ n: 1, ref: EMBER.sessionId, path: `/class/c_${EMBER.sequenceNumber}` }]);
+  // The classroom's summary has a single entry, "class". A mark draws the step number `number` at the node `target`.
+  const { markers } = viewAfterCrash().summary!.entries["class"]!;
+  expect(markers).toMatchObject([{ number: 1, target: EMBER.sessionId, path: `/class/c_${EMBER.sequenceNumber}` }]);
 });

@@ -1,14 +1,14 @@
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { type PhoneView, renderPhonePage } from "../../../src/features/classroom/phone_page";
-import type { Classroom, Departure, Phone } from "../../../src/live/protocol";
+import type { Classroom, Departure, Participant } from "../../../src/live/protocol";
 
 const NOW = 1_000_000;
 
-/** Returns an open class whose only phone is "maple". The state "in" means that it is a connected candidate. */
-const withOwnPhone = (overrides: Partial<Phone>, classroomOverrides: Partial<Classroom> = {}): Classroom => ({
+/** Returns an open class whose only phone is "maple". The state "active" means that it is a connected candidate. */
+const withOwnPhone = (overrides: Partial<Participant>, classroomOverrides: Partial<Classroom> = {}): Classroom => ({
   admission: "open",
-  phones: { maple: { state: "in", since: 0, number: 17, ...overrides } },
+  participants: { maple: { state: "active", since: 0, sequence_number: 17, ...overrides } },
   ...classroomOverrides,
 });
 
@@ -43,15 +43,16 @@ const text = (element: Element | null): string =>
 
 describe("the position in the election", () => {
   it("shows the phone's name, position and neighbors", () => {
-    // The phones are ranked by `number`, the sequence number of their znodes. Each one watches its predecessor.
-    const phones: Record<string, Phone> = {
-      heron: { state: "in", since: 0, number: 18, watches: "maple" },
-      fern: { state: "in", since: 0, number: 9 },
-      maple: { state: "in", since: 0, number: 17, watches: "otter" },
-      otter: { state: "in", since: 0, number: 10, watches: "fern" },
-      lynx: { state: "gone", since: 0, number: 3, reason: "left" },
+    // The phones are ranked by `sequence_number`, the sequence number of their znodes. Each one watches its
+    // predecessor.
+    const phones: Record<string, Participant> = {
+      heron: { state: "active", since: 0, sequence_number: 18, watches: "maple" },
+      fern: { state: "active", since: 0, sequence_number: 9 },
+      maple: { state: "active", since: 0, sequence_number: 17, watches: "otter" },
+      otter: { state: "active", since: 0, sequence_number: 10, watches: "fern" },
+      lynx: { state: "gone", since: 0, sequence_number: 3, reason: "left" },
     };
-    const page = renderPage({ admission: "open", leader: "fern", phones });
+    const page = renderPage({ admission: "open", leader: "fern", participants: phones });
     expect(text(page.querySelector("h1"))).toBe("You are maple, 3rd in line");
     expect(text(page.querySelector(".phone-detail"))).toBe(
       "Your znode is c_…017. You watch your predecessor, otter. If it leaves, you are notified.",
@@ -71,10 +72,9 @@ describe("the position in the election", () => {
   });
 
   it("highlights the leader and explains its election", () => {
-    // `last` is the latest deletion of a phone's znode.
     const last: Departure = {
       name: "otter",
-      number: 10,
+      sequence_number: 10,
       at: NOW,
       reason: "crashed",
       was_leader: true,
@@ -83,7 +83,7 @@ describe("the position in the election", () => {
       remaining_count: 3,
     };
     const firedWatch = { fired_at: NOW, fired_by: "otter" };
-    const page = renderPage(withOwnPhone(firedWatch, { leader: "maple", last }));
+    const page = renderPage(withOwnPhone(firedWatch, { leader: "maple", last_departure: last }));
     expect(page.querySelector(".leading h1")?.textContent).toBe("You lead");
     expect(text(page.querySelector(".phone-detail"))).toBe(
       "otter was silent for 4.1 s. Then its session expired, and its znode was deleted. Your watch fired, and" +
@@ -103,8 +103,8 @@ describe("the position in the election", () => {
   });
 
   it("explains that the previous session has expired", () => {
-    // A phone that is "in" but has a `reason` lost its previous session and has rejoined.
-    const page = renderPage(withOwnPhone({ reason: "asleep", since: NOW - 5_000, number: 40 }));
+    // A phone that is "active" but has a `reason` lost its previous session and has rejoined.
+    const page = renderPage(withOwnPhone({ reason: "asleep", since: NOW - 5_000, sequence_number: 40 }));
     expect(text(page.querySelector(".phone-event"))).toMatch(
       /stopped responding, so its session expired.*a new session/,
     );
@@ -113,20 +113,25 @@ describe("the position in the election", () => {
   it("counts down to the session's expiry after a crash", () => {
     // 2.5 s of the 4 s timeout are left, which is rounded to 3 s.
     const page = renderPage(
-      withOwnPhone({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" }, { timeout: 4_000 }),
+      withOwnPhone({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" }, { timeout_ms: 4_000 }),
     );
     expect(text(page)).toContain("In about 3 s your session expires");
   });
 
   it("reports moving up, except to the phone whose watch is about to fire", () => {
     // fern, which was ahead of both phones, has just crashed. The message says "left" whatever the reason.
-    const last = { name: "fern", number: 9, at: NOW - 1_000, reason: "crashed" } as const;
-    const phones: Record<string, Phone> = {
-      otter: { state: "in", since: 0, number: 10, watches: "fern" },
-      maple: { state: "in", since: 0, number: 17, watches: "otter" },
+    const last = { name: "fern", sequence_number: 9, at: NOW - 1_000, reason: "crashed" } as const;
+    const phones: Record<string, Participant> = {
+      otter: { state: "active", since: 0, sequence_number: 10, watches: "fern" },
+      maple: { state: "active", since: 0, sequence_number: 17, watches: "otter" },
     };
     const getEventText = (name: string): string =>
-      text(renderPage({ admission: "open", leader: "", phones, last }, { name }).querySelector(".phone-event"));
+      text(
+        renderPage(
+          { admission: "open", leader: "", participants: phones, last_departure: last },
+          { name },
+        ).querySelector(".phone-event"),
+      );
     expect(getEventText("maple")).toBe("fern left, so you moved up. You were not notified.");
     // otter watches fern, so it is about to be notified.
     expect(getEventText("otter")).toBe("");

@@ -1,13 +1,13 @@
 // Tests how a student's phone joins the classroom's leader election and reacts to updates of the class.
 import { expect, it, vi } from "vitest";
 import { PhoneSession } from "../../../src/features/classroom/phone_session";
-import type { Classroom, Phone } from "../../../src/live/protocol";
+import type { Classroom, Participant } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 
 /** Returns an open class that lists the session's own phone, "maple". By default, the phone is in the election. */
-const withOwnPhone = (overrides: Partial<Phone>): Classroom => ({
+const withOwnPhone = (overrides: Partial<Participant>): Classroom => ({
   admission: "open",
-  phones: { maple: { state: "in", since: 0, number: 17, ...overrides } },
+  participants: { maple: { state: "active", since: 0, sequence_number: 17, ...overrides } },
 });
 const OPEN_CLASSROOM = withOwnPhone({});
 /** After a restart, the class is open but no longer lists any phone. */

@@ -1,4 +1,4 @@
-// A phone's `number` is the sequence number of its znode.
+// A phone's `sequence_number` is the sequence number of its znode.
 import { render } from "lit";
 import { describe, expect, it } from "vitest";
 import { NOW, view as sampleView } from "../../../gallery/samples";
@@ -13,7 +13,7 @@ const STUDENT_PERMISSIONS = new Set<string>();
 
 const CLASS_WITH_ONE_PHONE: Classroom = {
   admission: "open",
-  phones: { fern: { state: "in", since: NOW, number: 1 } },
+  participants: { fern: { state: "active", since: NOW, sequence_number: 1 } },
   leader: "fern",
 };
 
@@ -58,8 +58,8 @@ describe("the lecturer's actions", () => {
   it("are limited to reopening a class that has ended", () => {
     const endedClass: Classroom = {
       admission: "closed",
-      phones: { fern: { state: "gone", since: NOW, number: 1, reason: "dismissed" } },
-      last: { name: "fern", number: 1, at: NOW, reason: "dismissed" },
+      participants: { fern: { state: "gone", since: NOW, sequence_number: 1, reason: "dismissed" } },
+      last_departure: { name: "fern", sequence_number: 1, at: NOW, reason: "dismissed" },
     };
     expect(renderToText(renderClassroom(createView(endedClass, LECTURER_PERMISSIONS)))).toBe(
       "Classroom The class is over. All sessions were closed. Allow joining",

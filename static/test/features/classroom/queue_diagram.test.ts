@@ -2,19 +2,19 @@
 import { describe, expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { fitDotGrid, renderQueueDiagram, splitQueue } from "../../../src/features/classroom/queue_diagram";
-import type { Classroom, Phone } from "../../../src/live/protocol";
+import type { Classroom, Participant } from "../../../src/live/protocol";
 import { renderToText } from "../../support/render_to_text";
 
 describe("splitQueue", () => {
   const featuredSlots = 3;
-  const phones: Record<string, Phone> = {
-    fern: { state: "gone", since: NOW, number: 0 },
-    otter: { state: "in", since: NOW, number: 1 },
-    maple: { state: "in", since: NOW, number: 2 },
-    heron: { state: "in", since: NOW, number: 3 },
-    birch: { state: "in", since: NOW, number: 4 },
+  const phones: Record<string, Participant> = {
+    fern: { state: "gone", since: NOW, sequence_number: 0 },
+    otter: { state: "active", since: NOW, sequence_number: 1 },
+    maple: { state: "active", since: NOW, sequence_number: 2 },
+    heron: { state: "active", since: NOW, sequence_number: 3 },
+    birch: { state: "active", since: NOW, sequence_number: 4 },
   };
-  const classroom: Classroom = { admission: "open", phones };
+  const classroom: Classroom = { admission: "open", participants: phones };
 
   it("features the first phones, including one that has just departed", () => {
     const { featured, others } = splitQueue(classroom, NOW, featuredSlots);
@@ -39,12 +39,12 @@ it("fits any number of dots into the grid", () => {
 });
 
 it("names at most two departed phones, and only counts the others", () => {
-  const phones: Record<string, Phone> = {
-    fern: { state: "gone", since: NOW, number: 0 },
-    otter: { state: "gone", since: NOW, number: 1 },
-    maple: { state: "gone", since: NOW, number: 2 },
+  const phones: Record<string, Participant> = {
+    fern: { state: "gone", since: NOW, sequence_number: 0 },
+    otter: { state: "gone", since: NOW, sequence_number: 1 },
+    maple: { state: "gone", since: NOW, sequence_number: 2 },
   };
-  const diagram = renderQueueDiagram({ admission: "closed", phones }, NOW, {
+  const diagram = renderQueueDiagram({ admission: "closed", participants: phones }, NOW, {
     isNarrow: false,
     ownName: "",
     steps: new Map(),

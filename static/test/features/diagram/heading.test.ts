@@ -18,7 +18,7 @@ const ELECTION: Group = {
   path: "/election",
   kind: "election",
   layout: "course", // The demo lab's naming scheme for znodes. No test depends on it.
-  line: true, // The members are ranked by sequence number.
+  is_queue: true, // The members are ranked by sequence number.
   members: [],
   leader: "",
 };
@@ -44,7 +44,7 @@ function electionView(diagramOverrides: Partial<Diagram> = {}): ViewState {
 
 /** Returns a view of the election five seconds after a failover, which is a change of leader. */
 function viewWithFailover(details: Partial<Failover>): ViewState {
-  return electionView({ failover: { at: NOW - 5_000, before: "node-4", after: "node-1", ...details } });
+  return electionView({ failover: { at: NOW - 5_000, previous_leader: "node-4", new_leader: "node-1", ...details } });
 }
 
 it("shows the full caption and no timing if a failover has no detection time", () => {
@@ -115,7 +115,7 @@ const CAPTIONED_ELECTION: Group = {
   path: "/election",
   kind: "election",
   layout: "course", // The demo lab's naming scheme for znodes.
-  line: true, // The members are ranked by sequence number.
+  is_queue: true, // The members are ranked by sequence number.
   members: [],
   leader: "",
 };
@@ -169,8 +169,8 @@ function buildExternalChain(): Node[] {
 
 it("says when all watches are unknown, and draws no arrows", () => {
   const nodes = buildExternalChain().map((member) => ({ ...member, watches: [] }));
-  // `certain: false` means that the znodes could belong to either recipe.
-  expect(describeGroup(buildDiagram(nodes), { ...CAPTIONED_ELECTION, certain: false })).toBe(
+  // `is_layout_certain: false` means that the znodes could belong to either recipe.
+  expect(describeGroup(buildDiagram(nodes), { ...CAPTIONED_ELECTION, is_layout_certain: false })).toBe(
     "A lock or an election. The lowest number wins; watches unknown.",
   );
   const widthPx = 912;
@@ -214,22 +214,21 @@ it("describes the member that last left a registry, but only for a while", () =>
   );
 });
 
-/** `role` is the application's term for its leader. */
-const KAFKA: Group = { path: "/kafka", kind: "election", layout: "Kafka", members: [], role: "controller" };
-const brokers = [node(0, { id: "node-1", name: "node-1", leads: true }), node(1, { id: "node-2", name: "node-2" })];
+const KAFKA: Group = { path: "/kafka", kind: "election", layout: "Kafka", members: [], leader_title: "controller" };
+const brokers = [node(0, { id: "node-1", name: "node-1", is_leader: true }), node(1, { id: "node-2", name: "node-2" })];
 
 it("names a recognized group after its application", () => {
   expect(formatGroupKind(KAFKA)).toBe("Kafka");
 });
 
 it("uses the application's term for its leader in the group's description", () => {
-  const diagram = buildDiagram(brokers, { leader: "node-1", role: "controller" });
+  const diagram = buildDiagram(brokers, { leader: "node-1", leader_title: "controller" });
   expect(describeGroup(diagram, KAFKA)).toBe("Kafka: node-1 is the controller.");
   expect(describeGroup(buildDiagram(brokers, { leader: "" }), KAFKA)).toBe("Kafka: it has no controller.");
 });
 
 it("uses the application's term for its leader in the text below the leading client", () => {
-  const diagram = buildDiagram(brokers, { leader: "node-1", role: "controller" });
+  const diagram = buildDiagram(brokers, { leader: "node-1", leader_title: "controller" });
   const [firstLine] = getNodeStatusLines(diagram.nodes["node-1"]!, diagram, /* now */ 0);
   // A line has several variants, from the full text to the shortest abbreviation.
   expect(firstLine!.variants[0]).toContain("CONTROLLER");
@@ -243,7 +242,7 @@ it("describes an unrecognized group with the reason that the backend gives", () 
       kind: "",
       layout: "",
       members: [],
-      reason,
+      evidence: reason,
     }),
   ).toBe(reason);
 });

@@ -118,7 +118,7 @@ function layoutLabels(count: number) {
       const { znode, inlineZnode, halfWidth } = layoutNodeText(member, buildDiagram(nodes), slots, Date.now());
       return {
         // The sequence number at the end of the name of the node's znode.
-        sequenceNumber: member.number,
+        sequenceNumber: member.sequence_number,
         displayedDigits: (znode ?? inlineZnode)?.digits,
         isZnodeInline: Boolean(inlineZnode),
         width: 2 * halfWidth,

@@ -2,10 +2,10 @@
 import { expect, it } from "vitest";
 import { NOW } from "../../../gallery/samples";
 import { type Obstacles, placeMarkers } from "../../../src/features/diagram/marker_placement";
-import type { Mark } from "../../../src/live/protocol";
+import type { SummaryMarker } from "../../../src/live/protocol";
 import type { Point } from "../../../src/ui/geometry";
 
-const createStep = (n: number): Mark => ({ n, at: 0, on: "node", ref: "" });
+const createStep = (n: number): SummaryMarker => ({ number: n, at: 0, target_kind: "node", target: "" });
 
 it("omits a marker rather than covering text or another marker", () => {
   const obstacles: Obstacles = {
@@ -34,7 +34,7 @@ it("omits a marker rather than covering text or another marker", () => {
     ],
     obstacles,
   );
-  expect(placed.map(({ step, center }) => ({ n: step.n, x: center.x }))).toEqual([{ n: 2, x: 60 }]);
+  expect(placed.map(({ step, center }) => ({ n: step.number, x: center.x }))).toEqual([{ n: 2, x: 60 }]);
 });
 
 it("places a marker on a line other than its own only if there is no other position", () => {
@@ -57,7 +57,13 @@ it("places a marker on a line other than its own only if there is no other posit
   expect(chooseX([onOtherLine])).toBe(onOtherLine.x);
 });
 
-const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
+const step: SummaryMarker = {
+  number: 2,
+  at: NOW - 10_000,
+  target_kind: "session",
+  target: "node-1",
+  label: "session expired",
+};
 /** A request to place a marker for node-1. Each test adds `candidates`, the possible centers, best first. */
 const request = { step, radius: 8, lineId: "", nodeId: "node-1" };
 const NO_OBSTACLES: Obstacles = {

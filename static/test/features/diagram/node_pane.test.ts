@@ -15,10 +15,10 @@ import type { Command } from "../../../src/live/view";
 const NOW = 1_000_000;
 
 // A leader election among three running nodes. `node` takes a zero-based index, so `node(0)` is named "node-1".
-const node1 = node(0, { position: 1, leads: true });
+const node1 = node(0, { position: 1, is_leader: true });
 const node2 = node(1, { position: 2, watches: ["node-1"] });
 const node3 = node(2, { position: 3, watches: ["node-2"] });
-const diagram = buildDiagram([node1, node2, node3], { leader: "node-1", next: "node-2" });
+const diagram = buildDiagram([node1, node2, node3], { leader: "node-1", successor: "node-2" });
 
 const toText = (parts: readonly SentencePart[]) =>
   parts.map((part) => (typeof part === "string" ? part : part.name)).join("");
@@ -80,7 +80,7 @@ it("marks an estimated session expiry", () => {
     state: "unresponsive",
     lab: { ...node2.lab, exited_at: NOW - 2000 }, // When the process exited.
     expires_at: NOW + 1900,
-    expiry: "estimated",
+    expiry_source: "estimated",
   };
   expect(toText(describeNode(unresponsive, diagram, NOW))).toContain(
     "node-2 has exited, but its session is still alive. Its session expires in about 1.9 s.",
@@ -112,7 +112,7 @@ it("describes how a node exited", () => {
 });
 
 it("reports conflicts between a node's report and the tree", () => {
-  // A node with `elected_at` reports that it leads. Otherwise it reports the leader in `acknowledges`.
+  // A node with `elected_at` reports that it leads. Otherwise it reports the leader in `known_leader`.
   // According to the znode tree, node-1 leads.
   expect(getSelfReport({ ...node1, lab: { ...node1.lab, elected_at: NOW } }, diagram)).toMatchObject({ conflict: "" });
   expect(getSelfReport({ ...node2, lab: { ...node2.lab, elected_at: NOW } }, diagram)?.conflict).toBe(
@@ -127,12 +127,12 @@ it("reports conflicts between a node's report and the tree", () => {
 
 it("explains why the negotiated timeout differs from the requested one", () => {
   const tickTime = 2000;
-  expect(explainTimeout({ ...node1, timeout: 4000, lab: { ...node1.lab, requested_timeout_ms: 3000 } }, tickTime)).toBe(
-    "the server’s minimum is 2 × tickTime",
-  );
-  expect(explainTimeout({ ...node1, timeout: 4000, lab: { ...node1.lab, requested_timeout_ms: 4000 } }, tickTime)).toBe(
-    "",
-  );
+  expect(
+    explainTimeout({ ...node1, timeout_ms: 4000, lab: { ...node1.lab, requested_timeout_ms: 3000 } }, tickTime),
+  ).toBe("the server’s minimum is 2 × tickTime");
+  expect(
+    explainTimeout({ ...node1, timeout_ms: 4000, lab: { ...node1.lab, requested_timeout_ms: 4000 } }, tickTime),
+  ).toBe("");
 });
 
 it("lets the user close the pane of a node (a client process) that has been removed", () => {

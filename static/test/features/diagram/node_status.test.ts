@@ -18,7 +18,7 @@ const MINUTE_MS = 60_000;
 
 /** Returns the healthy node "node-1", which is first in line and therefore leads. */
 function node1(fields: Partial<Node> = {}): Node {
-  return node(0, { leads: true, position: 1, ...fields });
+  return node(0, { is_leader: true, position: 1, ...fields });
 }
 
 /** Returns the node "node-2", which is healthy unless `fields` says otherwise. */
@@ -28,21 +28,21 @@ function node2(fields: Partial<Node>): Node {
 
 /** Returns a node's status lines. Each has variants for different widths, of which this takes the longest. */
 function getLines(subject: Node): (string | undefined)[] {
-  const election = buildDiagram(subject.leads ? [subject] : [node1(), subject]);
+  const election = buildDiagram(subject.is_leader ? [subject] : [node1(), subject]);
   return getNodeStatusLines(subject, election, NOW).map((line) => line.variants[0]);
 }
 
 describe("the status of the leader", () => {
-  // `leads_since` is when the node became first in line. `elected_at` is when the node itself learned of that.
+  // `leader_since` is when the node became first in line. `elected_at` is when the node itself learned of that.
   const threeMinutesAgo = NOW - 3 * MINUTE_MS;
 
   it("shows how long it has led", () => {
-    const leader = node1({ leads_since: threeMinutesAgo, lab: { elected_at: threeMinutesAgo } });
+    const leader = node1({ leader_since: threeMinutesAgo, lab: { elected_at: threeMinutesAgo } });
     expect(getLines(leader)).toEqual(["LEADER", "for 3 min"]);
   });
 
   it("flags a leader that does not know yet that it leads", () => {
-    const leaderWithoutElectedAt = node1({ leads_since: threeMinutesAgo });
+    const leaderWithoutElectedAt = node1({ leader_since: threeMinutesAgo });
     expect(getLines(leaderWithoutElectedAt)[1]).toBe("not notified yet");
   });
 });
@@ -68,7 +68,7 @@ describe("the status of a waiting candidate", () => {
 
 describe("the status of a failing node", () => {
   it("counts down to the session expiry that the server reports", () => {
-    const paused = node2({ state: "paused", timeout: 4_000, expires_at: NOW + 1_900, expiry: "server" });
+    const paused = node2({ state: "paused", timeout_ms: 4_000, expires_at: NOW + 1_900, expiry_source: "server" });
     expect(getLines(paused)).toEqual(["paused", "1.9 s left of 4 s"]);
   });
 
@@ -76,9 +76,9 @@ describe("the status of a failing node", () => {
     const killed = node2({
       state: "unresponsive",
       cause: "kill -9",
-      timeout: 4_000,
+      timeout_ms: 4_000,
       expires_at: NOW + 1_900,
-      expiry: "estimated",
+      expiry_source: "estimated",
     });
     expect(getLines(killed)).toEqual(["kill -9", "about 1.9 s left"]);
   });
@@ -182,7 +182,7 @@ describe("without a quorum", () => {
     watches: ["node-1"],
   });
   // `leaderless` means that the ZooKeeper ensemble has no leader. It does not refer to the nodes' election.
-  const diagramWithoutQuorum = buildDiagram([node(0, { position: 1, leads: true }), unresponsive], {
+  const diagramWithoutQuorum = buildDiagram([node(0, { position: 1, is_leader: true }), unresponsive], {
     leaderless: true,
   });
 
@@ -193,7 +193,7 @@ describe("without a quorum", () => {
 
   it("explains that a paused node still has its session, even after the session timeout", () => {
     // With a quorum, the session would have expired 4 s into this pause of 9 s.
-    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout: 4_000, lab: { actions: ["resume"] } });
+    const paused = node(1, { state: "paused", since: NOW - 9_000, timeout_ms: 4_000, lab: { actions: ["resume"] } });
     expect(describeNodeAction(action("node.resume"), paused, diagramWithoutQuorum)).toBe(
       "Resumes the process. Its session is still alive.",
     );

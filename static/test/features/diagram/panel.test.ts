@@ -33,7 +33,7 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
 
 it("gives each node and server a button whose label describes its state", () => {
   const electedAt = NOW - 6_900;
-  const leader = node(0, { server: "3", leads_since: electedAt, lab: { elected_at: electedAt } });
+  const leader = node(0, { server: "3", leader_since: electedAt, lab: { elected_at: electedAt } });
   const buttons = mountDiagram(viewWithNodes([leader, killedNode2])).querySelectorAll(".diagram-button");
   const labels = [...buttons].map((button) => button.getAttribute("aria-label"));
   // The two nodes come first, followed by the three servers.
@@ -72,7 +72,7 @@ it("shows no state for servers that have never responded", () => {
   const view = viewWithNodes([node(0)]);
   const ensemble = {
     ...view.ensemble!,
-    answered: false,
+    has_responded: false,
     leader: "",
     quorum: { ...view.ensemble!.quorum, has_quorum: false },
   };
@@ -88,7 +88,7 @@ describe("the hint that explains the ring around a node (client process) in the 
   /** Renders five nodes in a grid of seven cells ("slots"). The hint goes in the free cells after the last node. */
   function renderFiveNodes(windowWidth: number) {
     const nodes = rankCandidates([0, 1, 2, 3, 4].map((slot) => node(slot)));
-    const diagram = buildDiagram(nodes, { slots: 7 });
+    const diagram = buildDiagram(nodes, { slot_count: 7 });
     const rendered = mountDiagram({ ...sample("failover", { width: windowWidth, height: 900 }), diagram });
     const [, , viewBoxWidth] = rendered.querySelector(".diagram-svg")!.getAttribute("viewBox")!.split(" ");
     return { diagramWidth: Number(viewBoxWidth), hintLines: [...rendered.querySelectorAll(".ring-note text")] };

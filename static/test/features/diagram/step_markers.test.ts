@@ -12,7 +12,7 @@ import { findObstacles, getCandidates, layoutStepMarkers } from "../../../src/fe
 import { layoutWatchArcs } from "../../../src/features/diagram/watch_arcs";
 import { getSelectedEntry } from "../../../src/features/summary/entries";
 import { type AnchoredStep, anchorSteps } from "../../../src/features/summary/steps";
-import type { Diagram, Mark, Node } from "../../../src/live/protocol";
+import type { Diagram, SummaryMarker, Node } from "../../../src/live/protocol";
 import { getDistance } from "../../../src/ui/geometry";
 
 type Point = PlacedMarker["center"];
@@ -30,10 +30,10 @@ function findOverlaps(placed: readonly PlacedMarker[], obstacles: Obstacles): st
   placed.forEach((marker, i) => {
     for (const other of placed.slice(i + 1))
       if (distanceBetween(marker.center, other.center) < marker.radius + other.radius)
-        overlaps.push(`${marker.step.n} overlaps ${other.step.n}`);
+        overlaps.push(`${marker.step.number} overlaps ${other.step.number}`);
     for (const box of obstacles.boxes)
       if (distanceToBox(marker.center, box) < marker.radius)
-        overlaps.push(`${marker.step.n} overlaps text at ${Math.round(box.left)} ${Math.round(box.top)}`);
+        overlaps.push(`${marker.step.number} overlaps text at ${Math.round(box.left)} ${Math.round(box.top)}`);
   });
   return overlaps;
 }
@@ -43,7 +43,7 @@ const FIRST_EXTRA_STEP = 11;
 
 /** Creates a step whose marker is attached to a part (`anchor`) of the node or server `targetId`. */
 function createStep(stepNumber: number, anchor: AnchoredStep["anchor"], targetId: string): AnchoredStep {
-  return { step: { n: stepNumber, at: NOW, on: "node", ref: "" }, anchor, targetId };
+  return { step: { number: stepNumber, at: NOW, target_kind: "node", target: "" }, anchor, targetId };
 }
 
 /** Returns steps that crowd the diagram: six at each of the first three nodes (clients), and two at each server. */
@@ -110,13 +110,19 @@ describe.each(Object.keys(SAMPLES))("sample %s", (name) => {
     // Extra markers may be omitted for lack of space, but the sample's own steps come first and must all be placed.
     // Steps that are hidden ("none") or that concern the whole ensemble are not part of this layout.
     const stepsAtNodesOrServers = sampleSteps.filter(({ anchor }) => anchor !== "none" && anchor !== "ensemble");
-    const placedSampleMarkers = placed.filter((marker) => marker.step.n < FIRST_EXTRA_STEP);
+    const placedSampleMarkers = placed.filter((marker) => marker.step.number < FIRST_EXTRA_STEP);
     expect(placedSampleMarkers).toHaveLength(stepsAtNodesOrServers.length);
   });
 });
 
 /** The step that a marker stands for. Its content does not affect the marker's position. */
-const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
+const step: SummaryMarker = {
+  number: 2,
+  at: NOW - 10_000,
+  target_kind: "session",
+  target: "node-1",
+  label: "session expired",
+};
 const MARKER_RADIUS = 8;
 const DESKTOP_WIDTH = 812;
 const PHONE_WIDTH = 358;

@@ -59,15 +59,15 @@ it("needs both a workload and a diagram", () => {
 
 it("has bars only for the leader and for nodes with a worker", () => {
   const workers = {
-    first: { node: "node-2", queue: 1 },
-    second: { node: "node-3", queue: 1 },
-    withoutNode: { queue: 7 },
+    first: { node: "node-2", queue_length: 1 },
+    second: { node: "node-3", queue_length: 1 },
+    withoutNode: { queue_length: 7 },
   };
   expect([...getBars({ workers }).keys()]).toEqual(["node-1", "node-2", "node-3"]);
 });
 
 it("shows only the unassigned tasks in the leader's bar, which is full at 500", () => {
-  const workers = { formerWorkerOnLeader: { node: "node-1", queue: 4, gone: true } };
+  const workers = { formerWorkerOnLeader: { node: "node-1", queue_length: 4, gone: true } };
   expect(getBars({ waiting: 250, workers }).get("node-1")).toEqual({
     fraction: 250 / 500,
     tone: "lead",
@@ -77,7 +77,7 @@ it("shows only the unassigned tasks in the leader's bar, which is full at 500", 
 });
 
 it("shows the queue and the rate in a worker's bar, which is full at 24", () => {
-  const workers = { live: { node: "node-2", queue: 12, rate: 20.4 } };
+  const workers = { live: { node: "node-2", queue_length: 12, rate: 20.4 } };
   expect(getBars({ workers }).get("node-2")).toMatchObject({
     fraction: 12 / 24,
     tone: "worker",
@@ -89,8 +89,8 @@ it("shows a node's orphaned tasks instead of its queue", () => {
   // A node registers as a new worker in each session. When the session ends, the worker is `gone` and its queued
   // tasks are orphaned.
   const workers = {
-    previousSession: { node: "node-3", queue: 3, gone: true },
-    currentSession: { node: "node-3", queue: 5, rate: 1 },
+    previousSession: { node: "node-3", queue_length: 3, gone: true },
+    currentSession: { node: "node-3", queue_length: 5, rate: 1 },
   };
   expect(getBars({ workers }).get("node-3")).toMatchObject({ tone: "fail", variants: ["3 orphaned", "3 left", "3"] });
 });

@@ -12,11 +12,11 @@ import type { Charts } from "../../../src/live/protocol";
 
 /**
  * Parses a chart of the ten seconds before `nowMs`, with one bucket per second. `rows` maps a second to its values,
- * which are separated by spaces: one for each of `lines`.
+ * which are separated by spaces: one for each of `series`.
  */
-function parseTenSeconds(chart: Pick<Charts, "lines" | "rows">, { nowMs }: { nowMs: number }): ChartData {
-  // The parser takes the duration from `length`. It ignores `span`, which only the type requires.
-  return parseChartData({ span: "10m", step: 1_000, length: 10_000, ...chart }, nowMs);
+function parseTenSeconds(chart: Pick<Charts, "series" | "rows">, { nowMs }: { nowMs: number }): ChartData {
+  // The parser takes the duration from `duration_ms`. It ignores `span`, which only the type requires.
+  return parseChartData({ span: "10m", step_ms: 1_000, duration_ms: 10_000, ...chart }, nowMs);
 }
 
 function getSeries({ metrics }: ChartData, kind: MetricKind, serverId = ""): TimeSeries {
@@ -27,7 +27,7 @@ function getSeries({ metrics }: ChartData, kind: MetricKind, serverId = ""): Tim
 describe("parseChartData", () => {
   it("has a bucket for each complete second", () => {
     const rows = { 100: "1", 101: "2", 104: "0" };
-    const data = parseTenSeconds({ lines: [{ kind: "rate" }], rows }, { nowMs: 106_300 });
+    const data = parseTenSeconds({ series: [{ kind: "change_rate" }], rows }, { nowMs: 106_300 });
     // The buckets are those of the seconds 96 to 105.
     expect(data.times).toHaveLength(10);
     expect(data.times.at(-1)).toBe(105);
@@ -36,32 +36,32 @@ describe("parseChartData", () => {
 
   it("uses null rather than 0 for seconds without a row", () => {
     const rows = { 100: "1", 101: "2", 104: "0" };
-    const data = parseTenSeconds({ lines: [{ kind: "rate" }], rows }, { nowMs: 106_300 });
+    const data = parseTenSeconds({ series: [{ kind: "change_rate" }], rows }, { nowMs: 106_300 });
     // The buckets are those of the seconds 96 to 105.
-    expect(getSeries(data, "rate").mean).toEqual([null, null, null, null, 1, 2, null, null, 0, null]);
+    expect(getSeries(data, "change_rate").mean).toEqual([null, null, null, null, 1, 2, null, null, 0, null]);
   });
 
   it('uses null for the value "-", and for a value that a row omits', () => {
-    const lines: Charts["lines"] = [{ kind: "rate" }, { kind: "latency", server: "10" }];
-    const data = parseTenSeconds({ lines, rows: { 101: "2 -", 104: "0" } }, { nowMs: 106_300 });
+    const lines: Charts["series"] = [{ kind: "change_rate" }, { kind: "latency", server: "10" }];
+    const data = parseTenSeconds({ series: lines, rows: { 101: "2 -", 104: "0" } }, { nowMs: 106_300 });
     expect(getSeries(data, "latency", "10").mean[data.times.indexOf(101)]).toBeNull();
     expect(getSeries(data, "latency", "10").mean[data.times.indexOf(104)]).toBeNull();
   });
 
   it("groups the series by metric, with the servers in numeric order", () => {
-    const lines: Charts["lines"] = [
-      { kind: "rate" },
+    const lines: Charts["series"] = [
+      { kind: "change_rate" },
       { kind: "latency", server: "10" },
       { kind: "latency", server: "2" },
     ];
-    const data = parseTenSeconds({ lines }, { nowMs: 106_300 });
-    expect(data.metrics.map(({ kind }) => kind)).toEqual(["rate", "latency"]);
+    const data = parseTenSeconds({ series: lines }, { nowMs: 106_300 });
+    expect(data.metrics.map(({ kind }) => kind)).toEqual(["change_rate", "latency"]);
     expect(data.metrics[1]!.series.map(({ serverId }) => serverId)).toEqual(["2", "10"]);
   });
 
   it('splits a value of the form "min/mean/max"', () => {
-    const lines: Charts["lines"] = [{ kind: "rate" }, { kind: "latency", server: "2" }];
-    const data = parseTenSeconds({ lines, rows: { 101: "- 1/2.5/9" } }, { nowMs: 106_300 });
+    const lines: Charts["series"] = [{ kind: "change_rate" }, { kind: "latency", server: "2" }];
+    const data = parseTenSeconds({ series: lines, rows: { 101: "- 1/2.5/9" } }, { nowMs: 106_300 });
     const { min, mean, max } = getSeries(data, "latency", "2");
     const bucket = data.times.indexOf(101);
     expect([min[bucket], mean[bucket], max[bucket]]).toEqual([1, 2.5, 9]);
@@ -69,17 +69,17 @@ describe("parseChartData", () => {
 
   it("advances with the clock while no data arrives", () => {
     const rows = { 100: "1", 101: "2", 104: "0" };
-    const data = parseTenSeconds({ lines: [{ kind: "rate" }], rows }, { nowMs: 112_000 });
+    const data = parseTenSeconds({ series: [{ kind: "change_rate" }], rows }, { nowMs: 112_000 });
     // The buckets are those of the seconds 102 to 111, so only the row 104 remains.
     expect(data.times.at(-1)).toBe(111);
     expect(data.hasData.filter(Boolean)).toHaveLength(1);
     // Only a value in the last three buckets counts as current.
-    expect(summarizeSeries(getSeries(data, "rate"))!.current).toBeNull();
+    expect(summarizeSeries(getSeries(data, "change_rate"))!.current).toBeNull();
   });
 
   it("ignores extra values, and rows whose time is invalid or out of range", () => {
     const rows = { 5: "1", 105: "1 2 3 4 5 6 7", x: "9" };
-    const data = parseTenSeconds({ lines: [{ kind: "rate" }], rows }, { nowMs: 106_000 });
+    const data = parseTenSeconds({ series: [{ kind: "change_rate" }], rows }, { nowMs: 106_000 });
     // Only the row 105 counts.
     expect(data.hasData.filter(Boolean)).toHaveLength(1);
   });
@@ -91,7 +91,7 @@ describe("parseChartData", () => {
 
 it("takes a summary's maximum from the buckets' maximums, so that it includes spikes", () => {
   const rows = { 100: "0.7", 101: "1/2.5/9" };
-  const data = parseTenSeconds({ lines: [{ kind: "latency" }], rows }, { nowMs: 106_300 });
+  const data = parseTenSeconds({ series: [{ kind: "latency" }], rows }, { nowMs: 106_300 });
   // The mean is that of 0.7 and 2.5. Neither value is recent enough to be current.
   expect(summarizeSeries(getSeries(data, "latency"))).toEqual({ min: 0.7, mean: 1.6, max: 9, current: null });
 });

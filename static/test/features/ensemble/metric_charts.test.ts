@@ -10,14 +10,14 @@ const HOUR_MS = 3_600_000;
 
 const CHARTS: Charts = {
   span: "2h",
-  step: SECOND_MS,
-  length: 2 * HOUR_MS,
-  lines: [
+  step_ms: SECOND_MS,
+  duration_ms: 2 * HOUR_MS,
+  series: [
     { kind: "latency", server: "1" },
     { kind: "latency", server: "2" },
     { kind: "outstanding", server: "1" },
   ],
-  // Each key is a time in steps, which are seconds here. Each row has one cell per entry of `lines`, separated by
+  // Each key is a time in steps, which are seconds here. Each row has one cell per entry of `series`, separated by
   // spaces. A cell is a single value, "min/mean/max", or "-" for no data.
   rows: { "104": "1/2.5/9 - 0", "105": "0.5 0.7 0" },
 };
@@ -57,7 +57,7 @@ it("stores the time range in the URL", async () => {
 
 /** Returns the fitted length in seconds of a 10-minute chart at second 1,000. Each row's key is a second. */
 function getFittedSeconds(charts: Partial<Charts>): number {
-  return fitTimeRange({ span: "10m", step: 1_000, length: 600_000, ...charts }, 1_000_000).length / 1_000;
+  return fitTimeRange({ span: "10m", step_ms: 1_000, duration_ms: 600_000, ...charts }, 1_000_000).duration_ms / 1_000;
 }
 
 it("spans from the first value to now, including gaps", () => {
@@ -71,7 +71,7 @@ it("stays between one minute and the selected range", () => {
 
 it("never shortens the 24-hour range", () => {
   const dayMs = 86_400_000;
-  expect(getFittedSeconds({ span: "24h", length: dayMs, rows: { 900: "1" } })).toBe(dayMs / 1_000);
+  expect(getFittedSeconds({ span: "24h", duration_ms: dayMs, rows: { 900: "1" } })).toBe(dayMs / 1_000);
 });
 
 it("keeps an outage at the start of the range", () => {

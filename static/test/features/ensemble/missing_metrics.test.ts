@@ -13,9 +13,9 @@ import { mount } from "../../support/mount";
 it("groups missing metrics by source, and merges identical causes", () => {
   const timeout = (port: number) => ({ source: "AdminServer" as const, reason: `port ${port} timed out` });
   const groups = groupMissingMetrics(["1", "2", "3"], {
-    1: { missing: [timeout(8080)] },
-    2: { missing: [timeout(8080)] },
-    3: { missing: [timeout(8081), { source: "mntr", reason: "not whitelisted" }] },
+    1: { missing_sources: [timeout(8080)] },
+    2: { missing_sources: [timeout(8080)] },
+    3: { missing_sources: [timeout(8081), { source: "mntr", reason: "not whitelisted" }] },
   });
   expect([...groups.keys()]).toEqual(["AdminServer", "mntr"]);
   expect(groups.get("AdminServer")!.map(({ serverIds }) => serverIds)).toEqual([["1", "2"], ["3"]]);
@@ -29,17 +29,19 @@ function mountPage(sample: SampleParts) {
 describe("if all servers answer only the srvr command", () => {
   function mountSrvrOnlyServers() {
     const servers = [
-      server(1, { role: "leading", version: "3.8.4", address: "zk-1.internal.example:2181", latency: 0.8 }),
+      server(1, { role: "leading", version: "3.8.4", address: "zk-1.internal.example:2181", latency_ms: 0.8 }),
       server(2, { version: "3.9.2" }),
     ];
     // `srvr` reports the zxid (which gives the lag), the average latency, and the numbers of outstanding requests,
     // connections and znodes. `server()` fills in those, and two fields about recent requests that `srvr` lacks.
-    const srvrOnlyServers = servers.map(({ recent_latency, requests, ...srvrFields }) => srvrFields);
+    const srvrOnlyServers = servers.map(
+      ({ recent_latency_ms: recent_latency, recent_requests: requests, ...srvrFields }) => srvrFields,
+    );
     const missing: MissingMetrics[] = [
       { source: "mntr", reason: "mntr is rejected", setting: "mntr in 4lw.commands.whitelist in zoo.cfg" },
       { source: "AdminServer", reason: "the port is unknown", setting: "admin_port in Zooscope's cluster settings" },
     ];
-    const detail = { latency_min: 0, latency_max: 12, missing };
+    const detail = { min_latency_ms: 0, max_latency_ms: 12, missing_sources: missing };
     return mountPage(ensembleSample(srvrOnlyServers, [], { serversTopic: { details: { 1: detail, 2: detail } } }));
   }
 
@@ -72,7 +74,7 @@ describe("if one server lacks a source of metrics", () => {
   function mountWithMissingMetrics(serverId: string, missing: MissingMetrics[]) {
     const sample = ensembleSample([server(1), server(2, { role: "leading" }), server(3)], []);
     const { details } = sample.topics!["servers"] as Servers;
-    details[serverId] = { missing };
+    details[serverId] = { missing_sources: missing };
     return mountPage(sample);
   }
 

@@ -111,7 +111,7 @@ describe("ServersPage", () => {
     const page = await mountWithConfigurations({
       "1": { at: NOW, values: { tickTime: "2000" } },
       "2": { at: NOW, values: { tickTime: "2000" } },
-      "3": { at: NOW, values: {}, missing },
+      "3": { at: NOW, values: {}, missing_sources: missing },
     });
     expect(page.text(".configuration")).toContain("(server 3): conf is rejected. Requires conf in the whitelist.");
   });
@@ -123,8 +123,8 @@ describe("ServersPage", () => {
       started_at: NOW - 60_000,
       servers: { 1: { state: "restarted", down_at: NOW - 9_000, up_at: NOW - 5_000 }, 2: {}, 3: {} },
       message: "Restart server 2 now.",
-      next: "2",
-      safe: true,
+      next_server: "2",
+      can_restart_next: true,
     };
     const page = await mountPage(sample, { permissions: new Set(["ensemble.restart"]) });
     // Server 1 was down from 9 s ago until 5 s ago.

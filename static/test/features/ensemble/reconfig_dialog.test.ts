@@ -12,12 +12,18 @@ import { createNewServer, ReconfigDraft, toServerSpec } from "../../../src/featu
 import { type Fixture, mount, mountDialog } from "../../support/mount";
 
 it("proposes the next ID and the ports of the other members for a new server", () => {
-  const ports = { client: 2181, quorum: 2888, election: 3888 };
+  const ports = { client_port: 2181, quorum_port: 2888, election_port: 3888 };
   const members = ["1", "2", "3"].map((id) => ({ id, host: `zk${id}.example.internal`, ...ports }));
   expect(toServerSpec(createNewServer(members))).toEqual({ id: "4", host: "", role: "participant", ...ports });
 });
 
-const createMember = (id: string) => ({ id, host: `zk${id}`, client: 2181, quorum: 2888, election: 3888 });
+const createMember = (id: string) => ({
+  id,
+  host: `zk${id}`,
+  client_port: 2181,
+  quorum_port: 2888,
+  election_port: 3888,
+});
 const server1 = createMember("1");
 const server2 = createMember("2");
 const server3 = createMember("3");
@@ -164,16 +170,20 @@ describe("ReconfigDialog", () => {
   });
 
   it("adds a reachable server with the next ID and the ports of the other members", async () => {
-    const preview = { member_status: { 4: { message: "is a follower, in sync", counts: true, in_sync: true } } };
+    const preview = {
+      member_status: { 4: { message: "is a follower, in sync", counts_toward_quorum: true, in_sync: true } },
+    };
     const dialog = await openDialog((request) => previewWith(request, preview), acceptReconfig);
     await dialog.click("Add server");
     await dialog.fill("Host", "zk4.example.internal");
     await advance(dialog);
     expect(dialog.text(".reconfig-status")).toBe("It is a follower, in sync.");
     await submit(dialog, "Add server 4");
-    const { client, quorum, election } = MEMBERS[0]!;
+    const { client_port, quorum_port, election_port } = MEMBERS[0]!;
     expect(sentChanges(dialog)).toMatchObject([
-      { add: [{ id: "4", host: "zk4.example.internal", role: "participant", client, quorum, election }] },
+      {
+        add: [{ id: "4", host: "zk4.example.internal", role: "participant", client_port, quorum_port, election_port }],
+      },
     ]);
   });
 
@@ -207,7 +217,7 @@ describe("ReconfigDialog", () => {
 
   it("refreshes the preview until it is closed", async () => {
     let refused: object | undefined = { code: "would-lose-quorum", message: "Server 1 is down.", hint: "" };
-    const dialog = await openDialog((request) => previewWith(request, { refused }));
+    const dialog = await openDialog((request) => previewWith(request, { refusal: refused }));
     await editMember(dialog, "Remove server 3");
     expect(dialog.text(".note")).toBe("Server 1 is down.");
     expect(submitButton(dialog).disabled).toBe(true);
@@ -228,7 +238,7 @@ describe("ReconfigDialog", () => {
       message: "The ACL of /zookeeper/config does not let Zooscope write it.",
       hint: "",
     };
-    const dialog = await openDialog((request) => previewWith(request, { refused }));
+    const dialog = await openDialog((request) => previewWith(request, { refusal: refused }));
     expect(dialog.text(".note")).toContain("does not let Zooscope write it");
   });
 

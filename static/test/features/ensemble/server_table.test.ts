@@ -8,7 +8,7 @@ import { formatRole, formatRoleDuration } from "../../../src/format/servers";
 import type { Server, Servers } from "../../../src/live/protocol";
 
 it("omits columns that are empty for all servers", () => {
-  const servers = [server(1, { lag: 0, latency: 0.8, outstanding: 0, connections: 3, znodes: 31 }), server(2)];
+  const servers = [server(1, { lag: 0, latency_ms: 0.8, outstanding: 0, connections: 3, znodes: 31 }), server(2)];
   // `details` holds further metrics, by server ID.
   const getKeys = (details: Servers["details"]) => getVisibleColumns(servers, details, NOW).map(({ key }) => key);
   expect(getKeys({})).toEqual(["lag", "latency", "outstanding", "connections", "znodes"]);
@@ -24,19 +24,19 @@ describe("the latency cell of a server whose long-term latency averages 0.5 ms a
   const WORD_JOINER = "\u2060";
   const RANGE = `0–${WORD_JOINER}508`;
 
-  function getLatencyCell(recent: Pick<Server, "recent_latency" | "requests">) {
+  function getLatencyCell(recent: Pick<Server, "recent_latency_ms" | "recent_requests">) {
     const { getCell } = SERVER_COLUMNS.find(({ key }) => key === "latency")!;
-    const server: Server = { id: "1", address: "zk1:2181", role: "following", since: NOW, latency: 0.5, ...recent };
-    return getCell(server, { latency_min: 0, latency_max: 508 }, NOW);
+    const server: Server = { id: "1", address: "zk1:2181", role: "following", since: NOW, latency_ms: 0.5, ...recent };
+    return getCell(server, { min_latency_ms: 0, max_latency_ms: 508 }, NOW);
   }
 
   it("shows the latency of recent requests above the average", () => {
-    const cell = getLatencyCell({ recent_latency: 507, requests: 20 });
+    const cell = getLatencyCell({ recent_latency_ms: 507, recent_requests: 20 });
     expect(cell).toEqual({ value: "507 ms", secondLine: `avg 0.5, ${RANGE}` });
   });
 
   it("shows that the server is idle if it had no recent requests", () => {
-    expect(getLatencyCell({ requests: 0 })).toEqual({ value: "idle", secondLine: `avg 0.5, ${RANGE}` });
+    expect(getLatencyCell({ recent_requests: 0 })).toEqual({ value: "idle", secondLine: `avg 0.5, ${RANGE}` });
   });
 
   it("shows the average as the value if the number of recent requests is unknown", () => {
@@ -67,7 +67,7 @@ it("does not present the first observation as the start of a role", () => {
   const firstObserved = buildServer({ since_or_earlier: true });
   expect(formatRoleStart(firstObserved, {}, NOW)).toMatch(/ or earlier$/);
   // If the server reports when it began serving, that time is used as if Zooscope had seen the change.
-  expect(formatRoleStart(firstObserved, { serving: NOW - 60_000 }, NOW)).toBe(
+  expect(formatRoleStart(firstObserved, { serving_since: NOW - 60_000 }, NOW)).toBe(
     formatRoleStart(buildServer({ since: NOW - 60_000 }), {}, NOW),
   );
 });

@@ -51,13 +51,13 @@ const pastChange = (zxid: string): PastChange => ({
   author: "",
   version: 0,
   writes: 1,
-  certain: true,
+  is_zxid_exact: true,
   from: null,
 });
 /** Returns the topic's value with these changes. The change with the ID 3 has the zxid 0x3, and so on. */
 const topicValue = (ids: number[]): Changes => ({
   changes: Object.fromEntries(ids.map((id) => [id, { id, at: NOW, kind: "created", path: "/a", zxid: `0x${id}` }])),
-  last: ids.at(-1) ?? 0,
+  last_id: ids.at(-1) ?? 0,
 });
 
 /** Returns an empty buffer, and a recording whose whole history is the changes 0x1 and 0x2. */

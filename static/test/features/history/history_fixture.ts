@@ -19,7 +19,7 @@ export function change(sequence: number, overrides: Partial<RecordedChange> = {}
     client: "",
     version: 1,
     writes: 1,
-    certain: true,
+    is_zxid_exact: true,
     data: null,
     missing_reason: "",
     acl: null,

@@ -69,8 +69,7 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
     const path = new URLSearchParams(query.get("topic")!.split("?")[1]).get("path");
     const oldData = "was";
     const stat = { version: 1, data_length: oldData.length };
-    // `preview` is the number of bytes that the response includes, which here is all of them.
-    return { value: { path, exists: true, data: btoa(oldData), preview: oldData.length, stat } };
+    return { value: { path, exists: true, data: btoa(oldData), preview_bytes: oldData.length, stat } };
   });
   const job = {
     ...createDiffJob("history-diff", znodes),

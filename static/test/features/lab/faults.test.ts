@@ -49,9 +49,9 @@ describe("getLinkState", () => {
 describe("a selected link", () => {
   it("is sent in the direction of the affected packets", () => {
     const link = { from: "node-1", to: "ensemble" };
-    expect(toLinkRequest(link, "both")).toEqual({ from: "node-1", to: "ensemble", both: true });
-    expect(toLinkRequest(link, "outbound")).toEqual({ from: "node-1", to: "ensemble", both: false });
-    expect(toLinkRequest(link, "inbound")).toEqual({ from: "ensemble", to: "node-1", both: false });
+    expect(toLinkRequest(link, "both")).toEqual({ from: "node-1", to: "ensemble", bidirectional: true });
+    expect(toLinkRequest(link, "outbound")).toEqual({ from: "node-1", to: "ensemble", bidirectional: false });
+    expect(toLinkRequest(link, "inbound")).toEqual({ from: "ensemble", to: "node-1", bidirectional: false });
   });
 
   it("names the peers from the origin's point of view", () => {
@@ -60,14 +60,14 @@ describe("a selected link", () => {
   });
 });
 
-/** Returns a partition between node-1 and all servers. With `both: false`, it affects only one direction. */
+/** Returns a partition between node-1 and all servers. With `bidirectional: false`, it affects only one direction. */
 const fault = (overrides: Partial<Fault>): Fault => ({
   id: "f1",
   kind: "link.cut",
   subject: "node-1",
   to: "ensemble",
   since: 1_000,
-  undo: "link.heal",
+  undo_command: "link.heal",
   ...overrides,
 });
 
@@ -75,12 +75,12 @@ describe("a fault", () => {
   it.each([
     [fault({}), "Network partition between node-1 and all servers", "node-1 partitioned"],
     [
-      fault({ both: false, subject: "ensemble", to: "node-1" }),
+      fault({ bidirectional: false, subject: "ensemble", to: "node-1" }),
       "One-way partition from all servers to node-1",
       "node-1 partitioned one way",
     ],
     [
-      fault({ subject: "server-1", to: "server-2", both: false }),
+      fault({ subject: "server-1", to: "server-2", bidirectional: false }),
       "One-way partition from server 1 to server 2",
       "server 1 → server 2 partitioned",
     ],
@@ -99,24 +99,24 @@ describe("a fault", () => {
   it("counts down in whole seconds, rounding up, and has no countdown without an end time", () => {
     const now = 1_000;
     expect(formatFaultCountdown(fault({ until: now + 42_200 }), now)).toBe("heals in 43 s");
-    expect(formatFaultCountdown(fault({ until: now + 100, undo: "node.resume" }), now)).toBe("resumes in 1 s");
+    expect(formatFaultCountdown(fault({ until: now + 100, undo_command: "node.resume" }), now)).toBe("resumes in 1 s");
     expect(formatFaultCountdown(fault({ until: now }), now)).toBe("ends now");
     expect(formatFaultCountdown(fault({ until: now + 3_600_000 }), now)).toBe("heals in 1 h");
     expect(formatFaultCountdown(fault({}), now)).toBe("");
   });
 
   it("is undone by the action for its kind", () => {
-    expect(getUndoAction(fault({ both: false }))).toEqual({
+    expect(getUndoAction(fault({ bidirectional: false }))).toEqual({
       method: "link.heal",
       id: "node-1>ensemble",
-      body: { from: "node-1", to: "ensemble", both: false },
+      body: { from: "node-1", to: "ensemble", bidirectional: false },
     });
     // A server action takes the server's ID, without the "server-" prefix.
-    expect(getUndoAction(fault({ kind: "server.kill", undo: "server.start", subject: "server-2" }))).toEqual({
+    expect(getUndoAction(fault({ kind: "server.kill", undo_command: "server.start", subject: "server-2" }))).toEqual({
       method: "server.start",
       id: "2",
     });
-    expect(getUndoAction(fault({ kind: "node.pause", undo: "node.resume", subject: "node-2" }))).toEqual({
+    expect(getUndoAction(fault({ kind: "node.pause", undo_command: "node.resume", subject: "node-2" }))).toEqual({
       method: "node.resume",
       id: "node-2",
     });
@@ -149,8 +149,8 @@ const labWithWarnings: Lab = {
 describe("a partition", () => {
   it("has the same quorum warning in either direction", () => {
     expect(getQuorumWarning(labWithWarnings, { from: "server-1", to: "ensemble" })).toBe(ISOLATION_WARNING);
-    // `both: false` is a one-way partition.
-    expect(getQuorumWarning(labWithWarnings, { from: "ensemble", to: "server-1", both: false })).toBe(
+    // `bidirectional: false` is a one-way partition.
+    expect(getQuorumWarning(labWithWarnings, { from: "ensemble", to: "server-1", bidirectional: false })).toBe(
       ISOLATION_WARNING,
     );
     expect(getQuorumWarning(labWithWarnings, { from: "server-2", to: "server-1" })).toBe(PAIR_WARNING);
@@ -172,10 +172,10 @@ describe("a partition", () => {
         "Sessions cannot expire without a quorum. The partition ends after 5 min, or when you heal it.",
       ],
     });
-    expect(getPartitionConfirmation({ from: "ensemble", to: "server-1", both: false }, "").title).toBe(
+    expect(getPartitionConfirmation({ from: "ensemble", to: "server-1", bidirectional: false }, "").title).toBe(
       "Partition the link from the other servers to server 1?",
     );
-    expect(getPartitionConfirmation({ from: "server-1", to: "server-2", both: false }, "").title).toBe(
+    expect(getPartitionConfirmation({ from: "server-1", to: "server-2", bidirectional: false }, "").title).toBe(
       "Partition the link from server 1 to server 2?",
     );
   });

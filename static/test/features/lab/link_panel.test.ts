@@ -10,7 +10,7 @@ import { type Fixture, mount } from "../../support/mount";
 await loadLab();
 
 function mountPanel(url = "/lab?link=server-1>server-2"): Promise<Fixture> {
-  const lab = { faults: {}, links: {}, processes: {}, network: true };
+  const lab = { faults: {}, links: {}, processes: {}, supports_link_faults: true };
   const permissions = new Set(["link.cut", "link.slow", "link.heal"]);
   return mount(html`<zs-link-panel></zs-link-panel>`, { url, view: { lab, permissions } });
 }
@@ -47,7 +47,7 @@ it("keeps the input when the view changes, and sends the values that are not zer
   expect(panel.find<HTMLInputElement>('input[max="90"]').value).toBe("1");
   await panel.click("Slow");
   // By default, a fault lasts 60 s, affects both directions, and adds 200 ms of latency. Jitter and bandwidth are 0.
-  const body = { from: "server-1", to: "server-2", both: true, seconds: 60, latency: 200, loss: 1 };
+  const body = { from: "server-1", to: "server-2", bidirectional: true, seconds: 60, latency: 200, loss: 1 };
   expect(panel.commands).toEqual([{ type: "run-action", method: "link.slow", id: "server-1>server-2", body }]);
 });
 

@@ -84,7 +84,7 @@ it("replaces the fault banner while a scenario is active", async () => {
     subject: "node-1",
     to: "ensemble",
     since: NOW,
-    undo: "link.heal",
+    undo_command: "link.heal",
   };
   const withFault = (scenarios: Scenarios) =>
     createView(scenarios, { lab: { faults: { f1: fault }, processes: {}, links: {} } });
@@ -100,7 +100,7 @@ const SCENARIOS = listScenarios(scenario("kill-leader", "Kill the leader"), scen
 const TIME_UNTIL_RESET_MS = (9 * 60 + 42) * 1_000;
 /** "Kill the leader" has finished, and its end state is kept. */
 const HOLDING = {
-  ...withKillLeaderRun({ state: "holding", message: "7 checks passed.", until: NOW + TIME_UNTIL_RESET_MS }),
+  ...withKillLeaderRun({ state: "holding", message: "7 checks passed.", reset_at: NOW + TIME_UNTIL_RESET_MS }),
   ...SCENARIOS,
 };
 

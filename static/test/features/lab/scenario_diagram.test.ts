@@ -4,7 +4,7 @@ import { loadLab } from "../../../src/app/lab_loader";
 import { renderClassroom } from "../../../src/features/classroom/projector_view";
 import { renderFeaturedTables } from "../../../src/features/classroom/scenario_run";
 import { renderDiagram } from "../../../src/features/diagram/panel";
-import type { ScenarioRun, Write } from "../../../src/live/protocol";
+import type { ScenarioRun, FencedWrite } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 import { createView, renderToElement, step, text, withKillLeaderRun } from "./scenario_helpers";
 
@@ -22,7 +22,7 @@ function createViewWithTable({ shown }: { shown: boolean }): ViewState {
     columns: ["watch", "create", "set"],
     rows: [["getData", "(cannot be set)", "changed"]],
     step: 0,
-    shown,
+    is_main_result: shown,
   };
   const steps = [step("Set the watches", "done"), step("Compare the watch types", "running")];
   return createViewWithRun({ steps, tables: [table] });
@@ -42,7 +42,7 @@ it("describes the current step on the projector while a table is featured", () =
 
 it("draws accepted and rejected storage writes in the diagram", () => {
   // With fencing, a storage service refuses the writes of a client whose token is outdated.
-  const writes: Write[] = [
+  const writes: FencedWrite[] = [
     { node: "node-2", token: "0x10000000f", verdict: "refused" },
     { node: "node-3", token: "0x100000010", verdict: "accepted" },
   ];

@@ -54,7 +54,7 @@ it("starts a fixed number of tasks once the input is valid", async () => {
   await panel.fill("Time per task", "5");
   expect(panel.text(".workload-hint")).toBe("4 workers will run the tasks.");
   submit(panel);
-  expect(panel.commands).toEqual([{ type: "workload", act: "start", body: { tasks: 400, work: 5 } }]);
+  expect(panel.commands).toEqual([{ type: "workload", act: "start", body: { tasks: 400, task_duration_ms: 5 } }]);
 });
 
 it("starts creating tasks at a fixed rate if their total is within the limit", async () => {
@@ -68,8 +68,10 @@ it("starts creating tasks at a fixed rate if their total is within the limit", a
   await panel.fill("Tasks per second", "50");
   await panel.fill("Duration", "60");
   submit(panel);
-  // `work` is the time per task, which defaults to 20 ms.
-  expect(panel.commands).toEqual([{ type: "workload", act: "start", body: { rate: 50, seconds: 60, work: 20 } }]);
+  // `task_duration_ms` is the time per task, which defaults to 20 ms.
+  expect(panel.commands).toEqual([
+    { type: "workload", act: "start", body: { rate: 50, seconds: 60, task_duration_ms: 20 } },
+  ]);
 });
 
 it("shows the settings of a running workload and can stop it", async () => {
@@ -99,13 +101,16 @@ it("reports the result of the consistency check", async () => {
 
 it("escapes znode names", async () => {
   const hostileName = "<img src=x>\u202e";
-  const panel = await mountPanel({ state: "creating", workers: { [hostileName]: { node: hostileName, queue: 1 } } });
+  const panel = await mountPanel({
+    state: "creating",
+    workers: { [hostileName]: { node: hostileName, queue_length: 1 } },
+  });
   expect(panel.root.querySelector("img")).toBeNull();
   expect(panel.text("tbody")).not.toContain("\u202e");
 });
 
 it("lists at most 40 workers", async () => {
-  const workers = Object.fromEntries(Array.from({ length: 60 }, (_, index) => [`n_${index}`, { queue: index }]));
+  const workers = Object.fromEntries(Array.from({ length: 60 }, (_, index) => [`n_${index}`, { queue_length: index }]));
   const panel = await mountPanel({ state: "creating", workers });
   expect(panel.texts("tbody tr")).toHaveLength(40);
   expect(panel.text()).toContain("and 20 more");

@@ -31,8 +31,8 @@ function znodeChartTopic(counts: (number | null)[]): Record<string, Charts> {
   for (const [index, count] of counts.entries()) {
     if (count !== null) rows[firstMinute + index] = String(count);
   }
-  const lines: Charts["lines"] = [{ kind: "znodes", server: "1" }];
-  return { "charts?span=2h": { span: "2h", step: MINUTE_MS, length: 120 * MINUTE_MS, lines, rows } };
+  const lines: Charts["series"] = [{ kind: "znodes", server: "1" }];
+  return { "charts?span=2h": { span: "2h", step_ms: MINUTE_MS, duration_ms: 120 * MINUTE_MS, series: lines, rows } };
 }
 
 describe("the key metric tiles", () => {
@@ -75,9 +75,9 @@ describe("the quorum tile", () => {
   });
 
   it("does not count unreachable voters as down", () => {
-    // Only one voter is known to be up, and the other two are unreachable. `lower_bound` says that more may be up.
+    // Only one voter is known to be up, and the other two are unreachable. `is_lower_bound` says that more may be up.
     const counts = { size: 3, required: 2, up: 1, unknown: 2, fault_tolerance: 0 };
-    expect(describeQuorum({ ...counts, has_quorum: true, lower_bound: true, message: "" }).value).toBe("Available");
+    expect(describeQuorum({ ...counts, has_quorum: true, is_lower_bound: true, message: "" }).value).toBe("Available");
   });
 });
 

@@ -81,7 +81,7 @@ it("requires the last five characters of the ID if the session has more than 20 
 
 it("refuses to expire Zooscope's own session", async () => {
   const backend = new SessionsBackend(3);
-  const ownSession = backend.sessions.find((session) => session.own)!;
+  const ownSession = backend.sessions.find((session) => session.is_zooscope)!;
   const page = await openDialog(backend, ownSession.id);
   expect(page.text()).toContain("Zooscope's own session");
   expect(page.button("Expire session").disabled).toBe(true);

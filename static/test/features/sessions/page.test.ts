@@ -43,9 +43,9 @@ describe("sessions table", () => {
   it("lists each session with its expiry time and the source of that time", async () => {
     const backend = backendWith([
       // With `expiry: "server"`, the ensemble's leader has reported the expiry time. It is not an estimate.
-      session(0, { name: "node-1", connected: true, ephemeral_count: 10, expiry: "server" }),
+      session(0, { name: "node-1", connected: true, ephemeral_count: 10, expiry_source: "server" }),
       session(1, { name: "node-2", connected: false, ephemeral_count: 4 }),
-      session(2, { name: "Zooscope", connected: true, ephemeral_count: 0, own: true }),
+      session(2, { name: "Zooscope", connected: true, ephemeral_count: 0, is_zooscope: true }),
     ]);
     const page = await mountPage(backend);
     const rows = page.texts(".sessions-row");
@@ -58,7 +58,7 @@ describe("sessions table", () => {
   });
 
   it("labels an estimated expiry time", async () => {
-    const backend = backendWith([session(0, { timeout: 4000, expires_at: NOW + 1000, expiry: "estimated" })]);
+    const backend = backendWith([session(0, { timeout_ms: 4000, expires_at: NOW + 1000, expiry_source: "estimated" })]);
     const page = await mountPage(backend);
     expect(page.find(".sessions-countdown").dataset["tooltip"]).toContain("estimated");
   });
@@ -77,8 +77,7 @@ describe("sessions table", () => {
     // A role is a membership in a group, a parent of ephemeral znodes. The kind "" means no known recipe.
     const roles = [
       { group: "/team/locks", kind: "" as const, path: "/team/locks/a", znodes: 3 },
-      // `leads` says whether the session holds the lock.
-      { group: "/locks", kind: "lock" as const, path: "/locks/b", znodes: 2, leads: false },
+      { group: "/locks", kind: "lock" as const, path: "/locks/b", znodes: 2, is_leader: false },
     ];
     const backend = backendWith([session(0, { roles, role_count: roles.length })]);
     const page = await mountPage(backend);
@@ -193,7 +192,7 @@ const WATCHES = {
   },
   sessions: {
     "0x1": { name: "node-2", count: 1, paths: ["/election/c_0"], server: "1" },
-    "0x2": { name: "Zooscope", count: 1, paths: ["/"], server: "1", own: true },
+    "0x2": { name: "Zooscope", count: 1, paths: ["/"], server: "1", is_zooscope: true },
   },
   notes: ["Zooscope has a persistent recursive watch on /."],
 };

@@ -23,7 +23,7 @@ const SESSION_WITHOUT_START_TIME: SessionActivity = { id: "0x8", writes: 1_800, 
 const WRITERS: SessionActivityList = {
   since: NOW - 3_600_000,
   writes: 9_000,
-  unknown: 0,
+  unattributed_writes: 0,
   sessions: [EXPIRED_SESSION, SESSION_WITHOUT_START_TIME],
 };
 
@@ -60,7 +60,7 @@ describe("top writers", () => {
   });
 
   it("does not mention unknown sessions if every write has a known one", async () => {
-    expect((await mountWriters({ ...WRITERS, unknown: 0 })).text()).not.toContain("session is unknown");
+    expect((await mountWriters({ ...WRITERS, unattributed_writes: 0 })).text()).not.toContain("session is unknown");
   });
 
   it("shows the lifetime, top paths and deleted ephemerals of a session", async () => {
@@ -103,13 +103,13 @@ describe("top writers", () => {
   // therefore assumes that the option is in use if any session has a start time.
   it("attributes writes with no known session to late detection if --learner is in use", async () => {
     const sessions = [{ ...EXPIRED_SESSION, started_at: NOW - 3_600_000 }, SESSION_WITHOUT_START_TIME];
-    const text = (await mountWriters({ ...WRITERS, writes: 9_000, unknown: 8_000, sessions })).text();
+    const text = (await mountWriters({ ...WRITERS, writes: 9_000, unattributed_writes: 8_000, sessions })).text();
     expect(text).toContain("8,000 of 9,000");
     expect(text).toContain("detected the changes later");
   });
 
   it("recommends --learner for writes with no known session if that option is not in use", async () => {
-    const page = await mountWriters({ ...WRITERS, unknown: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
+    const page = await mountWriters({ ...WRITERS, unattributed_writes: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
     expect(page.text()).toContain("--learner");
   });
 });

@@ -10,7 +10,7 @@ import {
   withGroupSummary,
 } from "../../../src/features/summary/entries";
 import { renderSummary } from "../../../src/features/summary/panel";
-import type { Diagram, Mark, Node, ScenarioRun, Summary, SummaryEntry } from "../../../src/live/protocol";
+import type { Diagram, SummaryMarker, Node, ScenarioRun, Summary, SummaryEntry } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
 const summary: Summary = {
@@ -47,10 +47,9 @@ const OTHER_GROUP = "/election-ann";
 
 /** Returns a view whose diagram displays `group`, with one node. */
 function viewOf({ group, nodeId, summary }: { group: string; nodeId: string; summary: Summary }): ViewState {
-  const irrelevantFields = { slot: 0, numeral: "", state: "alive", since: 0, number: 0 } as const;
+  const irrelevantFields = { slot: 0, short_label: "", state: "alive", since: 0, sequence_number: 0 } as const;
   const node: Node = { ...irrelevantFields, id: nodeId, name: nodeId, group, znode: `${group}/c_0` };
-  // `followed` is the wire name of the main group.
-  const diagram: Diagram = { group, followed: MAIN_GROUP, nodes: { [nodeId]: node } };
+  const diagram: Diagram = { group, default_group: MAIN_GROUP, nodes: { [nodeId]: node } };
   return { ...sample("five"), now: 9_500, summary, diagram };
 }
 
@@ -64,11 +63,23 @@ function renderHeadline(state: ViewState): string {
   return element.querySelector(".headline")!.textContent.trim();
 }
 
-// The `marks` of an entry are its steps. Each happens at the node or server whose ID is `ref`.
-const entry = (id: string, marks: Mark[]): SummaryEntry => ({ id, at: 0, parts: [], marks });
-const mainNodeStep: Mark = { n: 1, at: 0, on: "node", ref: "main-node", path: `${MAIN_GROUP}/c_0` };
-const otherNodeStep: Mark = { n: 1, at: 0, on: "node", ref: "other-node", path: `${OTHER_GROUP}/c_0` };
-const serverStep: Mark = { n: 1, at: 0, on: "server", ref: "1" };
+// The `markers` of an entry are its steps. Each happens at the node or server whose ID is `target`.
+const entry = (id: string, marks: SummaryMarker[]): SummaryEntry => ({ id, at: 0, parts: [], markers: marks });
+const mainNodeStep: SummaryMarker = {
+  number: 1,
+  at: 0,
+  target_kind: "node",
+  target: "main-node",
+  path: `${MAIN_GROUP}/c_0`,
+};
+const otherNodeStep: SummaryMarker = {
+  number: 1,
+  at: 0,
+  target_kind: "node",
+  target: "other-node",
+  path: `${OTHER_GROUP}/c_0`,
+};
+const serverStep: SummaryMarker = { number: 1, at: 0, target_kind: "server", target: "1" };
 
 it("keeps the entries that involve a displayed node or nothing but servers", () => {
   const summary = summaryOf(
@@ -111,15 +122,19 @@ const run: ScenarioRun = {
   started_at: 0,
 };
 
-/** Returns an entry of the run, whose ID must start with the run's ID. `marks` are the entry's numbered steps. */
-function runEntry(name: string, fields: Pick<SummaryEntry, "at" | "end" | "marks">): SummaryEntry {
+/** Returns an entry of the run, whose ID must start with the run's ID. `markers` are the entry's numbered steps. */
+function runEntry(name: string, fields: Pick<SummaryEntry, "at" | "end" | "markers">): SummaryEntry {
   return { id: `${RUN_ID}-${name}`, parts: [], ...fields };
 }
 
-const firstStep: Mark = { n: 1, at: 1_010, on: "node", ref: "node-2" };
-const secondStep: Mark = { n: 2, at: 1_070, on: "node", ref: "node-2" };
+const firstStep: SummaryMarker = { number: 1, at: 1_010, target_kind: "node", target: "node-2" };
+const secondStep: SummaryMarker = { number: 2, at: 1_070, target_kind: "node", target: "node-2" };
 const setupEntry = runEntry("setup", { at: 100, end: 500 });
-const highlightEntry = runEntry("highlight", { at: HIGHLIGHT_AT, end: secondStep.at, marks: [firstStep, secondStep] });
+const highlightEntry = runEntry("highlight", {
+  at: HIGHLIGHT_AT,
+  end: secondStep.at,
+  markers: [firstStep, secondStep],
+});
 const laterEntry = runEntry("later", { at: 3_000, end: 3_500 });
 const present = summaryOf(setupEntry, highlightEntry, laterEntry);
 
@@ -133,7 +148,7 @@ it("adds the highlight's entry but no later one, with only the steps that have h
   const betweenSteps = (firstStep.at + secondStep.at) / 2;
   const summary = getSummaryAt(betweenSteps, recorded, present, run)!;
   expect(summary.order).toEqual([setupEntry.id, highlightEntry.id]);
-  expect(summary.entries[highlightEntry.id]!.marks).toEqual([firstStep]);
+  expect(summary.entries[highlightEntry.id]!.markers).toEqual([firstStep]);
 });
 
 it("adds nothing once the recorded summary contains the highlight's entry", () => {

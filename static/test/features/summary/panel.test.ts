@@ -1,5 +1,5 @@
 // Tests how the summary renders an entry, which is a sentence about a chain of events. It consists of `parts`.
-// A "numeral" part is the number of a step in the chain, and a "node" part is the name of a ZooKeeper client.
+// A "marker" part is the number of a step in the chain, and a "node" part is the name of a ZooKeeper client.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
 import { sample } from "../../../gallery/samples";
@@ -33,7 +33,7 @@ describe("the summary", () => {
     const parts: SummaryEntry["parts"] = [
       { text: "hbase", kind: "znode" },
       { text: " " },
-      { text: "1", kind: "numeral" },
+      { text: "1", kind: "marker" },
       { text: " " },
       { text: "and" },
     ];
@@ -52,7 +52,7 @@ describe("the summary", () => {
     };
     // The entry starts at second 1, and the time is now second 27. The hours and minutes depend on the time zone.
     expect(timeLabel({ end: 23_000 })).toMatch(/^Last event \d\d:\d\d:23, 4 s ago/);
-    expect(timeLabel({ open: true })).toMatch(/^Now since \d\d:\d\d:01$/);
+    expect(timeLabel({ is_ongoing: true })).toMatch(/^Now since \d\d:\d\d:01$/);
   });
 
   it("offers to add a node only in the lab and with permission", () => {
@@ -73,9 +73,9 @@ describe("an entry's sentence", () => {
   /** "A watch fired 1, and it now leads 2." */
   const twoSteps: SummaryEntry["parts"] = [
     { text: "A watch fired " },
-    { text: "1", kind: "numeral" },
+    { text: "1", kind: "marker" },
     { text: ", and it now leads " },
-    { text: "2", kind: "numeral" },
+    { text: "2", kind: "marker" },
     { text: "." },
   ];
 

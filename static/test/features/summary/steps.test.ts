@@ -6,7 +6,7 @@ import { quietTimeline } from "../../../gallery/builders/timeline";
 import { sample } from "../../../gallery/samples";
 import { getSelectedEntry } from "../../../src/features/summary/entries";
 import { anchorSteps, type SummaryStep } from "../../../src/features/summary/steps";
-import type { Mark, SummaryEntry, TimelineEvent } from "../../../src/live/protocol";
+import type { SummaryMarker, SummaryEntry, TimelineEvent } from "../../../src/live/protocol";
 
 /**
  * Returns the part of the diagram that marks the summary's step "node-5's watch in /election fired". The step names
@@ -16,11 +16,11 @@ function getFiredWatchAnchor({ displayedGroup }: { displayedGroup: string }): st
   // The sample's diagram contains node-5.
   const view = sample("failover");
   const event = { id: "watch-fired", lane: "node-5", at: NOW, kind: "watch" as const, label: "watch fired" };
-  const step: Mark = { n: 1, at: NOW, on: "node", ref: "node-5", event: event.id };
-  const entry: SummaryEntry = { id: "failover", at: NOW, parts: [], marks: [step] };
+  const step: SummaryMarker = { number: 1, at: NOW, target_kind: "node", target: "node-5", event: event.id };
+  const entry: SummaryEntry = { id: "failover", at: NOW, parts: [], markers: [step] };
   const timeline = { ...view.timeline!, events: { [event.id]: event } };
-  // `followed` is the group that the summary describes.
-  const diagram = { ...view.diagram!, group: displayedGroup, followed: "/election" };
+  // `default_group` is the group that the summary describes.
+  const diagram = { ...view.diagram!, group: displayedGroup, default_group: "/election" };
   const serverIds: string[] = [];
   return anchorSteps(entry, diagram, timeline, serverIds)[0]!.anchor;
 }
@@ -34,12 +34,9 @@ const SERVER_IDS = ["1", "2", "3"];
 const NODES = ["a", "b", "c"].map((name, slot) => node(slot, { id: `node-${name}`, znode: `/election/${name}` }));
 
 interface StepInput {
-  /** The kind of the step's subject. */
-  on: SummaryStep["on"];
-  /** The subject's ID or path. */
-  ref: string;
-  /** The IDs of further subjects. */
-  also?: string[];
+  target_kind: SummaryStep["target_kind"];
+  target: string;
+  other_targets?: string[];
   path?: string;
   /** The kind of the timeline event that the step describes. */
   event?: TimelineEvent["kind"];
@@ -47,38 +44,48 @@ interface StepInput {
 
 /** Numbers the steps from 1 and anchors them. Each result reads "NUMBER ANCHOR TARGET", such as "1 disc node-a". */
 function getAnchors(...inputs: StepInput[]): string[] {
-  const steps = inputs.map((input, index): SummaryStep => ({ ...input, n: index + 1, at: NOW }));
-  const entry: SummaryEntry = { id: "entry-1", at: NOW, parts: [], marks: steps };
+  const steps = inputs.map((input, index): SummaryStep => ({ ...input, number: index + 1, at: NOW }));
+  const entry: SummaryEntry = { id: "entry-1", at: NOW, parts: [], markers: steps };
   // A step refers to its event by ID, so each event gets its kind as its ID.
   const events: Record<string, TimelineEvent> = {};
-  for (const { event: kind, ref } of inputs) {
-    if (kind) events[kind] = { id: kind, kind, lane: ref, at: NOW, label: "" };
+  for (const { event: kind, target } of inputs) {
+    if (kind) events[kind] = { id: kind, kind, lane: target, at: NOW, label: "" };
   }
   const anchoredSteps = anchorSteps(entry, buildDiagram(NODES), { ...quietTimeline(NODES), events }, SERVER_IDS);
-  return anchoredSteps.map(({ step, anchor, targetId }) => `${step.n} ${anchor} ${targetId}`.trim());
+  return anchoredSteps.map(({ step, anchor, targetId }) => `${step.number} ${anchor} ${targetId}`.trim());
 }
 
 describe("a step about one node", () => {
   it.each(["started", "other"] as const)("is anchored at the node's disc if its event is of the kind %j", (event) => {
-    expect(getAnchors({ on: "node", ref: "node-a", event })).toEqual(["1 disc node-a"]);
+    expect(getAnchors({ target_kind: "node", target: "node-a", event })).toEqual(["1 disc node-a"]);
   });
 
   it("is anchored at the node's disc if the node reconnects because of a server failure", () => {
-    const reconnect: StepInput = { on: "node", ref: "node-a", event: "reconnected" };
-    const serverFailure: StepInput = { on: "server", ref: "3" };
+    const reconnect: StepInput = { target_kind: "node", target: "node-a", event: "reconnected" };
+    const serverFailure: StepInput = { target_kind: "server", target: "3" };
     expect(getAnchors(reconnect, serverFailure)).toEqual(["1 disc node-a", "2 server 3"]);
   });
 });
 
 describe("a step about several nodes", () => {
   it("is anchored at each node's disc if their watches fired", () => {
-    const watchesFired: StepInput = { on: "node", ref: "node-a", also: ["node-b", "node-c"], event: "watch" };
+    const watchesFired: StepInput = {
+      target_kind: "node",
+      target: "node-a",
+      other_targets: ["node-b", "node-c"],
+      event: "watch",
+    };
     expect(getAnchors(watchesFired)).toEqual(["1 disc node-a", "1 disc node-b", "1 disc node-c"]);
   });
 
   it("is anchored once, at the ensemble, if they reconnect because of a server failure", () => {
-    const reconnect: StepInput = { on: "node", ref: "node-a", also: ["node-b", "node-c"], event: "reconnected" };
-    const serverFailure: StepInput = { on: "server", ref: "3" };
+    const reconnect: StepInput = {
+      target_kind: "node",
+      target: "node-a",
+      other_targets: ["node-b", "node-c"],
+      event: "reconnected",
+    };
+    const serverFailure: StepInput = { target_kind: "server", target: "3" };
     expect(getAnchors(reconnect, serverFailure)).toEqual(["1 ensemble", "2 server 3"]);
   });
 });
@@ -86,32 +93,38 @@ describe("a step about several nodes", () => {
 describe("a step about a znode", () => {
   it("is anchored at the znode of the node that owns it", () => {
     const path = "/election/b";
-    expect(getAnchors({ on: "znode", ref: path, path, event: "created" })).toEqual(["1 znode node-b"]);
+    expect(getAnchors({ target_kind: "znode", target: path, path, event: "created" })).toEqual(["1 znode node-b"]);
   });
 
   it("has no anchor if no node owns the znode", () => {
     const path = "/unowned";
-    expect(getAnchors({ on: "znode", ref: path, path })).toEqual(["1 none"]);
+    expect(getAnchors({ target_kind: "znode", target: path, path })).toEqual(["1 none"]);
   });
 });
 
 describe("a step about a server", () => {
   it("is anchored at that server, or at the ensemble if it names no server", () => {
-    const serverKilled: StepInput = { on: "server", ref: "3" };
-    const quorumLost: StepInput = { on: "server", ref: "" };
+    const serverKilled: StepInput = { target_kind: "server", target: "3" };
+    const quorumLost: StepInput = { target_kind: "server", target: "" };
     expect(getAnchors(serverKilled, quorumLost)).toEqual(["1 server 3", "2 ensemble"]);
   });
 
   it("is anchored at the ensemble if it reports that the dashboard itself has reconnected to a server", () => {
-    expect(getAnchors({ on: "server", ref: "3", event: "reconnected" })).toEqual(["1 ensemble"]);
+    expect(getAnchors({ target_kind: "server", target: "3", event: "reconnected" })).toEqual(["1 ensemble"]);
   });
 });
 
-const step: Mark = { n: 2, at: NOW - 10_000, on: "session", ref: "node-1", label: "session expired" };
+const step: SummaryMarker = {
+  number: 2,
+  at: NOW - 10_000,
+  target_kind: "session",
+  target: "node-1",
+  label: "session expired",
+};
 
 /** Returns the anchor of `step` if node-1 has these fields. */
 const anchorFor = (overrides: Parameters<typeof node>[1]) => {
-  const summaryEntry = { id: "c", at: NOW, parts: [], marks: [step] };
+  const summaryEntry = { id: "c", at: NOW, parts: [], markers: [step] };
   const diagram = buildDiagram([node(0, overrides)]);
   const timeline = null;
   const serverIds: string[] = [];
@@ -135,7 +148,7 @@ it("anchors each numbered step of the summary at the part of the diagram that it
   const latestEntry = getSelectedEntry(view.summary, null);
   const serverIds = ["1", "2", "3"];
   const anchoredSteps = anchorSteps(latestEntry, view.diagram, view.timeline, serverIds);
-  expect(anchoredSteps.map(({ step, anchor, targetId }) => [step.n, anchor, targetId])).toEqual([
+  expect(anchoredSteps.map(({ step, anchor, targetId }) => [step.number, anchor, targetId])).toEqual([
     [1, "disc", "node-2"], // node-2 is killed. Its disc is the circle that represents it.
     [2, "server", "2"], // Server 2 expires its session.
     [3, "znode", "node-2"], // Its znode is deleted.

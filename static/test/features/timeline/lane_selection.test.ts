@@ -34,8 +34,8 @@ const NODES = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"];
 
 /** Builds an event that the user has selected. It has one step (a "mark") for each node that it involves. */
 function selectedEventAt(...nodeIds: string[]): SummaryEntry {
-  const marks = nodeIds.map((nodeId, index) => ({ n: index + 1, at: 1_500, on: "node", ref: nodeId }));
-  return { id: "event", at: 1_500, marks } as SummaryEntry;
+  const marks = nodeIds.map((nodeId, index) => ({ number: index + 1, at: 1_500, target_kind: "node", target: nodeId }));
+  return { id: "event", at: 1_500, markers: marks } as SummaryEntry;
 }
 
 const NO_SELECTED_EVENT = null;

@@ -24,7 +24,7 @@ const FAILOVER: TimelineEvent[] = [
   { id: "kill", lane: "node-1", at: EXPIRED_AT - 4_200, kind: "killed", label: "killed" },
   { id: "expiry", lane: "ensemble", at: EXPIRED_AT, kind: "expired", label: "session expired", cause: "kill" },
   { id: "watch", lane: "node-2", at: EXPIRED_AT + 6, kind: "watch", label: "watch fired", cause: "expiry" },
-  { id: "election", lane: "node-2", at: ELECTED_AT, kind: "leads", label: "leads", cause: "watch" },
+  { id: "election", lane: "node-2", at: ELECTED_AT, kind: "elected", label: "leads", cause: "watch" },
   { id: "ack", lane: "node-3", at: EXPIRED_AT + 19, kind: "acknowledged", label: "acknowledged", cause: "election" },
 ];
 
@@ -103,7 +103,7 @@ describe("the spans of a failover", () => {
   // In the sample "failover", the leader is unresponsive until its session expires. A successor is then elected.
   const failover = sample("failover").timeline!;
   const expiry = Object.values(failover.events).find(({ kind }) => kind === "expired")!;
-  const election = Object.values(failover.events).find(({ kind }) => kind === "leads")!;
+  const election = Object.values(failover.events).find(({ kind }) => kind === "elected")!;
   const unresponsiveSpanId = Object.values(failover.spans).find(({ end }) => end === expiry.at)!.id;
   const successorSpanId = Object.values(failover.spans).find(({ start }) => start === election.at)!.id;
 

@@ -42,7 +42,6 @@ it("steps through the events with the arrow keys and shows their time and zxid",
   const atSecond = (seconds: number, ms: number) => new Date(NOW).setSeconds(seconds, ms);
   const timeline = timelineOf([
     { id: "first", at: atSecond(15, 400), kind: "session", label: "session created" },
-    // `delta` is the time in ms since the event's cause.
     {
       id: "second",
       at: atSecond(15, 409),
@@ -50,7 +49,7 @@ it("steps through the events with the arrow keys and shows their time and zxid",
       label: "znode",
       zxid: "0x500001a2c",
       cause: "first",
-      delta: 9,
+      delay_ms: 9,
     },
     { id: "last", at: atSecond(17, 0), kind: "paused", label: "paused" },
   ]);
@@ -76,7 +75,7 @@ describe("the log of changes", () => {
   };
 
   async function openLog(view: MountOptions["view"] = {}) {
-    const topics = { "changes?limit=1000": { changes, last: 2 } };
+    const topics = { "changes?limit=1000": { changes, last_id: 2 } };
     // Without a recording, the log does not load any older changes.
     const page = await mountTimeline({ topics, view: { recording: null, ...view } });
     await page.click("Log");
@@ -94,12 +93,13 @@ describe("the log of changes", () => {
     expect(page.text(".log-time")).toMatch(/:02\.750$/);
   });
 
-  // `transactions` is true if Zooscope receives every transaction from the leader. Otherwise it relies on watches.
+  // `has_transaction_stream` is true if Zooscope receives every transaction from the leader. Otherwise it relies on
+  // watches.
   it.each([
     { transactions: true, source: /^Transaction stream\. / },
     { transactions: false, source: /^Watch mode\. / },
   ])("names its source if `transactions` is $transactions", async ({ transactions, source }) => {
-    const page = await openLog({ status: { ...sample("failover").status!, transactions } });
+    const page = await openLog({ status: { ...sample("failover").status!, has_transaction_stream: transactions } });
     expect(page.text(".log-source")).toMatch(source);
   });
 });

@@ -29,7 +29,7 @@ describe("if the user has selected an entry", () => {
     expect(range.end).toBeGreaterThan(entry.end);
   });
   it("ends now if the entry is still in progress", () => {
-    expect(getTimelineRange({ at: NOW - 1_000, open: true }, isSelected, NOW).end).toBe(NOW);
+    expect(getTimelineRange({ at: NOW - 1_000, is_ongoing: true }, isSelected, NOW).end).toBe(NOW);
   });
 });
 

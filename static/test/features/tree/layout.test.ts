@@ -2,7 +2,7 @@
 // expanded parent to a "source", which describes the children. A "tombstone" is a deleted child that is still
 // displayed.
 import { expect, test, vi } from "vitest";
-import type { Row } from "../../../src/live/protocol";
+import type { ChildRow } from "../../../src/live/protocol";
 import { type ChildSource, type PlacedTombstone, TreeLayout, type TreeLine } from "../../../src/features/tree/layout";
 import { joinPath, ROOT } from "../../../src/format/paths";
 import { random, type Random } from "./random";
@@ -19,7 +19,7 @@ function createSource(names: string[], overrides: Partial<ChildSource> = {}): Fa
     note: "",
     tombstones: [],
     at: (index) =>
-      names[index] === undefined ? undefined : ({ name: names[index], kind: "persistent" } satisfies Row),
+      names[index] === undefined ? undefined : ({ name: names[index], kind: "persistent" } satisfies ChildRow),
     indexOf: (name) => (names.includes(name) ? names.indexOf(name) : undefined),
     ...overrides,
   };

@@ -61,12 +61,18 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
 
 test("shows the summary's step numbers, also on deleted znodes", async () => {
   // The overview's summary describes an event in numbered steps ("marks"), and a step can refer to a znode.
-  const step = (stepNumber: number, path: string) => ({ n: stepNumber, at: 1, on: "znode" as const, ref: path, path });
+  const step = (stepNumber: number, path: string) => ({
+    number: stepNumber,
+    at: 1,
+    target_kind: "znode" as const,
+    target: path,
+    path,
+  });
   const entry = {
     id: "c1",
     at: 1,
     parts: [],
-    marks: [step(1, "/election/c_0000000000"), step(2, "/election/c_0000000001")],
+    markers: [step(1, "/election/c_0000000000"), step(2, "/election/c_0000000001")],
   };
   page.view = { ...page.view, summary: { entries: { c1: entry }, order: ["c1"] } };
   page.tree.remove("/election/c_0000000001");

@@ -1,14 +1,14 @@
 // In `page.fakeTree`, `add` sets up a znode silently, whereas `create` and `remove` are live changes
 // that the pane is notified of.
 import { afterEach, expect, it, vi } from "vitest";
-import type { Row } from "../../../src/live/protocol";
+import type { ChildRow } from "../../../src/live/protocol";
 import { mountAsOperator } from "./fixture";
 
 // The pane remembers the chosen data format in localStorage.
 afterEach(() => localStorage.clear());
 
 // ZooKeeper also uses the ephemeralOwner field to mark container and TTL znodes, but those values are not sessions.
-it.each<[Partial<Row>, string[]]>([
+it.each<[Partial<ChildRow>, string[]]>([
   [{ kind: "persistent", owner: "0x0" }, []],
   [{ kind: "container", owner: "0x8000000000000000" }, []],
   [{ kind: "ttl", owner: "0xff00000000002710" }, []],
