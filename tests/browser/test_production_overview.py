@@ -90,7 +90,7 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
     for selector in (".status-banner", ".tiles", ".application-row", ".server-list tr", ".event-feed"):
         expect(page.find(selector).last).to_be_in_viewport(ratio=1)
     scripts = page.tab.evaluate("performance.getEntriesByType('resource').map(({name}) => name)")
-    assert not [url for url in scripts if re.search(r"/(lab|classroom)[^/]*\.js", url)]
+    assert not [url for url in scripts if re.search(r"/(lab|classroom|panel)[^/]*\.js", url)]
     assert find_accessibility_violations(page) == []
 
 
