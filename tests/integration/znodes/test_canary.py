@@ -93,7 +93,7 @@ MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS f
 
 # These endpoints always fail in this test, because they need a lab or a browser session. Their error
 # responses are still searched for markers.
-FAILING_ENDPOINTS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens"}
+FAILING_ENDPOINTS = {"/api/phones", "/audit", "/", "/api/tokens"}
 
 # Operations other than GET are exempt if they have one of these tags, because they do not read znodes.
 TAGS_WITHOUT_ZNODES = {"lab", "classroom", "users", "tokens", "ensemble", "decoders"}
@@ -378,6 +378,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     deployment.plant(PROTECTED_AT_RUNTIME, protected=True)
     for area in AREAS:
         deployment.exercise(area)
+    deployment.exercise(LEAVES_PROTECTED_LATER)  # Storage usage lists only the top writers of /public.
     with_problems = [OPEN, HIDDEN_LATER, PROTECTED_LATER, PROTECTED_THEN_DELETED, PROTECTED_WHILE_DOWN]
     deployment.wait_for_incidents(with_problems)
     deployment.end_sessions([area for area in AREAS if area is not LEAVES_PROTECTED_LATER])
