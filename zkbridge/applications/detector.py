@@ -1005,12 +1005,12 @@ def _name_from_data(view: ZnodeView) -> str:
 
 def _make_member(view: ZnodeView, name: str, declaration: Declaration, notes: Mapping[str, str] = {}) -> Member:
     session = format_hex(view.owner) if view.owner else ""
-    shares = bool(declaration.reader_marker) and declaration.reader_marker in view.name
+    is_reader = bool(declaration.reader_marker) and declaration.reader_marker in view.name
     number = get_sequence_number(view.name) if declaration.is_sequential else None
     default_name = "" if declaration.is_sequential or declaration.has_fixed_name(view) else view.name
     # JSON can contain lone surrogates, which cannot be encoded as UTF-8.
     label = (name or default_name)[:_MAX_LABEL_CHARS].encode(errors="replace").decode()
-    return Member(view.path, session, number, label, shares, sanitize_name(notes.get(view.path, "")))
+    return Member(view.path, session, number, label, is_reader, sanitize_name(notes.get(view.path, "")))
 
 
 def has_role(group: Group) -> bool:

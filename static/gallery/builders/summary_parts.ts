@@ -9,4 +9,4 @@ export const nodePart = (id: string): SentencePart => ({ text: id, kind: "node",
 export const znodePart = (path: string): SentencePart => ({ text: path.split("/").pop()!, kind: "znode", ref: path });
 
 /** A step number. It links the preceding clause to the marker with the same `number` in the diagram. */
-export const numeralPart = (n: number): SentencePart => ({ text: String(n), kind: "marker" });
+export const markerPart = (n: number): SentencePart => ({ text: String(n), kind: "marker" });

@@ -3,7 +3,7 @@ import { NOW } from "../builders/clock";
 import { buildDiagram } from "../builders/diagram";
 import { node } from "../builders/node";
 import { rankCandidates } from "../builders/rank_candidates";
-import { nodePart, numeralPart, textPart, znodePart } from "../builders/summary_parts";
+import { nodePart, markerPart, textPart, znodePart } from "../builders/summary_parts";
 import { quietTimeline } from "../builders/timeline";
 import type { SampleParts } from "../builders/view";
 import { candidatePath } from "../builders/znode_paths";
@@ -108,15 +108,15 @@ function newcomerSummary(newcomerId: string, newcomerPath: string): Summary {
     parts: [
       nodePart(newcomerId),
       textPart(" was started "),
-      numeralPart(1),
+      markerPart(1),
       textPart(" and joined /election as "),
       znodePart(newcomerPath),
       textPart(" "),
-      numeralPart(2),
+      markerPart(2),
       textPart(". It now watches its predecessor "),
-      numeralPart(3),
+      markerPart(3),
       textPart(". Zooscope reconnected 5 ms later "),
-      numeralPart(4),
+      markerPart(4),
       textPart("."),
     ],
   };

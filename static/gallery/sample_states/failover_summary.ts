@@ -1,6 +1,6 @@
 import type { SummaryMarker, Summary, SummaryEntry } from "../../src/live/protocol";
 import { NOW } from "../builders/clock";
-import { nodePart, numeralPart, textPart, znodePart } from "../builders/summary_parts";
+import { nodePart, markerPart, textPart, znodePart } from "../builders/summary_parts";
 import { candidatePath } from "../builders/znode_paths";
 import {
   ELECTED_AT,
@@ -40,19 +40,19 @@ export function failoverSummary(): Summary {
     parts: [
       nodePart("node-2"),
       textPart(" was killed "),
-      numeralPart(1),
+      markerPart(1),
       textPart(", its session expired 4.2 s later "),
-      numeralPart(2),
+      markerPart(2),
       textPart(", ZooKeeper deleted "),
       znodePart(candidatePath(3)),
       textPart(" "),
-      numeralPart(3),
+      markerPart(3),
       textPart(", "),
       nodePart("node-5"),
       textPart("’s watch fired "),
-      numeralPart(4),
+      markerPart(4),
       textPart(", and it leads /election "),
-      numeralPart(5),
+      markerPart(5),
       textPart("."),
     ],
   };
@@ -60,7 +60,7 @@ export function failoverSummary(): Summary {
     id: "c6",
     at: NOW - 236_000,
     end: NOW - 235_980,
-    parts: [nodePart("node-7"), textPart(" joined /election "), numeralPart(1), textPart(".")],
+    parts: [nodePart("node-7"), textPart(" joined /election "), markerPart(1), textPart(".")],
     markers: [{ number: 1, at: NOW - 236_000, target_kind: "node", target: "node-7", label: "joined" }],
   };
   return { entries: { c6: joined, c7: failover }, order: ["c6", "c7"] };

@@ -3,7 +3,7 @@ import { NOW } from "../builders/clock";
 import { buildDiagram } from "../builders/diagram";
 import { node } from "../builders/node";
 import { rankCandidates } from "../builders/rank_candidates";
-import { nodePart, numeralPart, textPart } from "../builders/summary_parts";
+import { nodePart, markerPart, textPart } from "../builders/summary_parts";
 import { quietTimeline } from "../builders/timeline";
 import type { SampleParts } from "../builders/view";
 
@@ -51,7 +51,7 @@ function pausedSummary(): Summary {
     parts: [
       nodePart(LEADER_ID),
       textPart(" was paused "),
-      numeralPart(stepNumber),
+      markerPart(stepNumber),
       textPart(". Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes its znodes."),
     ],
     markers: [{ number: stepNumber, at: PAUSED_AT, target_kind: "node", target: LEADER_ID, label: "paused" }],

@@ -229,7 +229,7 @@ class LabDiagram(DiagramRenderer):
         )
         return msgspec.structs.replace(
             node,
-            short_label=process.numeral,
+            short_label=process.short_label,
             server=node.server or reported_server,
             leader_since=self._correlator.leader_since(path) if node.is_leader else None,
             lab=lab_node,

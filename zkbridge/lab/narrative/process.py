@@ -71,7 +71,7 @@ class Process(msgspec.Struct):
         return is_node(self.id)
 
     @property
-    def numeral(self) -> str:
+    def short_label(self) -> str:
         """The number at the end of a node's id."""
         match = re.search(r"\d{1,3}$", self.id) if self.is_node else None
         return match.group() if match else ""

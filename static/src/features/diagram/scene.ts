@@ -40,8 +40,8 @@ export function getLabeledNodes(diagram: Diagram | null): Node[] {
   const labels = getShortLabels(clients.map(({ name }) => name));
   return nodes.map((node) => {
     if (node.short_label) return node;
-    const numeral = node.state === "orphaned" ? "" : (labels[clients.indexOf(node)] ?? "");
-    return { ...node, short_label: numeral };
+    const label = node.state === "orphaned" ? "" : (labels[clients.indexOf(node)] ?? "");
+    return { ...node, short_label: label };
   });
 }
 

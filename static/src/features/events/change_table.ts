@@ -123,10 +123,10 @@ function renderChangeRow(
 }
 
 /** Renders a change's zxid. If `is_zxid_exact` is false, the zxid is only an upper bound. */
-function renderZxidCell({ zxid, is_zxid_exact: certain = true }: Change): TemplateResult {
+function renderZxidCell({ zxid, is_zxid_exact: isZxidExact = true }: Change): TemplateResult {
   if (!zxid) return html`<td class="log-zxid"></td>`;
-  return html`<td class="log-zxid" data-tooltip=${certain ? zxid : `${zxid}, at most`}>
-    ${certain ? "" : "≤ "}${formatZxid(zxid)}
+  return html`<td class="log-zxid" data-tooltip=${isZxidExact ? zxid : `${zxid}, at most`}>
+    ${isZxidExact ? "" : "≤ "}${formatZxid(zxid)}
   </td>`;
 }
 
@@ -212,8 +212,29 @@ function isBefore(change: Change, other: Change): boolean {
 }
 
 function toChange(pastChange: PastChange, id: number): Change {
-  const { at, kind, path, zxid, is_zxid_exact: certain, version, writes, session, author, from: gapStart } = pastChange;
-  const change: Change = { id, at, kind, path, zxid, is_zxid_exact: certain, writes, session, session_name: author };
+  const {
+    at,
+    kind,
+    path,
+    zxid,
+    is_zxid_exact: isZxidExact,
+    version,
+    writes,
+    session,
+    author,
+    from: gapStart,
+  } = pastChange;
+  const change: Change = {
+    id,
+    at,
+    kind,
+    path,
+    zxid,
+    is_zxid_exact: isZxidExact,
+    writes,
+    session,
+    session_name: author,
+  };
   if (version !== null) change.version = version;
   if (gapStart) change.gap_ms = at - gapStart;
   return change;

@@ -213,7 +213,8 @@ function renderOverflowItem({ total, listed }: { total: number; listed: number }
 /** Lists what the expiry of a session would do to elections, locks and other groups. */
 export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>, footer?: unknown): TemplateResult {
   const items = impacts.map(
-    ({ is_leader: led = false, message = "" }) => html`<li data-leader=${led}>${escapeInvisible(message)}</li>`,
+    ({ is_leader: isLeader = false, message = "" }) =>
+      html`<li data-leader=${isLeader}>${escapeInvisible(message)}</li>`,
   );
   return html`<ul class="sessions-impacts">
     ${items}${footer}

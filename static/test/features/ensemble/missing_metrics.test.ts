@@ -34,9 +34,7 @@ describe("if all servers answer only the srvr command", () => {
     ];
     // `srvr` reports the zxid (which gives the lag), the average latency, and the numbers of outstanding requests,
     // connections and znodes. `server()` fills in those, and two fields about recent requests that `srvr` lacks.
-    const srvrOnlyServers = servers.map(
-      ({ recent_latency_ms: recent_latency, recent_requests: requests, ...srvrFields }) => srvrFields,
-    );
+    const srvrOnlyServers = servers.map(({ recent_latency_ms, recent_requests, ...srvrFields }) => srvrFields);
     const missing: MissingMetrics[] = [
       { source: "mntr", reason: "mntr is rejected", setting: "mntr in 4lw.commands.whitelist in zoo.cfg" },
       { source: "AdminServer", reason: "the port is unknown", setting: "admin_port in Zooscope's cluster settings" },
