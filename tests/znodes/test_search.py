@@ -388,7 +388,7 @@ def test_search_restarts_after_the_tree_is_reloaded() -> None:
 def test_search_waits_for_the_initial_load() -> None:
     harness = SearchHarness(Tree())
     assert harness.value("n") == Search({}) and not harness.step()
-    harness.tree.replace(FreshTree(pack(Znode()), {"/": {"processed": pack(Znode())}}), 1, 1)
+    harness.tree.replace(FreshTree(pack(Znode()), {"/": {"n": pack(Znode())}}), 1, 1)
     harness.finish()
     assert harness.value("n").done and hit_paths(harness.value("n")) == ["/n"]
 

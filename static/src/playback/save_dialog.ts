@@ -1,7 +1,7 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { RecordingOverview as RecordingOverview } from "../api/endpoints";
+import type { RecordingOverview } from "../api/endpoints";
 import { formatBytes, pluralize } from "../format/numbers";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";

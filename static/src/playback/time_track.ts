@@ -67,7 +67,7 @@ export class TimeTrack extends AppComponent {
 
   private renderSvg(overview: RecordingOverview, width: number, layout: TrackLayout): TemplateResult {
     const { visibleRange, hover, view } = this;
-    const { change_counts: changesPerBucket, markers: markers, gaps: unrecordedPeriods } = overview;
+    const { change_counts: changesPerBucket, markers, gaps: unrecordedPeriods } = overview;
     const toX = (at: number): number => ((at - visibleRange.from) / (visibleRange.to - visibleRange.from)) * width;
     const isVisible = (at: number): boolean => visibleRange.from <= at && at <= visibleRange.to;
 
