@@ -118,8 +118,8 @@ VARIED_PARAMETERS = {"path", "group", "id", "q", "in", "from", "to", "at", "topi
 # These parameters narrow, order or reformat what is shown without them.
 UNVARIED_PARAMETERS = {
     *("filter", "kind", "server", "session", "prefix", "problems", "show", "user", "action", "result", "table", "mode"),
-    *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours", "parts"),
-    *("acl", "allow_stale", "as", "data", "gaps", "wait"),
+    *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours"),
+    *("acl", "allow_stale", "as", "data", "gaps", "wait", "buckets"),
 }
 
 OUTPUTS_WITH_PROBLEMS = ("health", "incidents", "/api/health", "/api/overview", "/api/incidents", "/api/events")
