@@ -221,7 +221,15 @@ async def test_acl_problems_disappear_after_running_the_suggested_commands(ensem
         snippets = [problem.snippet for problem in (*credentials.problems, *writable.problems)]
         script = "\n".join([*snippets, "quit\n"]).replace("ZOOSCOPE_USER:PASSWORD", BOB_CREDENTIALS)
         runtime = java.find()
-        command = [runtime.java, "-cp", runtime.classpath, "org.apache.zookeeper.ZooKeeperMain", "-server", hosts]
+        # The commands include the chroot, so they are for a zkCli without one.
+        command = [
+            runtime.java,
+            "-cp",
+            runtime.classpath,
+            "org.apache.zookeeper.ZooKeeperMain",
+            "-server",
+            ensemble.hosts,
+        ]
         await asyncio.to_thread(subprocess.run, command, input=script.encode(), check=True, timeout=60 * TIMEOUT_SCALE)
         await bridge.services.connection.mirror.catch_up()
 
