@@ -127,7 +127,7 @@ def test_configuration_matches_conf(page: Page, ensemble: RunningEnsemble) -> No
     assert expected["maxClientCnxns"] == "77"
     page.open("/servers")
     for name, value in expected.items():
-        expect(page.find(f'.configuration [data-setting="{name}"] td')).to_have_text(
+        expect(page.find(f'.configuration th:text-is("{name}") + td')).to_have_text(
             value, timeout=20_000 * TIMEOUT_SCALE
         )
     (server,) = page.request("GET", "/api/ensemble/servers").value["servers"]

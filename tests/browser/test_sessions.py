@@ -53,7 +53,7 @@ def test_sessions_are_listed_with_roles_and_timeouts(operator: Page, demo: Demo)
     # On a phone, rows are displayed as cards.
     page.tab.set_viewport_size({"width": 390, "height": 844})
     page.find(".sessions-toggle").first.click()
-    expect(page.find(".sessions-detail .sessions-expire").first).to_be_visible()
+    expect(page.find(".row-details .sessions-expire").first).to_be_visible()
     assert page.tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
@@ -62,8 +62,8 @@ def test_expiring_leader_session_causes_failover_and_reconnect(operator: Page, d
     leader_row = page.find(".sessions-row", "leader of /election").first
     name = leader_row.locator(".sessions-name").inner_text()
     leader_row.locator(".sessions-toggle").click()
-    old_session_id = page.find(".sessions-detail .mono").first.inner_text()
-    page.find(".sessions-detail .sessions-expire").click()
+    old_session_id = page.find(".row-details .mono").first.inner_text()
+    page.find(".row-details .sessions-expire").click()
     dialog = page.find("dialog[open]")
     expect(dialog).to_contain_text(f"Expire the session of {name}?")
     expect(dialog).to_contain_text("is next in line")

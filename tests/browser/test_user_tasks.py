@@ -376,8 +376,8 @@ def test_find_busiest_session_and_its_znodes(operator: Page, client: KazooClient
             session = f"0x{client.client_id[0]:x}"
             expect(first_row).to_contain_text(session, timeout=15_000 * TIMEOUT_SCALE)
             user.click(operator.button("Count watches"))
-            expect(first_row.locator("[data-name=Watches]")).to_have_text("1")
-            expect(first_row.locator("[data-name=Ephemerals]")).to_have_text("30")
+            expect(first_row.locator("[data-label=Watches]")).to_have_text("1")
+            expect(first_row.locator("[data-label=Ephemerals]")).to_have_text("30")
             user.click(first_row.get_by_role("button", name=session))
             user.click(operator.find(".sessions-ephemerals").get_by_role("button", name="mine-07"))
             assert user.steps == 5
@@ -385,7 +385,7 @@ def test_find_busiest_session_and_its_znodes(operator: Page, client: KazooClient
             operator.open(znode_url(f"{ROOT_PATH}/mine-07"))
             user = StepCounter(operator)
             user.click(operator.button(f"session {session}"))
-            expect(operator.find(".sessions-detail")).to_contain_text(f"{ROOT_PATH}/mine-07")
+            expect(operator.find(".row-details")).to_contain_text(f"{ROOT_PATH}/mine-07")
             expect(operator.find(".sessions-row")).to_have_count(1)
             assert user.steps == 1
             operator.tab.go_back()

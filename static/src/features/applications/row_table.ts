@@ -1,15 +1,14 @@
 // A sortable table of an application's data, such as Kafka's topics or partitions.
 //
 // Each row corresponds to a znode. The columns marked as `key` together identify a row, such as topic and partition.
-import { html, nothing, type TemplateResult } from "lit";
-import { repeat } from "lit/directives/repeat.js";
+import { html, type TemplateResult } from "lit";
 import type { ApplicationTable, TableColumn, TableRow } from "../../api/endpoints";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { formatBytes, formatCount } from "../../format/numbers";
 import type { ViewState } from "../../live/view";
-import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/links";
+import { type Column, renderTable } from "../../ui/table";
 import { renderStateIcon } from "./application";
 import "./row_table.css";
 
@@ -28,62 +27,54 @@ interface RowTableOptions {
 
 /** Renders one page of a table. When the table is narrow, CSS turns the rows into cards. */
 export function renderRowTable(options: RowTableOptions): TemplateResult {
-  const { table, tables, columns, rows } = options.page;
-  return html`<table class="row-table" aria-label=${tables.find(({ id }) => id === table)?.title ?? table}>
-    <thead>
-      <tr>
-        ${[STATUS_COLUMN, ...columns].map((column) => renderHeader(column, options))}
-      </tr>
-    </thead>
-    <tbody @keydown=${moveFocusBetweenLinks}>
-      ${repeat(
-        rows,
-        (row) => `${row.path} ${formatKeyFilter(row, columns)}`,
-        (row, index) => renderRow(row, index, options),
-      )}
-    </tbody>
-  </table>`;
+  const { view, page, sort, onSort } = options;
+  const { table, tables, columns, rows } = page;
+  const statusColumn: Column<TableRow> = {
+    label: STATUS_COLUMN.title,
+    sortKey: STATUS_COLUMN.id,
+    hidesLabelInCard: true,
+    getCellClass: ({ state }) => `row-status is-${state}`,
+    render: (row) => html`<span>${renderStateIcon(view, row)}${row.status}</span>`,
+  };
+  const dataColumns = columns.map((column): Column<TableRow> => ({
+    label: column.title,
+    sortKey: column.id,
+    isNumeric: isMeasurement(column),
+    getCellClass: ({ cells }) => (cells[column.id] === undefined ? "is-empty" : ""),
+    render: (row, rowIndex) => renderCell(row, rowIndex, column, options),
+  }));
+  const sortBy = (id: string): void => {
+    // The largest measurements are the interesting ones, so they come first.
+    const startsDescending = columns.some((column) => column.id === id && isMeasurement(column));
+    const [initialSort, reversedSort] = startsDescending ? [`-${id}`, id] : [id, `-${id}`];
+    onSort(sort === initialSort ? reversedSort : initialSort);
+  };
+  const content = renderTable({
+    label: tables.find(({ id }) => id === table)?.title ?? table,
+    className: "row-table",
+    columns: [statusColumn, ...dataColumns],
+    rows,
+    sort: { key: sort.replace(/^-/, ""), isAscending: !sort.startsWith("-"), onSort: sortBy },
+    getKey: (row) => `${row.path} ${formatKeyFilter(row, columns)}`,
+    getHeaderIndex: (row) => 1 + columns.indexOf(getNameColumn(row, columns)),
+  });
+  return html`<div @keydown=${moveFocusBetweenLinks}>${content}</div>`;
 }
 
-function renderHeader(column: TableColumn, { sort, onSort }: RowTableOptions): TemplateResult {
-  const { id, title } = column;
-  const direction = getSortDirection(column, sort);
-  // The largest measurements are the interesting ones, so they come first.
-  const [initialSort, reversedSort] = isMeasurement(column) ? [`-${id}`, id] : [id, `-${id}`];
-  const sortAfterClick = sort === initialSort ? reversedSort : initialSort;
-  return html`<th scope="col" data-numeric=${isMeasurement(column)} aria-sort=${direction ?? nothing}>
-    <button @click=${() => onSort(sortAfterClick)}>${title}${direction ? icon("i-down") : nothing}</button>
-  </th>`;
+/** The most specific key, such as the partition rather than the topic, names the row and links to its znode. */
+function getNameColumn(row: TableRow, columns: readonly TableColumn[]): TableColumn {
+  return columns.findLast((column) => isKeyOfRow(column, row)) ?? columns[0]!;
 }
 
-/** Returns null if the table is sorted by another column. */
-function getSortDirection({ id }: TableColumn, sort: string): "ascending" | "descending" | null {
-  if (sort === id) return "ascending";
-  return sort === `-${id}` ? "descending" : null;
-}
-
-/** Renders one row. Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
-function renderRow(row: TableRow, rowIndex: number, options: RowTableOptions): TemplateResult {
+/** Only the links in the first row are tab stops, and the arrow keys move to the other rows. */
+function renderCell(row: TableRow, rowIndex: number, column: TableColumn, options: RowTableOptions): unknown {
   const { view, page } = options;
   const tabIndex = rowIndex === 0 ? 0 : -1;
-  // The most specific key, such as the partition rather than the topic, names the row and links to its znode.
-  const nameColumn = page.columns.findLast((column) => isKeyOfRow(column, row)) ?? page.columns[0];
-  const renderCell = (column: TableColumn) => {
-    const value = row.cells[column.id];
-    const text = formatCell(value, column);
-    if (column === nameColumn) {
-      return html`<th scope="row" data-label=${column.title}>${renderZnodeLink(view, row.path, text, tabIndex)}</th>`;
-    }
-    const isNonzeroRowCount = Boolean(value) && countsRowsOfOtherTable(column, page);
-    const content = isNonzeroRowCount ? renderCountLink(row, column, text, tabIndex, options) : text;
-    return html`<td data-label=${column.title} data-numeric=${isMeasurement(column)} data-empty=${value === undefined}>
-      ${content}
-    </td>`;
-  };
-  return html`<tr data-state=${row.state}>
-    <td class="row-status"><span>${renderStateIcon(view, row)}${row.status}</span></td>
-    ${page.columns.map(renderCell)}
-  </tr>`;
+  const value = row.cells[column.id];
+  const text = formatCell(value, column);
+  if (column === getNameColumn(row, page.columns)) return renderZnodeLink(view, row.path, text, tabIndex);
+  const isNonzeroRowCount = Boolean(value) && countsRowsOfOtherTable(column, page);
+  return isNonzeroRowCount ? renderCountLink(row, column, text, tabIndex, options) : text;
 }
 
 /**
@@ -145,8 +136,9 @@ function formatCell(value: string | number | undefined, column: TableColumn): st
 }
 
 function moveFocusBetweenLinks(event: KeyboardEvent): void {
-  const body = event.currentTarget as HTMLTableSectionElement;
   const focused = event.target as HTMLAnchorElement;
+  const body = focused.closest("tbody");
+  if (!body) return;
   const row = focused.closest("tr")!;
   const links = [...row.querySelectorAll("a")];
   const destination = {

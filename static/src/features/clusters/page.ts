@@ -1,7 +1,6 @@
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { repeat } from "lit/directives/repeat.js";
 import { withQuery } from "../../api/client";
 import type { ClusterStatus } from "../../api/endpoints";
 import { otherClusterUrl } from "../../api/urls";
@@ -12,6 +11,7 @@ import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
+import { type Column, renderTable } from "../../ui/table";
 import { PROBLEM_PARAM, renderStatusLabel } from "../health";
 import { describeQuorum } from "../overview";
 import "../../ui/styles/status_page.css";
@@ -22,41 +22,37 @@ const REFRESH_INTERVAL_MS = 5_000;
 /** The order in which clusters are listed. */
 const HEALTH_ORDER: readonly ClusterStatus["health"][] = ["critical", "unknown", "warning", "healthy"];
 
-interface ClusterColumn {
-  label: string;
-  /** The page of the cluster that the value links to. */
-  path: string;
-  /** Returns undefined if the value is unknown. */
-  format: (cluster: ClusterStatus) => string | undefined;
-}
-
 const formatOptional = (value: number | undefined, format: (value: number) => string, unit = "") =>
   value === undefined ? undefined : `${format(value)}${unit}`;
 
-const COLUMNS: readonly ClusterColumn[] = [
-  { label: "Quorum", path: "/servers", format: ({ quorum }) => quorum && describeQuorum(quorum).value },
-  { label: "Applications", path: "/", format: (cluster) => formatOptional(cluster.application_count, formatCount) },
-  {
-    label: "Latency",
-    path: "/servers",
-    format: ({ metrics }) => formatOptional(metrics.latency_ms, formatDecimal, " ms"),
-  },
-  {
-    label: "Writes",
-    path: "/usage?sort=writes&hours=1",
-    format: ({ metrics }) => formatOptional(metrics.writes_per_second, formatDecimal, "/s"),
-  },
-  {
-    label: "Sessions",
-    path: "/sessions",
-    // A trailing "+" marks the count as a lower bound.
-    format: ({ metrics }) => formatOptional(metrics.sessions, formatCount, metrics.sessions_incomplete ? "+" : ""),
-  },
-  {
-    label: "Znodes",
-    path: "/usage?sort=children",
-    format: ({ metrics }) => formatOptional(metrics.znodes, formatCount),
-  },
+/** Returns a column whose values link to the page at `path` in their cluster. An unknown value is undefined. */
+function linkColumn(
+  label: string,
+  path: string,
+  format: (cluster: ClusterStatus) => string | undefined,
+): Column<ClusterStatus> {
+  const render = (cluster: ClusterStatus) => {
+    const value = format(cluster);
+    return value === undefined ? "–" : html`<a href=${otherClusterUrl(cluster.name, path)}>${value}</a>`;
+  };
+  return { label, isNumeric: true, render };
+}
+
+const COLUMNS: readonly Column<ClusterStatus>[] = [
+  { label: "Status", className: "cluster-health", render: ({ health }) => renderStatusLabel(health) },
+  { label: "Cluster", render: renderName },
+  { label: "Summary", className: "cluster-problem", render: renderSummary },
+  linkColumn("Quorum", "/servers", ({ quorum }) => quorum && describeQuorum(quorum).value),
+  linkColumn("Applications", "/", (cluster) => formatOptional(cluster.application_count, formatCount)),
+  linkColumn("Latency", "/servers", ({ metrics }) => formatOptional(metrics.latency_ms, formatDecimal, " ms")),
+  linkColumn("Writes", "/usage?sort=writes&hours=1", ({ metrics }) =>
+    formatOptional(metrics.writes_per_second, formatDecimal, "/s"),
+  ),
+  // A trailing "+" marks the count as a lower bound.
+  linkColumn("Sessions", "/sessions", ({ metrics }) =>
+    formatOptional(metrics.sessions, formatCount, metrics.sessions_incomplete ? "+" : ""),
+  ),
+  linkColumn("Znodes", "/usage?sort=children", ({ metrics }) => formatOptional(metrics.znodes, formatCount)),
 ];
 
 /** The status of every cluster that the user is allowed to view. Clusters with problems come first. */
@@ -93,20 +89,15 @@ export class ClustersPage extends AppComponent {
     if (!this.task.value) return html`<p class="explanation">Loading…</p>`;
     const { clusters, problem } = this.task.value;
     if (problem) return problemNote(problem);
+    const table = renderTable({
+      label: "Clusters",
+      columns: COLUMNS,
+      rows: clusters,
+      getKey: ({ name }) => name,
+      getHeaderIndex: () => 1,
+    });
     return html`<p class="explanation">${formatSummary(clusters)}</p>
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Status</th>
-            <th scope="col">Cluster</th>
-            <th scope="col">Summary</th>
-            ${COLUMNS.map(({ label }) => html`<th scope="col" data-label=${label}>${label}</th>`)}
-          </tr>
-        </thead>
-        <tbody>
-          ${repeat(clusters, ({ name }) => name, renderRow)}
-        </tbody>
-      </table>`;
+      ${table}`;
   }
 }
 
@@ -118,19 +109,8 @@ function formatSummary(clusters: readonly ClusterStatus[]): string {
   return `${pluralize(clusters.length, "cluster")}: ${counts.join(", ")}.`;
 }
 
-function renderRow(cluster: ClusterStatus): TemplateResult {
-  const { name, title, label, health } = cluster;
-  const cells = COLUMNS.map((column) => {
-    const value = column.format(cluster);
-    const content = value === undefined ? "–" : html`<a href=${otherClusterUrl(name, column.path)}>${value}</a>`;
-    return html`<td data-label=${column.label}>${content}</td>`;
-  });
-  return html`<tr>
-    <td class="cluster-health">${renderStatusLabel(health)}</td>
-    <th scope="row"><a href=${otherClusterUrl(name, "/")}>${title}</a> <small>${label}</small></th>
-    <td class="cluster-problem">${renderSummary(cluster)}</td>
-    ${cells}
-  </tr>`;
+function renderName({ name, title, label }: ClusterStatus): TemplateResult {
+  return html`<a href=${otherClusterUrl(name, "/")}>${title}</a> <small>${label}</small>`;
 }
 
 function renderSummary({ name, health, summary, problems, omitted_count: omittedCount = 0 }: ClusterStatus): unknown {

@@ -4,10 +4,13 @@ import { compareServerIds, isNumericServerId } from "../../format/servers";
 import { formatPointInTime } from "../../format/times";
 import type { ServerConfiguration, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
+import { type Column, renderTable } from "../../ui/table";
 import { renderMissingSource } from "./missing_metrics";
 import "./configuration_table.css";
 
 type Configurations = NonNullable<Servers["configurations"]>;
+
+const UNKNOWN = html`<span aria-hidden="true">·</span><span class="visually-hidden">unknown</span>`;
 
 /** The settings that should be the same on all servers. They are listed first. */
 const SHARED_SETTINGS = [
@@ -37,50 +40,38 @@ export function renderConfiguration(view: ViewState, servers: Servers | null): T
       <h2 id="configuration-title">Configuration</h2>
       <p>as reported by each server</p>
     </header>
-    ${hasValues ? renderTable(view, serverIds, configurations, servers.details) : nothing}
+    ${hasValues ? renderSettings(view, serverIds, configurations, servers.details) : nothing}
     ${missingNote === nothing ? nothing : html`<div class="missing-metrics">${missingNote}</div>`}
   </section>`;
 }
 
-function renderTable(
+function renderSettings(
   view: ViewState,
   serverIds: readonly string[],
   configurations: Configurations,
   details: Servers["details"],
 ): TemplateResult {
-  const columns = serverIds.map((id) => configurations[id]!);
-  const reportedNames = new Set(columns.flatMap(({ values }) => Object.keys(values)));
+  const reports = serverIds.map((id) => configurations[id]!);
+  const reportedNames = new Set(reports.flatMap(({ values }) => Object.keys(values)));
   const sharedNames = SHARED_SETTINGS.filter((name) => reportedNames.has(name));
   const otherNames = [...reportedNames].filter((name) => !SHARED_SETTINGS.includes(name)).sort();
-  const names = [...sharedNames, ...otherNames];
-  const headers = serverIds.map((id) => {
-    // A server that is not serving may restart with different settings, so its header shows when they were read.
-    const isServing = Boolean(details[id]);
-    const age = html`<small>as of ${formatPointInTime(configurations[id]!.at, view.now)}</small>`;
-    const name = isNumericServerId(id) ? `server ${id}` : escapeInvisible(id);
-    return html`<th scope="col">${name} ${isServing ? nothing : age}</th>`;
+  const serverColumns = serverIds.map((id): Column<string> => {
+    const { at, values } = configurations[id]!;
+    return {
+      label: isNumericServerId(id) ? `server ${id}` : escapeInvisible(id),
+      // A server that is not serving may restart with different settings, so its header shows when they were read.
+      headerNote: details[id] ? nothing : html`<small>as of ${formatPointInTime(at, view.now)}</small>`,
+      render: (name) => (values[name] ? escapeInvisible(values[name]) : UNKNOWN),
+    };
   });
+  const columns = [{ label: "Setting", render: (name: string) => renderName(name, reports) }, ...serverColumns];
   return html`<div class="configuration-scroll" role="group" aria-labelledby="configuration-title" tabindex="0">
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">Setting</th>
-          ${headers}
-        </tr>
-      </thead>
-      <tbody>
-        ${names.map((name) => renderRow(name, columns))}
-      </tbody>
-    </table>
+    ${renderTable({ label: "Settings", columns, rows: [...sharedNames, ...otherNames] })}
   </div>`;
 }
 
-function renderRow(name: string, columns: readonly ServerConfiguration[]): TemplateResult {
-  const values = columns.map((configuration) => configuration.values[name]);
+function renderName(name: string, reports: readonly ServerConfiguration[]): TemplateResult {
+  const values = reports.map((configuration) => configuration.values[name]);
   const isInconsistent = SHARED_SETTINGS.includes(name) && new Set(values.filter(Boolean)).size > 1;
-  const unknown = html`<span aria-hidden="true">·</span><span class="visually-hidden">unknown</span>`;
-  return html`<tr data-setting=${name}>
-    <th scope="row">${name} ${isInconsistent ? html`<b>differs</b>` : nothing}</th>
-    ${values.map((value) => html`<td>${value ? escapeInvisible(value) : unknown}</td>`)}
-  </tr>`;
+  return html`${name} ${isInconsistent ? html`<b>differs</b>` : nothing}`;
 }

@@ -11,6 +11,7 @@ import { ClockController } from "../../ui/clock";
 import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
+import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
 import { ADD_NODE, findAction } from "../actions";
 import { isScenarioActive } from "../classroom";
@@ -165,6 +166,17 @@ interface ResourceTotals {
   cpuCores: number;
 }
 
+const RESOURCE_COLUMNS: readonly Column<ResourceTotals & { label: string }>[] = [
+  { label: "Process", render: ({ label }, index) => html`<s data-kind=${index} aria-hidden="true"></s>${label}` },
+  { label: "Memory", isNumeric: true, render: ({ memoryBytes }) => formatBytes(memoryBytes) },
+  {
+    label: "Per process",
+    isNumeric: true,
+    render: ({ memoryBytes, processCount }) => (processCount > 0 ? formatBytes(memoryBytes / processCount) : nothing),
+  },
+  { label: "CPU", isNumeric: true, render: ({ cpuCores }) => `${(cpuCores * 100).toFixed(0)}% of a core` },
+];
+
 /** Renders the memory and CPU usage of the demo lab: its servers, its nodes and Zooscope itself. */
 function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
   if (!lab?.machine) return nothing;
@@ -186,19 +198,7 @@ function renderResourceUsage(lab: Lab | null): TemplateResult | typeof nothing {
     <div class="memory-bar" aria-hidden="true">
       ${rows.map((row, index) => renderSegment(index, row.memoryBytes))}${renderSegment("free", free)}
     </div>
-    <table class="memory-table">
-      <thead>
-        <tr>
-          <th scope="col">Process</th>
-          <th scope="col">Memory</th>
-          <th scope="col">Per process</th>
-          <th scope="col">CPU</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${rows.map(renderRow)}
-      </tbody>
-    </table>
+    ${renderTable({ label: "Resource usage", className: "memory-table", columns: RESOURCE_COLUMNS, rows })}
   </div>`;
 }
 
@@ -211,13 +211,4 @@ function sumUsage(lab: Lab, matches: (name: string) => boolean): ResourceTotals 
     totals.cpuCores += process.cpu_cores ?? 0;
   }
   return totals;
-}
-
-function renderRow(row: ResourceTotals & { label: string }, index: number): TemplateResult {
-  return html`<tr>
-    <th scope="row"><s data-kind=${index} aria-hidden="true"></s>${row.label}</th>
-    <td>${formatBytes(row.memoryBytes)}</td>
-    <td>${row.processCount > 0 ? formatBytes(row.memoryBytes / row.processCount) : nothing}</td>
-    <td>${(row.cpuCores * 100).toFixed(0)}% of a core</td>
-  </tr>`;
 }

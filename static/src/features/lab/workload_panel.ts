@@ -9,6 +9,7 @@ import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
+import { renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
 import "./workload_form";
 import "./workload_panel.css";
@@ -140,20 +141,22 @@ function renderWorkers(view: ViewState, workload: Workload): TemplateResult | ty
   if (!workers.length) return html`<p class="workload-note">There are no workers. Tasks are waiting.</p>`;
   const queueScale = Math.max(MIN_QUEUE_SCALE, ...workers.map(([, worker]) => worker.queue_length ?? 0));
   const unlistedCount = workers.length - MAX_LISTED_WORKERS;
-  return html`<table class="workload-workers">
-      <thead>
-        <tr>
-          <th scope="col">Worker</th>
-          <th scope="col">Queue</th>
-          <th scope="col">Done</th>
-          <th scope="col">Rate</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${workers.slice(0, MAX_LISTED_WORKERS).map(([znode, worker]) => renderWorker(view, znode, worker, queueScale))}
-      </tbody>
-    </table>
-    ${unlistedCount > 0 ? html`<p class="workload-note">and ${unlistedCount} more</p>` : nothing}`;
+  const table = renderTable({
+    label: "Workers",
+    className: "workload-workers",
+    columns: [
+      { label: "Worker", render: ([znode, worker]) => renderWorkerName(view, znode, worker) },
+      {
+        label: "Queue",
+        className: "workload-queue",
+        render: ([, { queue_length: length = 0 }]) => renderQueue(length, queueScale),
+      },
+      { label: "Done", isNumeric: true, render: ([, { done = 0 }]) => formatCount(done) },
+      { label: "Rate", isNumeric: true, render: ([, { rate = 0 }]) => formatTaskRate(rate) },
+    ],
+    rows: workers.slice(0, MAX_LISTED_WORKERS),
+  });
+  return html`${table} ${unlistedCount > 0 ? html`<p class="workload-note">and ${unlistedCount} more</p>` : nothing}`;
 }
 
 /** Sorts workers by the name of their znode. Those that have left are listed last. */
@@ -162,19 +165,15 @@ function compareWorkers([znodeA, workerA]: [string, Worker], [znodeB, workerB]: 
   return znodeA < znodeB ? -1 : 1;
 }
 
-function renderWorker(view: ViewState, znode: string, worker: Worker, queueScale: number): TemplateResult {
-  const { node: processId = "", queue_length: queueLength = 0, done = 0, rate = 0, gone = false } = worker;
+function renderWorkerName(view: ViewState, znode: string, { node: processId = "", gone }: Worker): TemplateResult {
   const name = view.diagram?.nodes[processId]?.name ?? processId;
   const nameLabel = name ? html`<span>${escapeInvisible(name)}</span> ` : nothing;
-  return html`<tr data-gone=${gone}>
-    <th scope="row">${nameLabel}<code>${escapeInvisible(znode)}</code>${gone ? html`<em>gone</em>` : nothing}</th>
-    <td class="workload-queue">
-      <svg viewBox="0 0 100 8" preserveAspectRatio="none" aria-hidden="true">
-        <rect class="progress-track" width="100" height="8"></rect>
-        <rect class="assigned" width=${(queueLength / queueScale) * 100} height="8"></rect></svg
-      ><span>${queueLength}</span>
-    </td>
-    <td>${formatCount(done)}</td>
-    <td>${formatTaskRate(rate)}</td>
-  </tr>`;
+  return html`${nameLabel}<code>${escapeInvisible(znode)}</code>${gone ? html`<em>gone</em>` : nothing}`;
+}
+
+function renderQueue(length: number, scale: number): TemplateResult {
+  return html`<svg viewBox="0 0 100 8" preserveAspectRatio="none" aria-hidden="true">
+      <rect class="progress-track" width="100" height="8"></rect>
+      <rect class="assigned" width=${(length / scale) * 100} height="8"></rect></svg
+    ><span>${length}</span>`;
 }

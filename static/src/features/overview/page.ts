@@ -11,11 +11,12 @@ import {
 } from "../../format/servers";
 import { formatList } from "../../format/text";
 import { formatTimeOfDay } from "../../format/times";
-import type { DataDirectory, Server, ServerDetail, Servers } from "../../live/protocol";
+import type { DataDirectory, Server, Servers } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { openTarget, renderLink } from "../../ui/links";
 import { QueryParam } from "../../ui/query_param";
+import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
 import { renderDataDirectorySummary } from "../data_directory";
 import { SERVER_COLUMNS } from "../ensemble";
@@ -127,18 +128,7 @@ function renderServerList(host: AppComponent, details: Servers["details"]): Temp
       <p>${connection.stale ? `As of ${formatTimeOfDay(now)}` : versionNote}</p>
       ${renderLink(host, { page: "servers" }, "All metrics", "text-link")}
     </header>
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">Server</th>
-          <th scope="col">Role</th>
-          ${COLUMNS.map(({ key, label }) => html`<th scope="col" data-column=${key}>${label}</th>`)}
-        </tr>
-      </thead>
-      <tbody>
-        ${servers.map((server) => renderRow(host, server, details[server.id] ?? {}))}
-      </tbody>
-    </table>
+    ${renderServerTable(host, servers, details)}
   </section>`;
 }
 
@@ -148,32 +138,51 @@ function getDistinctVersions(servers: readonly Server[]): string[] {
   return [...new Set(versions.filter(Boolean))];
 }
 
-function renderRow(host: AppComponent, server: Server, detail: ServerDetail): TemplateResult {
+function renderServerTable(
+  host: AppComponent,
+  servers: readonly Server[],
+  details: Servers["details"],
+): TemplateResult {
   const { now, selection } = host.view;
-  const linkTarget = { server: server.id };
+  const metricColumns = COLUMNS.map(({ key, label, getCell }): Column<Server> => {
+    const getMetric = (server: Server) => getCell(server, details[server.id] ?? {}, now);
+    return {
+      label,
+      isNumeric: true,
+      className: `column-${key}`,
+      getCellClass: (server) => (getMetric(server).isWarning ? "is-warning" : ""),
+      render: (server) => getMetric(server).value || NO_VALUE,
+    };
+  });
+  return renderTable({
+    label: "Servers",
+    columns: [
+      { label: "Server", render: (server) => renderLink(host, { server: server.id }, renderName(server)) },
+      {
+        label: "Role",
+        getCellClass: (server) => `is-${getServerState(server)}`,
+        render: (server) => renderRole(server, now),
+      },
+      ...metricColumns,
+    ],
+    rows: servers,
+    getRowClasses: ({ id }) => ({ "is-selected": selection?.kind === "server" && selection.id === id }),
+    onRowClick: ({ id }, event) => {
+      // The link handles its own clicks, including those that open a new tab.
+      if (!(event.target as Element).closest("a")) openTarget(host, { server: id });
+    },
+  });
+}
+
+function renderRole(server: Server, now: number): TemplateResult {
   const state = getServerState(server);
-  const name = renderName(server);
   const hasFailed = state === "down" || state === "not-serving";
   // `formatRole` returns the longer "quorum leader".
   const role = server.role === "leading" ? "leader" : formatRole(server);
   // The reason, such as "connection refused", is also shown if the state is unknown, which is not a failure.
   const reason = isServing(server) ? "" : escapeInvisible(server.reason ?? "");
-  const cells = COLUMNS.map(({ key, getCell }) => {
-    const { value, isWarning } = getCell(server, detail, now);
-    return html`<td data-column=${key} class=${isWarning ? "is-warning" : ""}>${value || NO_VALUE}</td>`;
-  });
-  const open = (event: Event): void => {
-    // The link handles its own clicks, including those that open a new tab.
-    if (!(event.target as Element).closest("a")) openTarget(host, linkTarget);
-  };
-  return html`<tr data-selected=${selection?.kind === "server" && selection.id === server.id} @click=${open}>
-    <th scope="row">${renderLink(host, linkTarget, name)}</th>
-    <td class="is-${state}">
-      ${role} ${hasFailed ? html`<small>${formatRoleDuration(server, now)}</small>` : nothing}
-      ${reason ? html`<small class="server-list-reason">${reason}</small>` : nothing}
-    </td>
-    ${cells}
-  </tr>`;
+  return html`${role} ${hasFailed ? html`<small>${formatRoleDuration(server, now)}</small>` : nothing}
+  ${reason ? html`<small class="server-list-reason">${reason}</small>` : nothing}`;
 }
 
 /** Renders the ID and the address. A server whose `myid` is unknown has its address as its ID, which is shown once. */

@@ -9,6 +9,7 @@ import type { EndedSession, GroupRole, Session, Sessions, Status } from "../../l
 import type { SessionOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { glyph, icon } from "../../ui/icons";
+import type { Column } from "../../ui/table";
 import { renderProblemMarker } from "../health";
 import { formatEndCause, formatServer, renderInspectLink, renderOmittedCount, renderRowToggle } from "./labels";
 import "./columns.css";
@@ -35,24 +36,15 @@ export function buildSessionRows(sessions: Sessions, previousRows: readonly Sess
   return rows;
 }
 
-export interface SessionColumn {
-  label: string;
-  /** Returns the cell's content: text or a template. */
-  render: (cell: CellContext) => unknown;
-  /** Makes the column sortable. The backend does the sorting. `label` appears in the "Sort by" menu on phones. */
-  sort?: { order: SessionOrder; label: string };
-  /** Numeric columns are right-aligned, and their initial sort order is descending. */
-  isNumeric?: boolean;
-  /** Secondary columns are hidden when the table is narrow. */
-  isSecondary?: boolean;
+interface SessionColumn extends Column<CellContext> {
+  /** The backend does the sorting. Numeric columns start in descending order. */
+  sortKey?: SessionOrder;
+  /** The entry in the "Sort by" menu on phones. The default is the label in lowercase. */
+  sortLabel?: string;
   /** Whether the value comes from running servers. The column is omitted when data files are viewed offline. */
   needsServers?: boolean;
   /** Hides the column unless this is true for at least one session on the page. */
   hasValue?: (session: Session) => boolean;
-  /** A CSS class for cells that have their own layout. */
-  className?: string;
-  /** On phones, each row is a card in which the label precedes the value. This omits the label. */
-  hidesLabelInCard?: boolean;
 }
 
 /** The columns of the sessions table, from left to right. The first one is the row header. */
@@ -60,14 +52,16 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
   {
     label: "Session",
     render: nameCell,
-    sort: { order: "name", label: "name" },
+    sortKey: "name",
+    sortLabel: "name",
     className: "sessions-identity",
   },
   {
     label: "Expires in",
     needsServers: true,
     render: expiryCell,
-    sort: { order: "expires", label: "expiry time" },
+    sortKey: "expires",
+    sortLabel: "expiry time",
     className: "sessions-expires",
     hidesLabelInCard: true,
   },
@@ -75,27 +69,27 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
     label: "Server",
     needsServers: true,
     render: serverCell,
-    sort: { order: "server", label: "server" },
+    sortKey: "server",
   },
   {
     label: "Client",
     needsServers: true,
     render: ({ session }) => html`<span class="mono">${escapeInvisible(session.client || NO_VALUE)}</span>`,
-    sort: { order: "client", label: "client" },
-    isSecondary: true,
+    sortKey: "client",
+    className: "sessions-secondary",
   },
   {
     label: "Timeout",
     needsServers: true,
     render: timeoutCell,
-    sort: { order: "timeout", label: "timeout" },
+    sortKey: "timeout",
   },
   {
     label: "Last seen",
     needsServers: true,
     render: ({ session, view }) =>
       session.last_seen_at === undefined ? NO_VALUE : formatTimeAgo(view.now - session.last_seen_at),
-    isSecondary: true,
+    className: "sessions-secondary",
   },
   {
     label: "Requests/s",
@@ -103,21 +97,22 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
       if (ended || requests === undefined) return NO_VALUE;
       return requests === 0 ? 0 : formatDecimal(requests);
     },
-    sort: { order: "requests", label: "requests" },
+    sortKey: "requests",
+    sortLabel: "requests",
     isNumeric: true,
     hasValue: (session) => session.requests_per_second !== undefined,
   },
   {
     label: "Watches",
     render: ({ session: { watches }, ended }) => (ended || watches === undefined ? NO_VALUE : formatCount(watches)),
-    sort: { order: "watches", label: "watches" },
+    sortKey: "watches",
     isNumeric: true,
     hasValue: (session) => session.watches !== undefined,
   },
   {
     label: "Ephemerals",
     render: ephemeralCountCell,
-    sort: { order: "ephemeral_count", label: "ephemerals" },
+    sortKey: "ephemeral_count",
     isNumeric: true,
   },
   {

@@ -1,7 +1,6 @@
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { repeat } from "lit/directives/repeat.js";
 import type { EndedSession } from "../../api/endpoints";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { pluralize } from "../../format/numbers";
@@ -14,11 +13,11 @@ import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { renderLink } from "../../ui/links";
 import { QueryParam } from "../../ui/query_param";
+import { renderTable } from "../../ui/table";
 import { formatInterval, renderEvents } from "../events";
 import { formatEndCause, formatServer, renderMutedNote, renderRowToggle } from "./labels";
 
 const REFRESH_INTERVAL_MS = 5_000;
-const COLUMNS = ["Session", "Ended", "Cause", "Last contact", "Client", "Server", "Ensemble"];
 const UNKNOWN = html`<span class="none">Unknown</span>`;
 
 /** The sessions that have ended, with the facts that tell a failure of the client from one of the ensemble. */
@@ -34,7 +33,7 @@ export class EndedSessions extends AppComponent {
     super();
     // A new row would move the one that the user is reading.
     new IntervalController(this, REFRESH_INTERVAL_MS, () => {
-      if (this.task.status !== TaskStatus.PENDING && !this.querySelector(".sessions-detail")) void this.task.run();
+      if (this.task.status !== TaskStatus.PENDING && !this.querySelector(".row-details")) void this.task.run();
     });
   }
 
@@ -46,67 +45,62 @@ export class EndedSessions extends AppComponent {
     return html`<p class="sessions-tools sessions-note">
         Was it the client or the ensemble? Open a session to see the evidence.
       </p>
-      <table class="sessions-table" aria-label="Ended sessions">
-        <thead>
-          <tr>
-            ${COLUMNS.map((label) => html`<th scope="col">${label}</th>`)}
-          </tr>
-        </thead>
-        <tbody>
-          ${repeat(
-            sessions,
-            ({ id, at }) => `${id} ${at}`,
-            (session) => this.renderRow(session),
-          )}
-        </tbody>
-      </table>
+      ${this.renderTable(sessions)}
       ${hasOlder ? renderMutedNote("GET /api/sessions/ended lists older sessions.") : nothing}`;
   }
 
-  private renderRow(session: EndedSession): TemplateResult {
-    const { view } = this;
-    const { id, at, name, client, last_seen_at: lastSeenAt, timeout_ms: timeout } = session;
+  private renderTable(sessions: readonly EndedSession[]): TemplateResult {
+    const formatTime = (at?: number) => (at === undefined ? UNKNOWN : formatPointInTime(at, this.view.now));
+    return renderTable({
+      label: "Ended sessions",
+      className: "sessions-table has-cards",
+      columns: [
+        { label: "Session", className: "sessions-identity", render: (session) => this.renderName(session) },
+        { label: "Ended", render: ({ at }) => timeTravelLink(this.view, at, formatPointInTime(at, this.view.now)) },
+        { label: "Cause", render: renderCause },
+        { label: "Last contact", render: (session) => formatTime(session.last_seen_at) },
+        { label: "Client", render: renderClient },
+        { label: "Server", render: renderServer },
+        { label: "Ensemble", render: renderEnsembleState },
+      ],
+      rows: sessions,
+      getKey: ({ id, at }) => `${id} ${at}`,
+      getRowClasses: () => ({ "sessions-row": true }),
+      renderDetails: (session) => (session.id === this.expandedId.value ? this.renderDetails(session) : null),
+    });
+  }
+
+  private renderName({ id, name }: EndedSession): TemplateResult {
     const isExpanded = id === this.expandedId.value;
     const toggle = () => (this.expandedId.value = isExpanded ? "" : id);
-    const cells = [
-      timeTravelLink(view, at, formatPointInTime(at, view.now)),
-      withNote(formatCause(session), timeout && `timeout ${formatDuration(timeout)}`),
-      lastSeenAt === undefined ? UNKNOWN : formatPointInTime(lastSeenAt, view.now),
-      client ? html`<span class="mono">${escapeInvisible(client)}</span>` : UNKNOWN,
-      renderServer(session),
-      renderEnsembleState(session),
-    ];
-    return html`<tr class="sessions-row" data-open=${isExpanded}>
-        <th scope="row" class="sessions-identity">
-          ${renderRowToggle(escapeInvisible(name || id), isExpanded, toggle)}
-          ${name && name !== id ? html`<small class="sessions-id"><span class="mono">${id}</span></small>` : nothing}
-        </th>
-        ${cells.map((cell, index) => html`<td data-name=${COLUMNS[index + 1]}>${cell}</td>`)}
-      </tr>
-      ${isExpanded ? this.renderDetails(session) : nothing}`;
+    return html`${renderRowToggle(escapeInvisible(name || id), isExpanded, toggle)}
+    ${name && name !== id ? html`<small class="sessions-id"><span class="mono">${id}</span></small>` : nothing}`;
   }
 
   private renderDetails(session: EndedSession): TemplateResult {
     const { application, evidence = "", events = [] } = session;
     const interval = formatInterval(session, this.view.now);
     const link = application && renderLink(this, { group: application }, escapeInvisible(application), "link");
-    return html`<tr class="sessions-detail">
-      <td colspan=${COLUMNS.length}>
-        <div class="sessions-detail-grid">
-          <section>
-            <h3>Evidence</h3>
-            <p>${renderMessage(evidence)}</p>
-            ${interval ? html`<p>It ended ${interval}.</p>` : nothing}
-            ${link ? html`<p>Member of ${link}.</p>` : nothing}
-          </section>
-          <section>
-            <h3>The ensemble before the session ended</h3>
-            ${events.length ? renderEvents(this, events) : renderMutedNote("Zooscope observed no events.")}
-          </section>
-        </div>
-      </td>
-    </tr>`;
+    return html`<div class="sessions-detail-grid">
+      <section>
+        <h3>Evidence</h3>
+        <p>${renderMessage(evidence)}</p>
+        ${interval ? html`<p>It ended ${interval}.</p>` : nothing} ${link ? html`<p>Member of ${link}.</p>` : nothing}
+      </section>
+      <section>
+        <h3>The ensemble before the session ended</h3>
+        ${events.length ? renderEvents(this, events) : renderMutedNote("Zooscope observed no events.")}
+      </section>
+    </div>`;
   }
+}
+
+function renderCause(session: EndedSession): unknown {
+  return withNote(formatCause(session), session.timeout_ms && `timeout ${formatDuration(session.timeout_ms)}`);
+}
+
+function renderClient({ client }: EndedSession): unknown {
+  return client ? html`<span class="mono">${escapeInvisible(client)}</span>` : UNKNOWN;
 }
 
 function formatCause(session: EndedSession): unknown {

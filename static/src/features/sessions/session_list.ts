@@ -1,7 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { classMap } from "lit/directives/class-map.js";
 import { live } from "lit/directives/live.js";
-import { repeat } from "lit/directives/repeat.js";
 import { formatCount } from "../../format/numbers";
 import { formatTimeAgo } from "../../format/times";
 import type { ErrorInfo, Sessions } from "../../live/protocol";
@@ -14,14 +12,14 @@ import {
   sessionsTopic,
   type SessionSubset,
 } from "../../live/topics";
-import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import "../../ui/filter_field";
 import { icon } from "../../ui/icons";
 import { QueryParam } from "../../ui/query_param";
+import { renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
 import type { WatchQuery } from "../znodes";
-import { buildSessionRows, type CellContext, getSessionColumns, type SessionColumn, type SessionRow } from "./columns";
+import { buildSessionRows, type CellContext, getSessionColumns, type SessionRow } from "./columns";
 import { renderMissingDataNotice } from "./labels";
 import "./session_list.css";
 
@@ -79,6 +77,8 @@ export class SessionListParams {
   }
 }
 
+const NEW_SESSION_HIGHLIGHT_MS = 6_000;
+
 const EMPTY_MESSAGES: Record<SessionSubset, string> = {
   all: "No sessions found.",
   owning: "No session owns a visible ephemeral znode.",
@@ -135,32 +135,54 @@ export class SessionList {
   }
 
   private renderTable(sessions: Sessions, rows: readonly SessionRow[]): TemplateResult {
-    return renderSessionsTable({
-      view: this.host.view,
-      rows,
-      query: this.params.query,
-      hasLeader: sessions.has_leader !== false,
-      expandedId: this.params.expandedId.value,
-      renderDetails: ({ session }) =>
-        html`<zs-session-details
-          .session=${session}
-          .onShowWrites=${() => this.onShowWrites(session.id)}
-        ></zs-session-details>`,
-      onToggle: (id) => this.toggleDetails(id),
-      onSort: (order) => this.sortByColumn(order),
+    const { order, reverse } = this.params.query;
+    const columns = getSessionColumns(this.host.view.status).filter(
+      ({ hasValue }) => !hasValue || rows.some(({ session }) => hasValue(session)),
+    );
+    const startsDescending = columns.some(({ sortKey, isNumeric }) => sortKey === order && isNumeric);
+    return renderTable({
+      label: "Sessions",
+      className: "sessions-table has-cards",
+      columns,
+      rows: rows.map((row) => this.buildCellContext(row, sessions)),
+      sort: {
+        key: order,
+        isAscending: startsDescending ? reverse : !reverse,
+        onSort: (key) => this.params.sortBy(key as SessionOrder, { reverse: key === order && !reverse }),
+      },
+      getKey: ({ session }) => session.id,
+      getRowClasses: ({ session, ended, isNew }) => ({
+        "sessions-row": true,
+        "is-ended": ended !== null,
+        "is-new": isNew,
+        "is-disconnected": session.connected === false,
+      }),
+      renderDetails: ({ session, isExpanded }) =>
+        isExpanded
+          ? html`<zs-session-details
+              .session=${session}
+              .onShowWrites=${() => this.onShowWrites(session.id)}
+            ></zs-session-details>`
+          : null,
     });
+  }
+
+  private buildCellContext({ session, ended }: SessionRow, sessions: Sessions): CellContext {
+    const { view } = this.host;
+    return {
+      session,
+      ended,
+      view,
+      hasLeader: sessions.has_leader !== false,
+      isNew: !ended && session.since !== undefined && view.now - session.since < NEW_SESSION_HIGHLIGHT_MS,
+      isExpanded: !ended && this.params.expandedId.value === session.id,
+      onToggle: () => this.toggleDetails(session.id),
+    };
   }
 
   private toggleDetails(sessionId: string): void {
     const { expandedId } = this.params;
     expandedId.value = expandedId.value === sessionId ? "" : sessionId;
-  }
-
-  /** Sorts by a column. If the list is already sorted by it, the direction flips. */
-  private sortByColumn(order: SessionOrder): void {
-    const current = this.params.query;
-    const reverse = order === current.order ? !current.reverse : false;
-    this.params.sortBy(order, { reverse });
   }
 
   private getEmptyMessage(sessions: Sessions): string {
@@ -204,97 +226,6 @@ function renderLimitations(sessions: Sessions): unknown {
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.limitations) : nothing;
-}
-
-const NEW_SESSION_HIGHLIGHT_MS = 6_000;
-
-interface SessionsTableOptions {
-  view: ViewState;
-  rows: readonly SessionRow[];
-  query: SessionsQuery;
-  hasLeader: boolean;
-  /** The ID of the session whose row is expanded, or "" if there is none. */
-  expandedId: string;
-  /** Renders the content below the expanded row. */
-  renderDetails: (row: SessionRow) => unknown;
-  onToggle: (sessionId: string) => void;
-  onSort: (order: SessionOrder) => void;
-}
-
-/** Renders one page of sessions. On phones, CSS turns each row into a card. */
-function renderSessionsTable(options: SessionsTableOptions): TemplateResult {
-  const { rows, view } = options;
-  // A column that defines `hasValue` is optional. It appears only if some row has a value for it.
-  const columns = getSessionColumns(view.status).filter(
-    ({ hasValue }) => !hasValue || rows.some(({ session }) => hasValue(session)),
-  );
-  return html`<table class="sessions-table">
-    <caption class="visually-hidden">
-      Sessions
-    </caption>
-    <thead>
-      <tr>
-        ${columns.map((column) => renderHeader(column, options))}
-      </tr>
-    </thead>
-    <tbody>
-      ${repeat(
-        rows,
-        (row) => row.session.id,
-        (row) => renderRow(row, columns, options),
-      )}
-    </tbody>
-  </table>`;
-}
-
-function renderHeader(column: SessionColumn, { query, onSort }: SessionsTableOptions): TemplateResult {
-  const { label, sort, isNumeric = false } = column;
-  const classes = classMap(getLayoutClasses(column));
-  if (!sort) return html`<th scope="col" class=${classes}>${label}</th>`;
-  const isSorted = query.order === sort.order;
-  // Numbers are sorted in descending order by default, and text in ascending order.
-  const isAscending = isNumeric ? query.reverse : !query.reverse;
-  const direction = isAscending ? "ascending" : "descending";
-  const arrow = html`<svg class="icon" aria-hidden="true"><use href="#i-down"></use></svg>`;
-  return html`<th scope="col" class=${classes} aria-sort=${isSorted ? direction : "none"}>
-    <button type="button" @click=${() => onSort(sort.order)}>${label}${isSorted ? arrow : nothing}</button>
-  </th>`;
-}
-
-function renderRow(row: SessionRow, columns: readonly SessionColumn[], options: SessionsTableOptions): TemplateResult {
-  // A session's row remains for a few seconds after the session has ended. `ended` is null while it is open.
-  const { session, ended } = row;
-  const { view, hasLeader } = options;
-  const isExpanded = !ended && options.expandedId === session.id;
-  const isNew = !ended && session.since !== undefined && view.now - session.since < NEW_SESSION_HIGHLIGHT_MS;
-  const cell = { ...row, view, hasLeader, isNew, isExpanded, onToggle: () => options.onToggle(session.id) };
-  const details = isExpanded
-    ? html`<tr class="sessions-detail">
-        <td colspan=${columns.length}>${options.renderDetails(row)}</td>
-      </tr>`
-    : nothing;
-  return html`<tr
-      class="sessions-row"
-      data-ended=${ended !== null}
-      data-new=${isNew}
-      data-open=${isExpanded}
-      data-disconnected=${session.connected === false}
-    >
-      ${columns.map((column, index) => renderCell(column, cell, index === 0))}
-    </tr>
-    ${details}`;
-}
-
-function renderCell(column: SessionColumn, cell: CellContext, isRowHeader: boolean): TemplateResult {
-  const { label, className, hidesLabelInCard } = column;
-  const classes = classMap({ ...getLayoutClasses(column), ...(className ? { [className]: true } : {}) });
-  if (isRowHeader) return html`<th scope="row" class=${classes}>${column.render(cell)}</th>`;
-  // Cards have no header row, so CSS prefixes each value with `data-name`.
-  return html`<td class=${classes} data-name=${hidesLabelInCard ? nothing : label}>${column.render(cell)}</td>`;
-}
-
-function getLayoutClasses({ isNumeric = false, isSecondary = false }: SessionColumn): Record<string, boolean> {
-  return { "sessions-number": isNumeric, "sessions-secondary": isSecondary };
 }
 
 const SUBSET_LABELS: Record<SessionSubset, string> = {
@@ -344,7 +275,9 @@ export class SessionListToolbar {
   /** Renders the "Sort by" menu, which replaces the column headers on phones. */
   private renderSortMenu(): TemplateResult {
     const current = this.params.order.value;
-    const columnOrders = getSessionColumns(this.host.view.status).flatMap(({ sort }) => sort ?? []);
+    const columnOrders = getSessionColumns(this.host.view.status).flatMap(({ label, sortKey, sortLabel }) =>
+      sortKey ? { order: sortKey, label: sortLabel ?? label.toLowerCase() } : [],
+    );
     const options = [...columnOrders, { order: "newest", label: "newest" }].map(
       ({ order, label }) => html`<option value=${order} ?selected=${order === current}>${label}</option>`,
     );

@@ -1,7 +1,6 @@
 import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import { repeat } from "lit/directives/repeat.js";
 import type { RecordedChange, SessionActivity, SessionActivityDetail, SessionActivityList } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount, formatRate, pluralize } from "../../format/numbers";
@@ -16,6 +15,7 @@ import "../../ui/filter_field";
 import { problemNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import type { QueryParams } from "../../ui/services";
+import { renderTable } from "../../ui/table";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
 import { NO_VALUE } from "./columns";
 import {
@@ -35,7 +35,6 @@ const MIN_RATE_PERIOD_MS = 1_000;
 const ALL_HOURS = "0";
 const FILTER_PARAM = "writers";
 const EXPANDED_ID_PARAM = "writer";
-const COLUMN_LABELS = ["Session", "Writes", "Created", "Deleted", "Last write", "State"];
 
 interface WritersResult {
   writers: SessionActivityList | null;
@@ -102,54 +101,43 @@ export class TopWriters extends AppComponent {
         : "No writes are attributed to a session in this time range.";
       return html`<p class="sessions-empty">${message}</p>`;
     }
-    return html`<table class="sessions-table">
-      <caption class="visually-hidden">
-        Sessions by number of writes
-      </caption>
-      <thead>
-        <tr>
-          ${COLUMN_LABELS.map((label) => html`<th scope="col">${label}</th>`)}
-        </tr>
-      </thead>
-      <tbody>
-        ${repeat(
-          sessions,
-          ({ id }) => id,
-          (session) => this.renderRow(session, since),
-        )}
-      </tbody>
-    </table>`;
+    const now = this.view.serverNow;
+    return renderTable({
+      label: "Sessions by number of writes",
+      className: "sessions-table has-cards",
+      columns: [
+        { label: "Session", className: "sessions-identity", render: (session) => this.renderName(session) },
+        { label: "Writes", render: (session) => renderWrites(session, since, now) },
+        { label: "Created", render: ({ created = 0 }) => formatCount(created) },
+        { label: "Deleted", render: ({ deleted = 0 }) => formatCount(deleted) },
+        { label: "Last write", render: ({ last_write_at: at }) => (at ? formatTimeAgo(now - at) : NO_VALUE) },
+        { label: "State", render: (session) => formatActivityState(session, now) },
+      ],
+      rows: sessions,
+      getKey: ({ id }) => id,
+      getRowClasses: () => ({ "sessions-row": true }),
+      renderDetails: ({ id }) =>
+        id === this.expandedId.value ? html`<zs-writer-details .sessionId=${id}></zs-writer-details>` : null,
+    });
   }
 
-  private renderRow(session: SessionActivity, since: number): TemplateResult {
-    const { id, name, client, writes = 0, created = 0, deleted = 0, last_write_at: lastWriteAt } = session;
-    const now = this.view.serverNow;
+  private renderName({ id, name, client }: SessionActivity): TemplateResult {
     const isExpanded = this.expandedId.value === id;
     const toggle = (): string => (this.expandedId.value = isExpanded ? "" : id);
-    const rate = writes > 0 ? html`<small>${formatRate(writes, getActiveMs(session, since, now))}</small>` : nothing;
     const title = name || client || `Session ${id}`;
     // The subtitle has the ID and the client, unless the title already shows them.
-    const subtitleId = name || client ? id : nothing;
-    const subtitleClient = name && client ? escapeInvisible(client) : nothing;
-    const details = html`<tr class="sessions-detail">
-      <td colspan=${COLUMN_LABELS.length}><zs-writer-details .sessionId=${id}></zs-writer-details></td>
-    </tr>`;
-    return html`<tr class="sessions-row" data-open=${isExpanded}>
-        <th scope="row" class="sessions-identity">
-          ${renderRowToggle(escapeInvisible(title), isExpanded, toggle)}
-          <small class="sessions-id">
-            <span class="mono">${subtitleId}</span>
-            ${subtitleClient}
-          </small>
-        </th>
-        <td data-name="Writes">${formatCount(writes)}${rate}</td>
-        <td data-name="Created">${formatCount(created)}</td>
-        <td data-name="Deleted">${formatCount(deleted)}</td>
-        <td data-name="Last write">${lastWriteAt ? formatTimeAgo(now - lastWriteAt) : NO_VALUE}</td>
-        <td data-name="State">${formatActivityState(session, now)}</td>
-      </tr>
-      ${isExpanded ? details : nothing}`;
+    return html`${renderRowToggle(escapeInvisible(title), isExpanded, toggle)}
+      <small class="sessions-id">
+        <span class="mono">${name || client ? id : nothing}</span>
+        ${name && client ? escapeInvisible(client) : nothing}
+      </small>`;
   }
+}
+
+function renderWrites(session: SessionActivity, since: number, now: number): TemplateResult {
+  const { writes = 0 } = session;
+  const rate = writes > 0 ? html`<small>${formatRate(writes, getActiveMs(session, since, now))}</small>` : nothing;
+  return html`${formatCount(writes)}${rate}`;
 }
 
 /** Returns how long the session existed within the time range that starts at `since`. */

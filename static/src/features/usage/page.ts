@@ -5,7 +5,6 @@
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { repeat } from "lit/directives/repeat.js";
 import type { SubtreeUsage, Usage } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatBytes, formatCount, formatRate, pluralize } from "../../format/numbers";
@@ -18,19 +17,19 @@ import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
+import { renderTable } from "../../ui/table";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
 import "./page.css";
 
-interface Column {
+interface SortableColumn {
   id: string;
   heading: string;
-  renderCell(subtree: SubtreeUsage, usage: Usage): unknown;
-}
-
-interface SortableColumn extends Column {
   sortLabel: string;
   needsHistory: boolean;
+  /** On small screens, a card shows only the sorted column and the one with this ID. */
+  relatedId: string;
   getValue(subtree: SubtreeUsage): number;
+  renderCell(subtree: SubtreeUsage, usage: Usage): unknown;
 }
 
 /** A znode with at least this many children, none of which was ever deleted, gets a hint that it may be leaking. */
@@ -42,6 +41,7 @@ const SORTABLE_COLUMNS: readonly SortableColumn[] = [
     id: "size",
     heading: "Snapshot size",
     sortLabel: "Largest",
+    relatedId: "children",
     needsHistory: false,
     getValue: ({ bytes = 0 }) => bytes,
     renderCell({ exists, bytes = 0, znodes = 0 }, { root }) {
@@ -53,6 +53,7 @@ const SORTABLE_COLUMNS: readonly SortableColumn[] = [
     id: "children",
     heading: "Children",
     sortLabel: "Most children",
+    relatedId: "size",
     needsHistory: false,
     getValue: ({ children = 0 }) => children,
     renderCell({ exists, children = 0, children_created }) {
@@ -66,6 +67,7 @@ const SORTABLE_COLUMNS: readonly SortableColumn[] = [
     id: "growth",
     heading: "Growth",
     sortLabel: "Growing",
+    relatedId: "size",
     needsHistory: true,
     getValue: ({ growth_bytes = 0 }) => growth_bytes,
     renderCell({ writes, growth_bytes = 0, created = 0, deleted = 0 }, { since }) {
@@ -79,6 +81,7 @@ const SORTABLE_COLUMNS: readonly SortableColumn[] = [
     id: "writes",
     heading: "Writes",
     sortLabel: "Most writes",
+    relatedId: "writer",
     needsHistory: true,
     getValue: ({ writes = 0 }) => writes,
     renderCell({ writes }, { since, at }) {
@@ -86,11 +89,6 @@ const SORTABLE_COLUMNS: readonly SortableColumn[] = [
       return valueWithDetail(formatCount(writes), writes > 0 ? formatRate(writes, at - since) : "");
     },
   },
-];
-
-const COLUMNS: readonly Column[] = [
-  ...SORTABLE_COLUMNS,
-  { id: "writer", heading: "Top writer", renderCell: renderTopWriter },
 ];
 
 function renderTopWriter({ writers = [], writes = 0 }: SubtreeUsage): unknown {
@@ -208,52 +206,47 @@ export class UsagePage extends AppComponent {
   }
 
   private renderTable(usage: Usage): unknown {
-    const { id: sortId, getValue, needsHistory } = this.sortColumn;
+    const { id: sortId, relatedId, getValue, needsHistory } = this.sortColumn;
     if (needsHistory && !hasHistory(usage)) return nothing;
     const subtrees = rankSubtrees(usage, this.sortColumn);
     const [largest] = subtrees;
     if (!largest) return renderEmptyMessage(this.sortColumn);
     const rows = this.showAllRows ? subtrees : subtrees.slice(0, INITIAL_ROW_COUNT);
-    const headings = COLUMNS.map(
-      ({ id, heading }) =>
-        html`<th scope="col" data-column=${id} aria-sort=${id === sortId ? "descending" : nothing}>${heading}</th>`,
-    );
+    const getClass = (id: string) => (id === sortId ? "is-sorted" : id === relatedId ? "" : "usage-secondary");
+    const table = renderTable({
+      label: "Subtrees",
+      className: "usage-table has-cards",
+      columns: [
+        { label: "Subtree", render: (subtree) => this.renderPath(subtree, getValue(subtree) / getValue(largest)) },
+        ...SORTABLE_COLUMNS.map(({ id, heading, renderCell }) => ({
+          label: heading,
+          sortKey: id,
+          isNumeric: true,
+          className: getClass(id),
+          render: (subtree: SubtreeUsage) => renderCell(subtree, usage),
+        })),
+        { label: "Top writer", className: `usage-writer ${getClass("writer")}`, render: renderTopWriter },
+      ],
+      rows,
+      sort: { key: sortId, isAscending: false },
+      getKey: ({ path }) => path,
+    });
     const showMore = html`<button type="button" class="btn-quiet" @click=${() => (this.showAllRows = true)}>
       Show ${formatCount(subtrees.length - rows.length)} more
     </button>`;
-    return html`<table class="usage-table" data-sort=${sortId}>
-        <thead>
-          <tr>
-            <th scope="col">Subtree</th>
-            ${headings}
-          </tr>
-        </thead>
-        <tbody>
-          ${repeat(
-            rows,
-            ({ path }) => path,
-            (subtree) => this.renderRow(usage, subtree, getValue(subtree) / getValue(largest)),
-          )}
-        </tbody>
-      </table>
-      ${rows.length < subtrees.length ? showMore : nothing}`;
+    return html`${table} ${rows.length < subtrees.length ? showMore : nothing}`;
   }
 
-  private renderRow(usage: Usage, subtree: SubtreeUsage, barFraction: number): TemplateResult {
-    const { path } = subtree;
-    const cells = COLUMNS.map(
-      ({ id, heading, renderCell }) =>
-        html`<td data-column=${id} data-label=${heading}>${renderCell(subtree, usage)}</td>`,
-    );
-    return html`<tr>
-      <th scope="row">
-        <button type="button" class="link" data-tooltip="Show in the znode tree" @click=${() => this.showInTree(path)}>
-          ${path === ROOT ? "/" : renderZnodePath(path)}
-        </button>
-        <i class="usage-bar" aria-hidden="true" style=${styles({ width: `${(barFraction * 100).toFixed(1)}%` })}></i>
-      </th>
-      ${cells}
-    </tr>`;
+  private renderPath({ path }: SubtreeUsage, barFraction: number): TemplateResult {
+    return html`<button
+        type="button"
+        class="link"
+        data-tooltip="Show in the znode tree"
+        @click=${() => this.showInTree(path)}
+      >
+        ${path === ROOT ? "/" : renderZnodePath(path)}
+      </button>
+      <i class="usage-bar" aria-hidden="true" style=${styles({ width: `${(barFraction * 100).toFixed(1)}%` })}></i>`;
   }
 
   private sortBy(column: SortableColumn): void {

@@ -35,5 +35,5 @@ it("says why the status is unknown although there are no problems", async () => 
   ]);
   const page = await mount(html`<zs-clusters-page></zs-clusters-page>`, { server });
   expect(page.text(".health-label")).toBe("Unknown");
-  expect(page.text(".cluster-problem")).toBe("Zooscope cannot read /.");
+  expect(page.text("td.cluster-problem")).toBe("Zooscope cannot read /.");
 });

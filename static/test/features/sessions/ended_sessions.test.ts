@@ -15,12 +15,12 @@ function mountSession(fields: Partial<EndedSession>) {
 
 it("says Unknown for every fact that is missing", async () => {
   const page = await mountSession({});
-  expect(page.texts("td:not([data-name=Ended])")).toEqual(Array.from({ length: 5 }, () => "Unknown"));
+  expect(page.texts("td:not([data-label=Ended])")).toEqual(Array.from({ length: 5 }, () => "Unknown"));
 });
 
 it("labels an inferred cause, and lists what happened to the ensemble", async () => {
   const page = await mountSession({ cause: "expired", estimated: true, has_quorum: true, events: EVENTS.slice(-1) });
-  expect(page.text("[data-name=Cause]")).toBe("Probably expired");
+  expect(page.text("[data-label=Cause]")).toBe("Probably expired");
   await page.click("0x1");
   expect(page.text(".events")).toContain(EVENTS.at(-1)!.message);
 });

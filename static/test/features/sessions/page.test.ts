@@ -171,7 +171,7 @@ describe("sessions table", () => {
     const page = await mountPage(backend);
     // Match only a nested <b>, because the page has <b> elements of its own.
     expect(page.root.querySelector("img, b b")).toBeNull();
-    expect(page.text(".sessions-identity")).toContain("\\u202Eevil");
+    expect(page.text("tbody .sessions-identity")).toContain("\\u202Eevil");
   });
 });
 
