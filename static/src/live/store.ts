@@ -1,11 +1,17 @@
 // The browser's copy of the topics to which it subscribes. The server first sends a "snapshot" frame with the whole
 // value, and then "delta" frames with merge patches.
 import { applyPatch, isObject, type JsonObject } from "./merge_patch";
-import type { Delta, ErrorFrame, ErrorInfo, Snapshot } from "./protocol";
+import type { Delta, ErrorFrame, ErrorInfo, Machine, ProcessUsage, Server, Session, Snapshot } from "./protocol";
 import type { TopicKey, TopicValue } from "./topics";
 
 /** Measurements that change constantly. */
-const GAUGE_FIELDS = new Set(["last_seen_at", "latency", "cpu", "memory", "free"]);
+const GAUGE_FIELDS: ReadonlySet<string> = new Set<keyof (Session & Server & ProcessUsage & Machine)>([
+  "last_seen_at",
+  "latency_ms",
+  "cpu_cores",
+  "memory_bytes",
+  "free_memory_bytes",
+]);
 
 type Listener = (value: unknown) => void;
 
