@@ -88,7 +88,7 @@ class ChangeLogCollector:
         """
         mutable_fields = {"session", "session_name", "owner_name"}
         if not earlier.get("is_zxid_exact", True):
-            mutable_fields |= {"zxid", "certain"}
+            mutable_fields |= {"zxid", "is_zxid_exact"}
         if any(earlier.get(field) != later.get(field) for field in {*earlier, *later} - mutable_fields):
             self.violations.append(f"change log: change {earlier['id']} of run {run.name} was {earlier}, then {later}")
 
