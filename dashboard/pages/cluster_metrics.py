@@ -9,10 +9,12 @@ import msgspec
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 from zkbridge.protocol.abbreviation import abbreviate_key, escape_invisible
-from zkbridge.protocol.ensemble import SERVING_ROLES, Role
+from zkbridge.protocol.alerts import Alerts
+from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, Role, Server
 from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health, HealthStatus
-from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
+from zkbridge.protocol.sessions import Sessions
+from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus, Overhead, Status
 
 # Request only one session, because the metrics use only the totals.
 SESSIONS_TOPIC = "sessions?limit=1"
@@ -36,18 +38,20 @@ def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
     """Yield the metric families of all clusters, omitting unknown values."""
     metrics = _MetricBuilder()
     for name, snapshots in clusters:
-        is_current = snapshots.get("status", {}).get("state") in CURRENT_STATES
+        is_current = False
         if "status" in snapshots:
-            _add_status(metrics, name, snapshots["status"])
-        if "ensemble" in snapshots and snapshots["ensemble"].get("has_responded", True):
-            _add_ensemble(metrics, name, snapshots["ensemble"])
+            status = msgspec.convert(snapshots["status"], Status)
+            is_current = status.state in CURRENT_STATES
+            _add_status(metrics, name, status)
+        if "ensemble" in snapshots:
+            _add_ensemble(metrics, name, msgspec.convert(snapshots["ensemble"], Ensemble))
         if SESSIONS_TOPIC in snapshots and is_current:
-            _add_sessions(metrics, name, snapshots[SESSIONS_TOPIC])
+            _add_sessions(metrics, name, msgspec.convert(snapshots[SESSIONS_TOPIC], Sessions))
         if "groups" in snapshots and is_current:
             _add_applications(metrics, name, msgspec.convert(snapshots["groups"], Groups))
         _add_health(metrics, name, msgspec.convert(snapshots.get("health", BRIDGE_NOT_RESPONDING), Health))
         if "alerts" in snapshots:
-            _add_alerts(metrics, name, snapshots["alerts"])
+            _add_alerts(metrics, name, msgspec.convert(snapshots["alerts"], Alerts))
     yield from metrics.families.values()
 
 
@@ -69,59 +73,59 @@ class _MetricBuilder:
         self.families[name].add_metric(list(map(_format_label, labels.values())), value)
 
 
-def _add_status(metrics: _MetricBuilder, cluster: str, status: dict[str, Any]) -> None:
+def _add_status(metrics: _MetricBuilder, cluster: str, status: Status) -> None:
     for state in get_args(MirrorStatus):
         help_text = "1 for the current state of the connection to the cluster."
-        metrics.gauge("cluster_state", help_text, float(status["state"] == state), cluster=cluster, state=state)
+        metrics.gauge("cluster_state", help_text, float(status.state == state), cluster=cluster, state=state)
     metrics.gauge(
-        "session_epoch", "Connections made to the ensemble since the bridge started.", status["epoch"], cluster=cluster
+        "session_epoch", "Connections made to the ensemble since the bridge started.", status.epoch, cluster=cluster
     )
-    if status["state"] not in CURRENT_STATES:
+    if status.state not in CURRENT_STATES:
         return
-    metrics.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
+    metrics.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.znodes, cluster=cluster)
     help_text = "Znode changes in the last second."
-    metrics.gauge("changes_per_second", help_text, status.get("change_rate", 0), cluster=cluster)
-    epoch, counter = _split_zxid(status.get("zxid", ""))
+    metrics.gauge("changes_per_second", help_text, status.change_rate, cluster=cluster)
+    epoch, counter = _split_zxid(status.zxid)
     metrics.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
     metrics.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
-    if overhead := status.get("overhead"):
-        _add_overhead(metrics, cluster, overhead)
+    if status.overhead is not None:
+        _add_overhead(metrics, cluster, status.overhead)
 
 
-def _add_overhead(metrics: _MetricBuilder, cluster: str, overhead: dict[str, Any]) -> None:
-    metrics.gauge("bridge_watches", "Watches that Zooscope has set.", overhead.get("watches", 0), cluster=cluster)
+def _add_overhead(metrics: _MetricBuilder, cluster: str, overhead: Overhead) -> None:
+    metrics.gauge("bridge_watches", "Watches that Zooscope has set.", overhead.watches, cluster=cluster)
     help_text = "Requests from Zooscope to the ensemble in the last second, including pings."
-    metrics.gauge("bridge_requests_per_second", help_text, overhead.get("requests_per_second", 0), cluster=cluster)
+    metrics.gauge("bridge_requests_per_second", help_text, overhead.requests_per_second, cluster=cluster)
     help_text = "Bytes that Zooscope received from the ensemble in the last second."
-    metrics.gauge(
-        "bridge_received_bytes_per_second", help_text, overhead.get("received_bytes_per_second", 0), cluster=cluster
-    )
+    metrics.gauge("bridge_received_bytes_per_second", help_text, overhead.received_bytes_per_second, cluster=cluster)
     help_text = "Znodes that the self-check has compared with ZooKeeper."
-    metrics.counter("selfcheck_samples", help_text, overhead.get("checked", 0), cluster=cluster)
+    metrics.counter("selfcheck_samples", help_text, overhead.checked, cluster=cluster)
     help_text = "Mismatches found by the self-check. Any mismatch is a bug."
-    metrics.counter("selfcheck_mismatches", help_text, overhead.get("mismatches", 0), cluster=cluster)
+    metrics.counter("selfcheck_mismatches", help_text, overhead.mismatches, cluster=cluster)
 
 
-def _add_ensemble(metrics: _MetricBuilder, cluster: str, ensemble: dict[str, Any]) -> None:
-    quorum = ensemble["quorum"]
-    has_quorum = None if quorum.get("uncertain") else float(quorum["has_quorum"])
+def _add_ensemble(metrics: _MetricBuilder, cluster: str, ensemble: Ensemble) -> None:
+    if not ensemble.has_responded:
+        return
+    quorum = ensemble.quorum
+    has_quorum = None if quorum.uncertain else float(quorum.has_quorum)
     metrics.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", has_quorum, cluster=cluster)
-    metrics.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
-    metrics.gauge("quorum_required", "Voters required for a quorum.", quorum["required"], cluster=cluster)
-    fault_tolerance = None if quorum.get("is_lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
+    metrics.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum.size, cluster=cluster)
+    metrics.gauge("quorum_required", "Voters required for a quorum.", quorum.required, cluster=cluster)
+    fault_tolerance = None if quorum.is_lower_bound or quorum.uncertain else quorum.fault_tolerance
     metrics.gauge(
         "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", fault_tolerance, cluster=cluster
     )
-    servers = ensemble["servers"]
-    roles = Counter(server["role"] for server in servers.values())
+    servers = ensemble.servers
+    roles = Counter(server.role for server in servers.values())
     for role in get_args(Role):
         metrics.gauge("servers", "Servers by role.", roles[role], cluster=cluster, role=role)
     for server_id in sorted(servers)[:MAX_LABELED_SERVERS]:
         _add_server(metrics, {"cluster": cluster, "server": server_id}, servers[server_id])
 
 
-def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[str, Any]) -> None:
-    role = server["role"]
+def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: Server) -> None:
+    role = server.role
     has_statistics = role not in ("down", "unknown", "looking")
     up = None if role == "unknown" else float(role != "down")
     metrics.gauge("server_up", "Whether Zooscope or the leader can reach the server.", up, **labels)
@@ -131,29 +135,27 @@ def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[st
     )
     if not has_statistics:
         return
-    latency = server.get("latency_ms")
+    latency = server.latency_ms
     help_text = "Average request latency since the server's last role change."
     metrics.gauge("server_latency_seconds", help_text, None if latency is None else latency / 1000, **labels)
-    recent = server.get("recent_latency_ms")
+    recent = server.recent_latency_ms
     help_text = "Average request latency over the last 5 seconds."
     metrics.gauge("server_recent_latency_seconds", help_text, None if recent is None else recent / 1000, **labels)
-    lag = 0 if role in ("leading", "standalone") else server.get("lag")
+    lag = 0 if role in ("leading", "standalone") else server.lag
     metrics.gauge("server_lag_transactions", "Transactions behind the leader.", lag, **labels)
-    metrics.gauge("server_connections", "Client connections.", server.get("connections"), **labels)
-    metrics.gauge("server_outstanding_requests", "Outstanding requests.", server.get("outstanding"), **labels)
-    epoch, counter = _split_zxid(server.get("zxid", ""))
+    metrics.gauge("server_connections", "Client connections.", server.connections, **labels)
+    metrics.gauge("server_outstanding_requests", "Outstanding requests.", server.outstanding, **labels)
+    epoch, counter = _split_zxid(server.zxid)
     metrics.gauge("server_zxid_epoch", "Epoch of the server's zxid.", epoch, **labels)
     metrics.gauge("server_zxid_counter", "Counter of the server's zxid.", counter, **labels)
 
 
-def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: dict[str, Any]) -> None:
+def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: Sessions) -> None:
     help_text = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
-    metrics.gauge("sessions", help_text, sessions["total"], cluster=cluster)
+    metrics.gauge("sessions", help_text, sessions.total, cluster=cluster)
     help_text = "Whether all servers list their connections."
-    metrics.gauge("sessions_complete", help_text, float(sessions.get("lists_connections", True)), cluster=cluster)
-    metrics.gauge(
-        "ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.get("ephemerals", 0), cluster=cluster
-    )
+    metrics.gauge("sessions_complete", help_text, float(sessions.lists_connections), cluster=cluster)
+    metrics.gauge("ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.ephemerals, cluster=cluster)
 
 
 def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> None:
@@ -192,17 +194,16 @@ def _add_health(metrics: _MetricBuilder, cluster: str, health: Health) -> None:
         )
 
 
-def _add_alerts(metrics: _MetricBuilder, cluster: str, alerts: dict[str, Any]) -> None:
-    sender = alerts.get("sender")
+def _add_alerts(metrics: _MetricBuilder, cluster: str, alerts: Alerts) -> None:
     help_text = "Whether this instance is the elected sender of notifications."
-    metrics.gauge("alerts_sender", help_text, {"this": 1.0, "another": 0.0}.get(sender or ""), cluster=cluster)
-    for receiver, delivery in alerts.get("receivers", {}).items():
+    metrics.gauge("alerts_sender", help_text, {"this": 1.0, "another": 0.0}.get(alerts.sender), cluster=cluster)
+    for receiver, delivery in alerts.receivers.items():
         labels = {"cluster": cluster, "receiver": receiver}
-        is_up = {"ok": 1.0, "failing": 0.0}.get(delivery["state"])
+        is_up = {"ok": 1.0, "failing": 0.0}.get(delivery.state)
         metrics.gauge("receiver_up", "Whether the last delivery to the receiver succeeded.", is_up, **labels)
-        metrics.gauge("receiver_queued", "Notifications queued for the receiver.", delivery.get("queued", 0), **labels)
+        metrics.gauge("receiver_queued", "Notifications queued for the receiver.", delivery.queued, **labels)
         help_text = "Notifications that were dropped since the bridge started."
-        metrics.gauge("receiver_dropped", help_text, delivery.get("dropped", 0), **labels)
+        metrics.gauge("receiver_dropped", help_text, delivery.dropped, **labels)
 
 
 def _split_zxid(text: str) -> tuple[int | None, int | None]:
