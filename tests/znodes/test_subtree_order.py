@@ -9,10 +9,15 @@ from hypothesis import strategies as st
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.znodes import subtree_order
-from zkbridge.znodes.subtree_order import SubtreeOrder, path_sort_key
+from zkbridge.znodes.subtree_order import SubtreeOrder
 
 names = st.sampled_from(["a", "b", "aa", "a-b", "a b", "!", "é", "z"])
 paths = st.lists(names, min_size=1, max_size=4).map(lambda segments: "/" + "/".join(segments))
+
+
+def path_sort_key(path: str) -> list[str]:
+    """Return the key that sorts paths in the order of `SubtreeOrder.parents_first`."""
+    return path[1:].split("/") if path != "/" else []
 
 
 def build_tree(paths: set[str]) -> Tree:

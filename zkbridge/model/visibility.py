@@ -53,11 +53,6 @@ class Access(Enum):
     def shows_acl(self) -> bool:
         return self in (Access.REDACTED, Access.READABLE)
 
-    @property
-    def shows_data(self) -> bool:
-        """Whether the data may be shown. This also applies to anything derived from it, such as a member's name."""
-        return self is Access.READABLE
-
 
 class MirroredTree(Protocol):
     """The part of `zkbridge.mirror.tree.Tree` that the policy needs."""

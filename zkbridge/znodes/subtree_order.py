@@ -110,11 +110,6 @@ class SubtreeOrder:
         return runs
 
 
-def path_sort_key(path: str) -> list[str]:
-    """Return the key that sorts paths in the order of `SubtreeOrder.parents_first`."""
-    return path[1:].split("/") if path != "/" else []
-
-
 def _steps_between(root: str, after: str) -> list[tuple[str, str]]:
     """Return the (parent, child name) pairs on the path from ``root`` down to ``after``."""
     steps: list[tuple[str, str]] = []
