@@ -338,7 +338,6 @@ class AcceptDataLoss(Request, frozen=True):
 #
 # - ``ensemble.preview`` takes `Reconfigure`, returns a `ReconfigPreview`, and changes nothing.
 # - ``ensemble.reconfig`` takes `Reconfigure` and returns `Reconfigured`. It is never retried.
-# - ``ensemble.outcome`` takes `ResolveReconfigOutcome` and returns the outcome of a change whose reply was lost.
 
 PeerType = Literal["participant", "observer"]
 
