@@ -15,6 +15,7 @@ from dashboard.jobs import subtree
 from dashboard.jobs.subtree import ZnodeItem, has_parent
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
+from zkbridge.protocol.abbreviation import abbreviate
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import Command, ParamsT, ResultT
 from zkbridge.protocol.editing import (
@@ -389,8 +390,7 @@ class Report:
 
 def shorten(text: str) -> str:
     """Limit text that can quote a znode's path or an uploaded file. The end is kept, because warnings come last."""
-    half = MAX_TEXT_LENGTH // 2
-    return text if len(text) <= MAX_TEXT_LENGTH else f"{text[: half - 1]}…{text[-half:]}"
+    return abbreviate(text, MAX_TEXT_LENGTH)
 
 
 def format_znodes(count: int, singular: str = "", plural: str = "") -> str:
