@@ -55,11 +55,13 @@ async def send_word(
     *,
     tls: TlsContext | None = None,
     server_hostname: str = "",
+    omit: bytes = b"",
 ) -> bytes:
     """Send ``word`` and return the response.
 
     Args:
         server_hostname: The name that the TLS certificate must match. Defaults to ``host``.
+        omit: Lines that contain this text are dropped as they arrive, so that they do not add up to ``max_bytes``.
 
     Raises:
         FourLetterWordError: If the response is missing, too large or too slow.
@@ -74,7 +76,11 @@ async def send_word(
                 tls.record_server_certificate(host, port, writer.get_extra_info("peercert"))
             writer.write(word)
             while chunk := await reader.read(65_536):
+                line_start = response.rfind(b"\n") + 1
                 response += chunk[: max_bytes - len(response)]
+                if omit and len(response) < max_bytes and omit in response[line_start:]:
+                    *lines, unfinished = response[line_start:].split(b"\n")
+                    response[line_start:] = b"\n".join([*(line for line in lines if omit not in line), unfinished])
                 if len(response) >= max_bytes:
                     raise ForeignServiceError(
                         f"{describe_foreign_response(response)} larger than {max_bytes // 1024:,} KiB", bytes(response)

@@ -38,8 +38,10 @@ QUERY_TIMEOUT_SECONDS = 2.0
 # How long to wait before retrying ``mntr`` if it is not whitelisted. Retries are rare because each rejection is logged.
 REJECTED_RETRY_SECONDS = 60.0
 
-# The response grows by about 320 bytes for every top-level znode that was ever written (measured on ZooKeeper 3.8).
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+
+# Until it restarts, a server reports ten such metrics for every top-level znode that was used. Each includes the name.
+_PER_ZNODE = b"_per_namespace"
 
 _SERVING_MODES = frozenset({"leader", "follower", "observer", "standalone", "read-only", "mute"})
 
@@ -187,7 +189,13 @@ class MetricsReader:
             raise _MntrNotWhitelistedError
         try:
             response = await send_word(
-                member.host, member.port, b"mntr", self._timeout_seconds, MAX_RESPONSE_BYTES, tls=self._tls
+                member.host,
+                member.port,
+                b"mntr",
+                self._timeout_seconds,
+                MAX_RESPONSE_BYTES,
+                tls=self._tls,
+                omit=_PER_ZNODE,
             )
             rejection = rejection_reason(response)
             if rejection == "not serving":

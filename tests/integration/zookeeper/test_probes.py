@@ -15,7 +15,7 @@ from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.probes import ServerProbes
-from zkbridge.zookeeper.server_metrics import MetricsReader
+from zkbridge.zookeeper.server_metrics import MAX_RESPONSE_BYTES, MetricsReader
 
 pytestmark = pytest.mark.ensemble
 
@@ -62,6 +62,23 @@ async def test_probe_rounds_run_periodically(ensemble: RunningEnsemble) -> None:
     with pytest.raises(StopProbing):
         await server_probes.run(on_probes)
     assert 1.0 < rounds[2] - rounds[0] < 4.0
+
+
+@pytest.mark.thorough
+async def test_huge_top_level_name_does_not_stop_the_metrics(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(1)
+    with ensemble.client(timeout=20.0) as client:
+        # The server repeats this name in ten metrics until it restarts.
+        path = client.create("/" + "x" * 900_000)
+        client.get(path)
+        client.delete(path)
+    assert len(ensemble.four_letter_word("mntr")) > MAX_RESPONSE_BYTES
+    reader = MetricsReader(dict, clock, timeout_seconds=20 * TIMEOUT_SCALE)
+    try:
+        report = await reader.fetch_report(ensemble.plan.members[0])
+    finally:
+        await reader.close()
+    assert report is not None and (report.source, report.watches, report.ephemerals) == ("mntr", 0, 0)
 
 
 @pytest.mark.thorough
