@@ -61,6 +61,12 @@ async def test_fetch_listing_reports_failure(handler: object, monkeypatch: pytes
             await fetch_listing("127.0.0.1", port, "wchp", 0.5)
 
 
+async def test_large_listing_is_not_blamed_on_another_service() -> None:
+    async with fake_server(respond_with(WCHP.encode() * 100_000)) as port:
+        with pytest.raises(ListingError, match=r"exceeds 4\.0 MiB"):
+            await fetch_listing("127.0.0.1", port, "wchp", 20)
+
+
 async def test_rejected_cons_is_retried_only_after_a_minute() -> None:
     request_count = 0
 

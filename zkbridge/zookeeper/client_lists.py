@@ -7,8 +7,10 @@ import time
 from collections.abc import Callable
 
 from zkbridge.model.observations import Member, parse_hex
+from zkbridge.model.text import format_bytes
 from zkbridge.zookeeper.admin_server import ConnectionInfo
 from zkbridge.zookeeper.four_letter_words import (
+    ForeignServiceError,
     FourLetterWordError,
     format_not_whitelisted,
     rejection_reason,
@@ -49,6 +51,8 @@ async def fetch_listing(host: str, port: int, word: str, timeout_seconds: float,
     """
     try:
         response = await send_word(host, port, word.encode(), timeout_seconds, MAX_RESPONSE_BYTES, tls=tls)
+    except ForeignServiceError:  # The server has answered srvr, so it is ZooKeeper.
+        raise ListingError(f"the response to '{word}' exceeds {format_bytes(MAX_RESPONSE_BYTES)}") from None
     except FourLetterWordError as error:
         raise ListingError(f"'{word}' failed: {error}") from None
     rejection = rejection_reason(response)
