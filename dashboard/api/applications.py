@@ -54,7 +54,7 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
         reason = "Applications cannot be listed because the bridge is unavailable."
         raise RequestError(errors.make_problem("bridge-unavailable", reason, "Try again soon."))
     if msgspec.convert(snapshots["status"], Status).state not in SERVED_STATES:
-        reason = "Applications cannot be listed because Zooscope is not connected to the ensemble."
+        reason = "Applications cannot be listed because Zooscope does not have the current tree."
         raise RequestError(errors.make_problem("not-live", reason, "Try again when the status is LIVE."))
     groups = msgspec.convert(snapshots["groups"], Groups)
     applications = [

@@ -44,6 +44,12 @@ def make_commands(recorder: FakeRecorder, hidden: PathFilter | None = None, tree
     return UsageCommands(recorder, tree, hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot")  # type: ignore[arg-type]
 
 
+async def test_usage_is_unknown_without_a_tree() -> None:
+    with pytest.raises(CommandError) as raised:
+        await make_commands(FakeRecorder(), tree=Tree()).read(ReadUsage())
+    assert raised.value.problem.code == "not-live"
+
+
 async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.history.usage.PATHS_PER_STEP", 700)
     recorder = FakeRecorder(

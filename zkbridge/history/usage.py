@@ -78,6 +78,8 @@ class UsageCommands:
         dispatcher.register(calls.USAGE_READ, self.read)
 
     async def read(self, request: ReadUsage) -> Usage:
+        if "/" not in self._tree:
+            raise CommandError("not-live", "The usage is unknown, because the tree is not loaded.")
         hours = request.hours
         async with self._lock:  # Concurrent requests share one computation.
             access_version = (self._tree.generation, frozenset(self._tree.unreadable))
