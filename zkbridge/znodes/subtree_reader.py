@@ -45,7 +45,7 @@ from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, MultiRead
 from zkbridge.zookeeper.session import ZooKeeperError
 
 YIELD_EVERY_ZNODES = 5_000
-ACL_READ_BATCH_SIZE = 500
+ACL_READ_BATCH_SIZE = 50  # The size of an ACL is unknown until it has been read, and can be a megabyte.
 
 MAX_PAGE_BYTES = 1_000_000
 MAX_PAGE_ZNODES = 5_000
@@ -172,14 +172,12 @@ class SubtreeReadCommands:
         if not request.after:
             await self.catch_up(request.path)
         zxid = format_hex(self._tree.zxid)
-        items, has_more = await self._select_page(request)
-        await self._refresh(items, request)
+        items, has_more = await self._read_page(request)
         has_fresh_stats = request.data or request.acl
         stale_paths = [item.path for item in items if self._has_stale_children(item)] if has_fresh_stats else []
         if stale_paths:
             await self.catch_up(*stale_paths)
-            items, has_more = await self._select_page(request)
-            await self._refresh(items, request)
+            items, has_more = await self._read_page(request)
         entries = [self._build_entry(item, request) for item in items if not item.deleted]
         return SubtreePage(entries, items[-1].path if has_more else "", zxid)
 
@@ -236,26 +234,29 @@ class SubtreeReadCommands:
             items.append(PageItem(path, znode))
         return items, False
 
-    async def _refresh(self, items: list[PageItem], request: ReadSubtreePage) -> None:
-        """Read the requested data and ACLs from the ensemble.
-
-        If a znode's ACL changes between the data read and the ACL read, both reads are repeated.
-        """
+    async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
+        """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
+        items, has_more = await self._select_page(request)
         if request.data:
             await self._read_data(items, FULL_DATA_BYTES)
-        pending = items if request.acl else []
+        acl_bytes = 0
+        for start in range(0, len(items) if request.acl else 0, ACL_READ_BATCH_SIZE):
+            if acl_bytes > MAX_PAGE_BYTES:
+                return items[:start], True
+            batch = items[start : start + ACL_READ_BATCH_SIZE]
+            await self._read_stable_acls(batch, with_data=request.data)
+            acl_bytes += len(msgspec.json.encode([item.acl for item in batch]))
+        return items, has_more
+
+    async def _read_stable_acls(self, items: Sequence[PageItem], with_data: bool) -> None:
+        """Read the ACLs. If one has changed since the znode's data was read, repeat both reads."""
         for _ in range(MAX_ACL_READ_ATTEMPTS):
-            if not pending:
+            items = await self._read_acls([item for item in items if not item.deleted], with_data)
+            if not items:
                 return
-            changed: list[PageItem] = []
-            for start in range(0, len(pending), ACL_READ_BATCH_SIZE):
-                batch = [item for item in pending[start : start + ACL_READ_BATCH_SIZE] if not item.deleted]
-                changed += await self._read_acls(batch, with_data=request.data)
-            await self._read_data(changed, FULL_DATA_BYTES if request.data else 0)
-            pending = changed
-        if pending:
-            message = f"The ACL of {pending[0].path} changes faster than Zooscope can read it."
-            raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
+            await self._read_data(items, FULL_DATA_BYTES if with_data else 0)
+        message = f"The ACL of {items[0].path} changes faster than Zooscope can read it."
+        raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
 
     async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
         """Read up to ``preview_bytes`` of each znode's data, and mark the znodes that are unreadable or deleted."""

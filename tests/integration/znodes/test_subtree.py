@@ -69,6 +69,17 @@ async def wait_for_path(mirrored: MirrorHarness, path: str) -> None:
     await mirrored.wait_until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.is_settled)
 
 
+async def test_large_acls_end_a_page_early(ensemble: RunningEnsemble) -> None:
+    acl = [*OPEN_ACL_UNSAFE, ACL(Permissions.READ, Id("digest", "u" * 30_000 + ":hash"))]
+    with ensemble.client() as client:
+        paths = [client.create(path, acl=acl) for path in ("/app", *(f"/app/{number:03}" for number in range(120)))]
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await wait_for_path(mirrored, paths[-1])
+        pages = await SubtreeClient(mirrored).pages("/app")
+    assert [entry.path for entry in entries(pages)] == paths
+    assert max(len(msgspec.json.encode(page)) for page in pages) < 2_000_000
+
+
 async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"1234")
