@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from zkbridge.doctor.report import format_text
 from zkbridge.health.check import Check
-from zkbridge.protocol.problems import CheckName, Health, Measurement, SkippedChecks
+from zkbridge.protocol.problems import CheckName, Health, Measurement, Scan, SkippedChecks
 
 SIZE = Check("size", "Large znode", "znode", impact="Writes to the znode will fail soon.", remedy="Split it.")
 FSYNC = Check("fsync", "Slow fsync", "server", impact="Sessions expire.", remedy="Move the log.", snippet="dataLogDir=")
@@ -63,3 +65,9 @@ Status: critical. `/b` is full."""
 
 def test_text_is_wrapped_and_keeps_the_order_of_the_problems() -> None:
     assert format_text(HEALTH, now_ms=0, width=40) == EXPECTED_TEXT
+
+
+def test_flag_of_a_finished_scan_is_not_suggested() -> None:
+    """A scan that covered only a chroot leaves its checks skipped, but repeating it would not help."""
+    health = replace(HEALTH, scans={"acls": Scan("finished", started_at=0)})
+    assert "--scan-acls" not in format_text(health, now_ms=0, width=80)

@@ -11,7 +11,7 @@ from operator import attrgetter
 from zkbridge.health.check import format_measurement
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.problems import Health, Problem, ScanName, SkippedChecks
+from zkbridge.protocol.problems import Health, Problem, ScanName
 
 SCAN_FLAGS: dict[ScanName, str] = {"acls": "--scan-acls", "replicas": "--compare-replicas"}
 
@@ -28,7 +28,7 @@ def format_text(health: Health, now_ms: Ms, width: int) -> str:
     if health.omitted_count:
         blocks.append(f"Not shown: {format_count(health.omitted_count, 'more problem')}.")
     if health.skipped:
-        blocks.append(_format_skipped(health.skipped, width))
+        blocks.append(_format_skipped(health, width))
     if health.passed:
         blocks.append(f"PASSED\n{_wrap(', '.join(passed.check for passed in health.passed), 2, width)}")
     return "\n\n".join([*blocks, _wrap(f"Status: {health.status}. {health.summary}", 0, width)])
@@ -65,15 +65,19 @@ def _list_details(problem: Problem, now_ms: Ms) -> Iterator[str]:
         yield f"Silenced for another {format_duration(problem.silence.expires_at - now_ms)}."
 
 
-def _format_skipped(groups: Sequence[SkippedChecks], width: int) -> str:
+def _format_skipped(health: Health, width: int) -> str:
     lines = ["SKIPPED"]
-    for group in groups:
-        hint = f" Add `{SCAN_FLAGS[group.scan]}`." if group.scan else ""
+    for group in health.skipped:
+        hint = f" Add `{SCAN_FLAGS[group.scan]}`." if group.scan and not _has_finished(health, group.scan) else ""
         lines.append(_wrap(group.reason + hint, 2, width))
         if group.snippet:
             lines.append(textwrap.indent(group.snippet, " " * 6))
         lines.append(_wrap(f"Checks: {', '.join(name.check for name in group.checks)}", 4, width))
     return "\n".join(lines)
+
+
+def _has_finished(health: Health, scan: ScanName) -> bool:
+    return scan in health.scans and health.scans[scan].state == "finished"
 
 
 def _wrap(text: str, indent: int, width: int) -> str:
