@@ -6,6 +6,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from tests.health.fake_monitor import OUTAGE, SIZE, SLOW, FakeMonitor, make_problem
 from tests.health.simulated_servers import persist_health
@@ -145,6 +146,17 @@ def test_effect_waits_for_its_cause_and_joins_its_incident(cluster: Cluster) -> 
     cluster.observe(3, effect)
     assert not cluster.observe(4)
     assert [[related.id for related in incident.related] for incident in cluster.incidents] == [[effect.id]]
+
+
+def test_incident_loses_only_the_effects_that_have_become_unreadable(cluster: Cluster) -> None:
+    effects = [replace(make_problem(path), caused_by=DOWN.id) for path in ("/private/a", "/public/b")]
+    cluster.observe(10, DOWN, *effects)
+    (before,) = cluster.incidents
+    assert len(before.related) == 2
+    cluster.observe(1, DOWN, effects[1])
+    cluster.protect("/private")
+    cluster.wait(1)
+    assert cluster.incidents == [replace(before, related=before.related[1:])]
 
 
 def test_effect_that_outlasts_its_cause_gets_its_own_incident(cluster: Cluster) -> None:

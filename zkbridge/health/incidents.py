@@ -5,14 +5,13 @@ from __future__ import annotations
 import uuid
 from collections import Counter
 from collections.abc import Callable, Iterable
-from functools import reduce
 from heapq import nsmallest
 from typing import Final
 
 from msgspec.structs import replace
 
-from zkbridge.model.znode import common_ancestor
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.model.visibility import Revocation
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.problems import SEVERITIES, Incident, Incidents, Problem, ReadIncidents
 from zkbridge.runtime.context import Context
@@ -40,8 +39,9 @@ class IncidentLog:
         self._incidents: Final[dict[str, Incident]] = {}
         # Maps the ID of each problem that owns an open incident to the ID of that incident.
         self._open: Final[dict[str, str]] = {}
-        context.derived.track(self._open, lambda problem_id, key: _get_subtree(self._incidents[key]))
-        context.derived.track(self._incidents, lambda key, incident: _get_subtree(incident))
+        context.derived.track(self._open, lambda problem_id, key: self._incidents[key].problem.derived_from)
+        context.derived.track(self._incidents, lambda key, incident: incident.problem.derived_from)
+        context.inputs.revocation.connect(self._discard_related)
 
     def persist(self, records: RecordStore) -> None:
         def list_records() -> dict[str, Record[Incident]]:
@@ -124,6 +124,12 @@ class IncidentLog:
                 latest.append(incident)
         return Incidents(latest, has_more=len(latest) < len(incidents))
 
+    def _discard_related(self, revocation: Revocation, now_ms: Ms) -> None:
+        """Remove the affected problems from each incident, so that one znode cannot erase the ensemble's incident."""
+        for incident in list(self._incidents.values()):
+            related = [problem for problem in incident.related if not revocation.affects(problem.derived_from)]
+            self._store(replace(incident, related=related))
+
     def _store(self, incident: Incident) -> None:
         self._incidents[incident.id] = incident
         self.changed.send()
@@ -150,8 +156,3 @@ class IncidentLog:
 
 def _sort_newest_first(incidents: Iterable[Incident]) -> list[Incident]:
     return sorted(incidents, key=lambda incident: incident.since, reverse=True)
-
-
-def _get_subtree(incident: Incident) -> Path:
-    subtrees = [problem.derived_from for problem in (incident.problem, *incident.related) if problem.derived_from]
-    return reduce(common_ancestor, subtrees) if subtrees else ""
