@@ -11,7 +11,7 @@ from tests.mirror.support import PRIVATE_ACL, apply
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.tree import Tree
-from zkbridge.mirror.unlisted import UnlistedNames
+from zkbridge.mirror.unlisted import Acl, UnlistedNames
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import Znode
@@ -72,6 +72,17 @@ def test_znode_with_restrictive_acl_is_marked_readable_after_a_successful_read(h
     assert "/app/child" in harness.tree
     assert not harness.protected
     assert harness.names.may_read(PRIVATE_ACL)
+
+
+@pytest.mark.parametrize(("first_acl", "expected"), [(PRIVATE_ACL, []), (OPEN_ACL, ["/job"])])
+def test_new_acl_revokes_access_only_if_the_znode_was_readable(
+    harness: Harness, first_acl: Acl, expected: list[str]
+) -> None:
+    harness.commit(5, Write("created", "/job", 0, acl=first_acl))
+    harness.commit(6, Write("acl", "/job", 1, acl=PRIVATE_ACL))
+    harness.commit(7, Write("acl", "/job", 2, acl=PRIVATE_ACL))
+    harness.commit(8, Write("deleted", "/job"))
+    assert harness.protected == expected
 
 
 def test_events_with_an_unknown_ancestor_are_dropped(harness: Harness) -> None:

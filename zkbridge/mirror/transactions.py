@@ -131,7 +131,8 @@ class TreeUpdate:
         entries: The entries for the change log.
         events: The equivalent watch events, plus events for ACL changes.
         paths_to_verify: Znodes to read, because only the server can decide whether Zooscope has read access.
-        acl_writes: Maps each path to the last write that gave it an ACL that may deny Zooscope read access.
+        acl_writes: Maps each path to the last write that gave it an ACL that may deny Zooscope read access. A new ACL
+            of a znode that already counts as unreadable is omitted.
     """
 
     def __init__(
@@ -163,7 +164,8 @@ class TreeUpdate:
             old = self._lookup(path)
             if old is None and path != "/" and self._skip_unlisted(path, write, zxid, changed_parents):
                 continue
-            if write.acl is not None and not self._may_read(write.acl):
+            cannot_revoke = kind == "acl" and old is not None and old.is_unreadable
+            if write.acl is not None and not self._may_read(write.acl) and not cannot_revoke:
                 self.acl_writes[path] = write
             if old is not None and old.czxid >= zxid and path not in created_or_deleted:
                 old = None  # The tree already reflects this transaction, and the path may have been reused since.
