@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from typing import Any
 
@@ -15,6 +16,10 @@ from tests.web.support import Browser, FakeHub, SignedInUser, problem
 async def get_openapi(browser: Browser) -> dict[str, Any]:
     schema: dict[str, Any] = (await browser.get("/api/openapi.json")).json()
     return schema
+
+
+async def test_patterns_avoid_the_anchor_that_only_python_knows(anonymous: Browser) -> None:
+    assert r"\\Z" not in json.dumps(await get_openapi(anonymous))
 
 
 async def test_every_operation_documents_security_and_responses(anonymous: Browser) -> None:

@@ -22,8 +22,9 @@ Path = str
 
 
 def full_match(pattern: str) -> Meta:
-    """Constrain a string to ``pattern``. Unlike in JSON Schema, ``$`` in Python would allow a trailing newline."""
-    return Meta(pattern=rf"^({pattern})\Z", extra_json_schema={"pattern": f"^({pattern})$"})
+    """Constrain a string to ``pattern``, in a form that means the same in Python and in the OpenAPI document."""
+    # In Python, `$` alone allows a trailing newline. In JSON Schema, `\Z` is the letter Z.
+    return Meta(pattern=rf"^({pattern})$(?!\n)")
 
 
 # The types below are for parameters. Their constraints also appear in the OpenAPI document.
