@@ -151,10 +151,10 @@ class WorkloadLab:
 
     def pause(self, node: str) -> int:
         """Pause a node and return its PID. This bypasses the supervisor, which would resume the node automatically."""
-        pid = self.diagram.nodes[node].pid
-        assert pid is not None
-        os.kill(pid, signal.SIGSTOP)
-        return pid
+        lab = self.diagram.nodes[node].lab
+        assert lab is not None and lab.pid is not None
+        os.kill(lab.pid, signal.SIGSTOP)
+        return lab.pid
 
     def close(self) -> None:
         self.process.kill()

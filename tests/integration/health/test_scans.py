@@ -219,7 +219,7 @@ async def test_acl_problems_disappear_after_running_the_suggested_commands(ensem
         assert "world-" not in repr(bridge.features.health.report)
 
         snippets = [problem.snippet for problem in (*credentials.problems, *writable.problems)]
-        script = "\n".join([*snippets, "quit\n"]).replace("ZOOSCOPE_USER:PASSWORD", BOB_CREDENTIALS)
+        script = "\n".join([f"addauth digest {BOB_CREDENTIALS}", *snippets, "quit\n"])
         runtime = java.find()
         # The commands include the chroot, so they are for a zkCli without one.
         command = [
