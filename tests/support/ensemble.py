@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
@@ -48,9 +48,9 @@ def accepts_connections(port: int) -> bool:
 
 
 @contextlib.contextmanager
-def connected(hosts: str, timeout: float = 10.0) -> Iterator[KazooClient]:
+def connected(hosts: str, timeout: float = 10.0, **options: Any) -> Iterator[KazooClient]:
     """Yield a connected kazoo client, and close it on exit."""
-    client = KazooClient(hosts, timeout=timeout)
+    client = KazooClient(hosts, timeout=timeout, **options)
     client.start(20 * TIMEOUT_SCALE)
     try:
         yield client

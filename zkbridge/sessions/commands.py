@@ -212,12 +212,12 @@ class SessionExpiryCommands:
                     f"{format_address(host, port)}: {error}. The session may or may not have been expired.",
                     "Check whether it still exists.",
                 ) from None
-        if is_unknown_to_a_server and unchecked_home_servers and self._exists(session):
+        if is_unknown_to_a_server and unchecked_home_servers:
             raise CommandError(
                 "not-live",
-                "The session is still listed, but the servers that responded do not know it, so it was not expired. "
-                f"It may be a local session on an unreachable server. {'; '.join(problems)}.",
-                "Check that Zooscope can reach the client port of the session's server.",
+                "The session was not expired. It has either ended, or is a local session of a server on which the "
+                f"request failed. {'; '.join(problems)}.",
+                "Check that Zooscope can reach the client port of the session's server, and try again.",
             )
         if is_unknown_to_a_server:
             raise CommandError(

@@ -78,7 +78,8 @@ async def test_expire_ends_a_local_session_on_any_server(make_ensemble: Factory)
     ensemble = make_ensemble(3, localSessionsEnabled="true", localSessionsUpgradingEnabled="true")
     async with commands_on(ensemble) as commands:
         for member in ensemble.plan.members:
-            with connected(member.address, 20) as client:
+            # Attaching disconnects the client. If it came back at once, it could displace the request to close.
+            with connected(member.address, 20, connection_retry={"delay": 2, "max_tries": -1}) as client:
                 states: list[str] = []
                 client.add_listener(states.append)
                 await commands.call("session.expire", id=session_id(client))
