@@ -222,6 +222,7 @@ class RunningEnsemble(ManagedService):
         with self.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
             delete_recursively(client, [f"/{name}" for name in client.get_children("/") if name != "zookeeper"])
+            delete_recursively(client, [f"/zookeeper/quota/{name}" for name in client.get_children("/zookeeper/quota")])
 
     def stop(self) -> None:
         """Kill all servers, but keep their files."""
