@@ -12,7 +12,7 @@ SOURCES = [
     for path in (ROOT / directory).rglob("*")
     if path.suffix in (".ts", ".html")
 ]
-DYNAMIC_CLASS_PREFIXES = ("is-", "on-")
+DYNAMIC_CLASS_PREFIXES = ("column-", "is-", "on-")
 """Prefixes of the class names that are built at run time, such as ``is-${state}``."""
 LIBRARY_CLASS_PREFIXES = ("u-", "cm-", "renderedMarkdown")
 """Prefixes of the class names that uPlot, CodeMirror and Swagger UI use."""

@@ -232,7 +232,7 @@ def test_rolling_restart_restarts_all_servers(admin: Page) -> None:
     admin.open("/servers")
     user = StepCounter(admin)
     user.click(admin.button("Rolling restart"))
-    user.press("Enter")
+    user.click(admin.find("dialog[open] button[type=submit]"))
     expect(admin.find(".restart")).to_contain_text("Rolling restart")
     expect(admin.find(".status-page")).to_contain_text("Servers 1, 2 and 3 were restarted.", timeout=90_000)
     assert user.steps == 2
