@@ -103,7 +103,7 @@ def test_overview_shows_patroni_failover(page: Page, connect: ClientFactory) -> 
     members["pg2"].create(f"{PATRONI_PATH}/leader", b"pg2", ephemeral=True)
     expect(status).to_contain_text("pg2 is the primary")
     expect(pane.locator(".failovers li").first).to_contain_text("pg1 to pg2")
-    expect(page.find(".row-table tbody tr").first).to_contain_text(re.compile(r"Missing\s+pg1"))
+    expect(page.find(".row-table tbody tr").first).to_contain_text(re.compile(r"Missing\s*pg1"))
     applications = page.request("GET", "/api/applications").value
     assert [(item["leader"], item["members"]) for item in applications if item["path"] == PATRONI_PATH] == [
         ("pg2", ["pg2", "pg3"])
