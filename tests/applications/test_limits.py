@@ -72,6 +72,7 @@ UNUSABLE_DATA: dict[str, Callable[[], bytes]] = {
     "huge number": lambda: gzip.compress(b'{"isr":[1],"leader":' + b"9" * 1_000_000 + b"}"),
     "corrupt gzip": lambda: b"\x1f\x8bcorrupt",
     "not an object": lambda: b"[1]",
+    "not a broker": lambda: b'{"leader":1,"isr":[[]]}',
     "missing fields": lambda: b"{}",
 }
 

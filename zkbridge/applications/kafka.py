@@ -104,7 +104,8 @@ def _read_partition(state: ZnodeView, topic: ZnodeView, assignment: Mapping[str,
     ``assignment`` is the JSON data of the topic's znode.
     """
     document = state.json
-    if "leader" not in document or not isinstance(document.get("isr"), list):
+    leader, isr = document.get("leader"), document.get("isr")
+    if not isinstance(isr, list) or not all(isinstance(broker, int) for broker in (leader, *isr)):
         state.reject()
         return None
     name = state.parent.name
@@ -113,7 +114,7 @@ def _read_partition(state: ZnodeView, topic: ZnodeView, assignment: Mapping[str,
     )
     # Kafka writes both znodes when a reassignment starts, but does not store that time.
     reassigned_at = min(topic.znode.mtime, state.znode.mtime) if adding or removing else None
-    return Partition(str(document["leader"]), replicas, [*map(str, document["isr"])], adding, reassigned_at)
+    return Partition(str(leader), replicas, [*map(str, isr)], adding, reassigned_at)
 
 
 def _get_partitions(assignment: Mapping[str, Any], field: str = "partitions") -> Mapping[str, Any]:
