@@ -44,10 +44,13 @@ def test_chart_values_can_be_read_with_the_mouse_with_the_keyboard_and_in_a_tabl
     expect(operator.find(".charts-cursor-time")).to_be_empty()
     connections = charts.locator(".chart[data-kind=connections]")
     overlay = connections.locator(".u-over")
-    box = overlay.bounding_box()
-    assert box is not None
-    overlay.hover(position={"x": box["width"] - 20, "y": 20})
-    expect(operator.find(".charts-cursor-time")).to_have_text(re.compile(r"^at \d\d:\d\d:\d\d$"))
+
+    def hover_shows_time() -> re.Match[str] | None:
+        overlay.hover(position={"x": overlay.evaluate("overlay => overlay.clientWidth") - 20, "y": 20})
+        return re.fullmatch(r"at \d\d:\d\d:\d\d", operator.find(".charts-cursor-time").inner_text())
+
+    # The first value of another metric inserts a chart, which moves this one away from a resting pointer.
+    operator.wait_until("the cursor shows its time", hover_shows_time)
     # The legend lists at least three servers. It also includes any server that an earlier test added and removed.
     expect(connections.locator(".chart-legend span").nth(2)).to_be_visible()
     operator.tab.mouse.move(5, 5)
