@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
+import socket
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -226,7 +226,9 @@ async def test_bridge_is_reported_as_unresponsive_if_it_accepts_a_connection_but
     socket_path: Path,
 ) -> None:
     hub = Hub(Cluster("here", title="here", socket=str(socket_path)))
-    async with await asyncio.start_unix_server(lambda reader, writer: None, str(socket_path)):
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(str(socket_path))
+        listener.listen()
         assert await hub.wait_for_bridge_state(0.1) == "unresponsive"
         await hub.stop()
 
