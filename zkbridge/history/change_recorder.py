@@ -221,6 +221,8 @@ class ChangeRecorder:
         # Reconciliation is postponed until this time on the event loop's clock, because the stream may make it
         # unnecessary by replaying all missed changes.
         self._resume_deadline = 0.0
+        # The zxid at which the history ended when it was opened. It is 0 after a reconciliation or a rewind.
+        self._stored_end_zxid = 0
         # Whether the next reconciliation may discard the changes that the ensemble has lost.
         self._is_data_loss_accepted = False
 
@@ -265,6 +267,11 @@ class ChangeRecorder:
     def is_own_session(self, session: int) -> bool:
         """Return whether users made changes through this session since the bridge started."""
         return session in self._own_sessions
+
+    @property
+    def end_zxid(self) -> int:
+        """The zxid that the ensemble is known to have reached. It decreases only after a data loss is accepted."""
+        return max(self._stored_end_zxid, self._tree.zxid)
 
     def accept_data_loss(self) -> None:
         """Allow the history to go back to the state of an ensemble that is older than it."""
@@ -398,6 +405,7 @@ class ChangeRecorder:
         self._rows = []
         self._session_events = []
         self._overwrite_from_zxid = zxid + 1
+        self._stored_end_zxid = 0
         self._exact_zxid = self._upper_bound_zxid = 0
         self._mark_rows_lost()
 
@@ -604,8 +612,8 @@ class ChangeRecorder:
         if isinstance(response, ResumeInfo) and not self._opened.is_set():
             self._resume_info = response
             self._opened.set()
-        end_zxid = response.end[0] if isinstance(response, ResumeInfo) and response.end else 0
-        reconciler = asyncio.create_task(self._reconcile_when_needed(end_zxid))
+        self._stored_end_zxid = response.end[0] if isinstance(response, ResumeInfo) and response.end else 0
+        reconciler = asyncio.create_task(self._reconcile_when_needed())
         try:
             flushed_at_ms = self._clock()
             while not reconciler.done():
@@ -674,27 +682,27 @@ class ChangeRecorder:
             await self._request(FillValues(await fetch_values(pending.rows, self._tree, self._mirror, self._hidden)))
         return bool(pending.rows)
 
-    async def _wait_for_ensemble(self, end_zxid: int) -> None:
+    async def _wait_for_ensemble(self) -> None:
         """Wait until the ensemble has reached the end of the stored history, or its data loss has been accepted.
 
         Until then, new rows would sort before those that clients have already read, so clients would skip them. The
-        stored rows may be the last record of the lost data. The stream rewinds the history itself.
+        stored rows may be the last record of the lost data.
         """
-        while end_zxid > max(self._tree.zxid, self._upper_bound_zxid) and not self._coverage.last_zxid:
+        while self._stored_end_zxid > max(self._tree.zxid, self._upper_bound_zxid, self._coverage.last_zxid):
             if self._is_data_loss_accepted:
                 self._rewind(self._tree.zxid)
                 break
             self._report_failure(ENSEMBLE_BEHIND_REASON)
             await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
+        self._stored_end_zxid = 0
         self._is_data_loss_accepted = False
 
-    async def _reconcile_when_needed(self, end_zxid: int) -> None:
+    async def _reconcile_when_needed(self) -> None:
         while True:
             has_tree = self._tree.generation > 0
             if has_tree and self._state is RecordingState.HAS_GAP:
                 if asyncio.get_running_loop().time() > self._resume_deadline:
-                    await self._wait_for_ensemble(end_zxid)
-                    end_zxid = 0
+                    await self._wait_for_ensemble()
                     await self._reconcile()
                     self.reconciled.set()
             elif has_tree and self._coverage.last_zxid >= self._tree.zxid:

@@ -33,6 +33,7 @@ from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database
 from zkbridge.znodes.feature import ZnodesFeature
+from zkbridge.zookeeper.learner import Learner
 
 
 @dataclass(frozen=True)
@@ -108,7 +109,8 @@ class HistoryFeature:
         self._context.event_observed.connect(
             lambda event: recorder.accept_data_loss() if event.kind == "data-loss-accepted" else None
         )
-        services.tasks += [recorder.run, self._report_end_of_previous_run, partial(self._resume_stream, connection)]
+        connection.prepare_stream = partial(self._prepare_stream, connection)
+        services.tasks += [recorder.run, self._report_end_of_previous_run]
 
     def _attach_frame_recorder(
         self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder]
@@ -172,8 +174,10 @@ class HistoryFeature:
         address = tracked.client if tracked is not None else ""
         return address, self._sessions.registry.get_expiry_requester(session)
 
-    async def _resume_stream(self, connection: Connection) -> None:
-        """Ask the leader to resend the transactions that were committed while the bridge was not running."""
-        if connection.resumes_stream:
-            previous = await self.change_recorder.wait_for_resume_info()
-            connection.resume_stream(previous.resume_state, previous.owners)
+    async def _prepare_stream(self, connection: Connection, learner: Learner) -> None:
+        """Tell the learner where the history ends, and from where the leader can resend what the bridge has missed."""
+        previous = await self.change_recorder.wait_for_resume_info()
+        learner.get_min_zxid = lambda: self.change_recorder.end_zxid
+        if connection.resumes_stream and previous.resume_state:
+            to_absolute = connection.session.hosts.to_absolute
+            learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})

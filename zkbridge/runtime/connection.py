@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -17,7 +17,7 @@ from zkbridge.model.members import with_admin_port
 from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Revocation, Visibility
-from zkbridge.protocol.base import ErrorInfo, Ms, Path
+from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
@@ -75,8 +75,8 @@ class Connection:
     Attributes:
         client: The ZooKeeper client through which commands send their requests.
         verifies_servers: Whether servers are checked to belong to the same installation.
-        resumes_stream: Whether the leader is asked to replay the transactions since the previous run. If so, the
-            learner does not connect until `resume_stream` has been called.
+        resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
+        prepare_stream: Awaited before the learner first connects.
         user_wrote: A signal that is sent with the username and the zxid after a command has written to ZooKeeper.
         hosts_changed: A signal that is sent when ``session.hosts`` has changed.
     """
@@ -91,11 +91,11 @@ class Connection:
         self.clock = clock
         self.user_wrote: Signal[[str, int]] = Signal()
         self.hosts_changed: Signal[[]] = Signal()
+        self.prepare_stream: Callable[[Learner], Awaitable[None]] | None = None
         self.visibility = Visibility(context.hidden, context.tree)
         self._context = context
         self._inputs = context.inputs
         self._filter = SessionFilter(context.hidden, config.hosts)
-        self._has_resume_point = asyncio.Event()
         self._is_closing = False
         self._logged_problem: ErrorInfo | None = None
         self._logged_state = ""
@@ -180,13 +180,6 @@ class Connection:
         """Return whether the leader is sending its transactions."""
         return self.learner is not None and self.learner.is_streaming
 
-    def resume_stream(self, checkpoint: bytes, owners: Mapping[Path, int]) -> None:
-        """Continue the transaction stream from the previous run's checkpoint, if it is not empty."""
-        if checkpoint and self.learner is not None:
-            to_absolute = self.session.hosts.to_absolute
-            self.learner.resume(checkpoint, {to_absolute(path): owner for path, owner in owners.items()})
-        self._has_resume_point.set()
-
     def get_members(self) -> tuple[Member, ...]:
         return with_admin_port(self._discovery.members, self.config.admin_port or None)
 
@@ -258,8 +251,8 @@ class Connection:
         self._inputs.tick.send_robust(self.clock())
 
     async def _stream_transactions(self, learner: Learner) -> None:
-        if self.resumes_stream:
-            await self._has_resume_point.wait()
+        if self.prepare_stream is not None:
+            await self.prepare_stream(learner)
         await learner.run(self.mirror.memory.limit_bytes)
 
     def _on_changes(self, changes: list[Change]) -> None:

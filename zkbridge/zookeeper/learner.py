@@ -159,6 +159,8 @@ class Learner:
             epoch, even though no transaction has that zxid.
         is_streaming: Whether a leader is sending commits. While this is true, the leader includes the learner in its
             count of observers.
+        get_min_zxid: Returns the lowest zxid at which a snapshot is accepted. Like ZooKeeper's clients, the learner
+            refuses a server that is behind what is already known, because its snapshot would replace later history.
     """
 
     def __init__(
@@ -181,6 +183,7 @@ class Learner:
         self.last_zxid = 0
         self.complete_zxid = 0
         self.is_streaming = False
+        self.get_min_zxid: Callable[[], int] = lambda: 0
         self.tracker = ZnodeTracker(may_read)
         # The zxid of the transaction before the last one. A new connection resumes from here, so that the leader sends
         # the last transaction again. If the header of that transaction has changed, the ensemble has lost transactions.
@@ -509,6 +512,7 @@ class _Connection(asyncio.Protocol):
         self.error: LearnerError | OSError | None = None
         self._learner = learner
         self._after_zxid = after_zxid
+        self._min_zxid = learner.get_min_zxid()  # Read now, because it rises with each commit after the snapshot.
         self._sasl_exchange = sasl_exchange
         self._max_snapshot_bytes = max_snapshot_bytes
         self._transport: asyncio.Transport | None = None
@@ -637,11 +641,11 @@ class _Connection(asyncio.Protocol):
             # The payload is the learner's epoch. Send -1 so that the leader does not count the learner toward a quorum.
             self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == _SNAP:
-            self._snapshot = _SnapshotParseState(zxid, self._learner.tracker.may_read)
+            self._start_snapshot(zxid)
             self._read_next = self._read_snapshot
         elif kind == _DIFF:
             if not self._after_zxid:  # The ensemble has no transactions at all.
-                self._snapshot = _SnapshotParseState(0, self._learner.tracker.may_read)
+                self._start_snapshot(0)
         elif kind == _TRUNC:
             self._learner.on_truncate()
             self._abort(LearnerError("learner-restored", "The leader has lost transactions that it had already sent."))
@@ -653,6 +657,13 @@ class _Connection(asyncio.Protocol):
             self._proposed.clear()
             self._snapshot = None
             self.is_synced = True
+
+    def _start_snapshot(self, zxid: int) -> None:
+        self._snapshot = _SnapshotParseState(zxid, self._learner.tracker.may_read)
+        if zxid < self._min_zxid:
+            message = "The leader is behind a zxid that Zooscope has already seen."
+            hint = "If the ensemble has lost data, streaming resumes after you accept the current state."
+            self._abort(LearnerError("learner-moved-backwards", message, hint))
 
     def _add_commit(self, record: bytes) -> None:
         self._committed.append(record)

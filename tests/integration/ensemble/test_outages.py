@@ -10,12 +10,14 @@ import signal
 import tempfile
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
+from typing import Literal
 
 import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from zkbridge.bridge import Bridge, BridgeConfig, read_system_clock
+from zkbridge.history.messages import ReadChanges
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.events import Event, ReadEvents
 from zkbridge.protocol.frames import Call
@@ -46,6 +48,14 @@ class Observer:
         """The checks of the problems that are notified."""
         return [problem.check for problem in self.problems if not problem.caused_by]
 
+    @property
+    def is_streaming(self) -> bool:
+        return self.bridge.services.connection.is_streaming()
+
+    async def read_recorded_names(self) -> set[str]:
+        page = await self.bridge.features.history.change_recorder.read(ReadChanges("/", recursive=True))
+        return {row.name for row in page.rows}
+
     async def until(self, condition: Callable[[], object]) -> None:
         async with asyncio.timeout(60 * TIMEOUT_SCALE):
             while not condition():  # noqa: ASYNC110
@@ -57,9 +67,11 @@ class Observer:
 
 
 @contextlib.asynccontextmanager
-async def observing(ensemble: RunningEnsemble, history: Path | None = None) -> AsyncIterator[Observer]:
+async def observing(
+    ensemble: RunningEnsemble, history: Path | None = None, learner: Literal["", "plain"] = ""
+) -> AsyncIterator[Observer]:
     with tempfile.TemporaryDirectory() as directory:
-        connection = ConnectionConfig(parse_connect_string(ensemble.hosts))
+        connection = ConnectionConfig(parse_connect_string(ensemble.hosts), learner=learner)
         storage = HistoryConfig(str(history), 200_000_000) if history else HistoryConfig()
         bridge = Bridge(BridgeConfig("tested", Path(directory, "socket"), connection, history=storage))
         task = asyncio.create_task(bridge.run())
@@ -156,3 +168,54 @@ async def test_restore_from_a_backup_is_critical_until_it_is_accepted(
     async with observing(ensemble, history) as observer:
         assert observer.bridge.features.ensemble.data_loss.current is None
         assert [event.user for event in observer.events("data-loss-accepted")] == ["ann"]
+
+
+@pytest.mark.parametrize("is_watching", [True, False])
+async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_accepted(
+    make_ensemble: Factory, tmp_path: Path, is_watching: bool
+) -> None:
+    ensemble = await asyncio.to_thread(make_ensemble, 3)
+    history = tmp_path / "history"
+    history.mkdir()
+
+    def wipe() -> None:
+        for server in ensemble.processes:
+            ensemble.kill(server)
+        for server in ensemble.processes:
+            shutil.rmtree(ensemble.home(server) / "data/version-2")
+            ensemble.launch(server)
+        ensemble.wait_until_serving()
+
+    async with contextlib.AsyncExitStack() as bridge:
+        observer = await bridge.enter_async_context(observing(ensemble, history, "plain"))
+        await observer.until(lambda: observer.is_streaming)
+        with ensemble.client() as client:
+            for _ in range(50):  # Keeps the wiped ensemble from reaching the zxid of the next write.
+                client.set("/", b"")
+            client.create("/lost")
+        await observer.until(lambda: "/lost" in observer.bridge.features.context.tree)
+        await observer.bridge.features.history.change_recorder.reconciled.wait()
+        assert "lost" in await observer.read_recorded_names()
+        if not is_watching:
+            await bridge.aclose()
+        await asyncio.to_thread(wipe)
+        if not is_watching:
+            observer = await bridge.enter_async_context(observing(ensemble, history, "plain"))
+
+        codes: list[str] = []
+        observer.bridge.features.context.inputs.stream_problem.connect(
+            lambda problem: codes.append(problem.code if problem else "")
+        )
+        await observer.until(lambda: "data-loss" in observer.checks)
+        await observer.until(lambda: observer.is_streaming or "learner-moved-backwards" in codes)
+        assert "lost" in await observer.read_recorded_names()
+        assert not observer.is_streaming
+
+        await observer.bridge.services.dispatcher.dispatch(Call(1, "ensemble.accept", {}, "ann"))
+        await observer.until(lambda: observer.is_streaming)
+        with ensemble.client() as client:
+            client.create("/new")
+        async with asyncio.timeout(30 * TIMEOUT_SCALE):
+            while "new" not in (names := await observer.read_recorded_names()):  # noqa: ASYNC110
+                await asyncio.sleep(0.1)
+        assert "lost" not in names
