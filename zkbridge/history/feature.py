@@ -109,8 +109,9 @@ class HistoryFeature:
         self._context.event_observed.connect(
             lambda event: recorder.accept_data_loss() if event.kind == "data-loss-accepted" else None
         )
-        connection.prepare_stream = partial(self._prepare_stream, connection)
         services.tasks += [recorder.run, self._report_end_of_previous_run]
+        if connection.learner is not None:
+            services.tasks.append(partial(self._stream_transactions, connection, connection.learner))
 
     def _attach_frame_recorder(
         self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder]
@@ -174,10 +175,10 @@ class HistoryFeature:
         address = tracked.client if tracked is not None else ""
         return address, self._sessions.registry.get_expiry_requester(session)
 
-    async def _prepare_stream(self, connection: Connection, learner: Learner) -> None:
-        """Tell the learner where the history ends, and from where the leader can resend what the bridge has missed."""
+    async def _stream_transactions(self, connection: Connection, learner: Learner) -> None:
+        """Run the learner once the end of the history is known, so that the leader can resend what came after it."""
         previous = await self.change_recorder.wait_for_resume_info()
-        learner.get_min_zxid = lambda: self.change_recorder.end_zxid
         if connection.resumes_stream and previous.resume_state:
             to_absolute = connection.session.hosts.to_absolute
             learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})
+        await learner.run(connection.mirror.memory.limit_bytes, lambda: self.change_recorder.end_zxid)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -68,15 +68,15 @@ class ConnectionConfig:
 
 
 class Connection:
-    """Run the ZooKeeper session, the mirror, the learner and the server probes of one cluster.
+    """Run the ZooKeeper session, the mirror and the server probes of one cluster.
 
     An extension that knows more about the servers, such as the lab, can subclass this class.
 
     Attributes:
         client: The ZooKeeper client through which commands send their requests.
+        learner: The source of transactions, if there is one. The history runs it, because it knows where to start.
         verifies_servers: Whether servers are checked to belong to the same installation.
         resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
-        prepare_stream: Awaited before the learner first connects.
         user_wrote: A signal that is sent with the username and the zxid after a command has written to ZooKeeper.
         hosts_changed: A signal that is sent when ``session.hosts`` has changed.
     """
@@ -91,7 +91,6 @@ class Connection:
         self.clock = clock
         self.user_wrote: Signal[[str, int]] = Signal()
         self.hosts_changed: Signal[[]] = Signal()
-        self.prepare_stream: Callable[[Learner], Awaitable[None]] | None = None
         self.visibility = Visibility(context.hidden, context.tree)
         self._context = context
         self._inputs = context.inputs
@@ -162,8 +161,6 @@ class Connection:
             group.create_task(self._send_ticks())
             if self.verifies_servers:
                 group.create_task(self._discovery.run(self._on_discovery))
-            if self.learner is not None:
-                group.create_task(self._stream_transactions(self.learner))
 
     async def close(self) -> None:
         self._is_closing = True
@@ -249,11 +246,6 @@ class Connection:
     def _send_tick(self) -> None:
         self._inputs.overhead.send_robust(self.mirror.overhead, self.clock())
         self._inputs.tick.send_robust(self.clock())
-
-    async def _stream_transactions(self, learner: Learner) -> None:
-        if self.prepare_stream is not None:
-            await self.prepare_stream(learner)
-        await learner.run(self.mirror.memory.limit_bytes)
 
     def _on_changes(self, changes: list[Change]) -> None:
         self._inputs.changes.send_robust(changes, self.clock())

@@ -159,8 +159,6 @@ class Learner:
             epoch, even though no transaction has that zxid.
         is_streaming: Whether a leader is sending commits. While this is true, the leader includes the learner in its
             count of observers.
-        get_min_zxid: Returns the lowest zxid at which a snapshot is accepted. Like ZooKeeper's clients, the learner
-            refuses a server that is behind what is already known, because its snapshot would replace later history.
     """
 
     def __init__(
@@ -183,7 +181,6 @@ class Learner:
         self.last_zxid = 0
         self.complete_zxid = 0
         self.is_streaming = False
-        self.get_min_zxid: Callable[[], int] = lambda: 0
         self.tracker = ZnodeTracker(may_read)
         # The zxid of the transaction before the last one. A new connection resumes from here, so that the leader sends
         # the last transaction again. If the header of that transaction has changed, the ensemble has lost transactions.
@@ -220,8 +217,13 @@ class Learner:
         self.complete_zxid = self.last_zxid
         self._resume_gap = TransactionGap(self.last_zxid, self.last_zxid, owners=owners)
 
-    async def run(self, max_snapshot_bytes: int = sys.maxsize) -> None:
-        """Follow the current leader until canceled, or until a snapshot needs more than ``max_snapshot_bytes``."""
+    async def run(self, max_snapshot_bytes: int = sys.maxsize, get_min_zxid: Callable[[], int] = lambda: 0) -> None:
+        """Follow the current leader until canceled, or until a snapshot needs more than ``max_snapshot_bytes``.
+
+        Args:
+            get_min_zxid: Returns the lowest zxid at which a snapshot is accepted. Like ZooKeeper's clients, the learner
+                refuses a server that is behind what is already known, because its snapshot would replace later history.
+        """
         backoff = Backoff(MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
         previous_leader = None
         while True:
@@ -236,7 +238,7 @@ class Learner:
                 backoff.reset()
                 previous_leader = leader
             try:
-                await self._follow(leader, self._create_connection(max_snapshot_bytes))
+                await self._follow(leader, self._create_connection(max_snapshot_bytes, get_min_zxid()))
             except _SnapshotTooLargeError as error:  # Each retry would make the leader send another snapshot.
                 logger.warning("%s %s", error.problem.message, error.problem.hint)
                 self._on_problem(error.problem)
@@ -287,11 +289,11 @@ class Learner:
             raise LearnerError("learner-closed", f"{leader} sent nothing for {READ_TIMEOUT_SECONDS:g} s.")
         return learner.last_zxid, connection.last_zxid
 
-    def _create_connection(self, max_snapshot_bytes: int) -> _Connection:
+    def _create_connection(self, max_snapshot_bytes: int, min_zxid: int) -> _Connection:
         absent_seconds = time.monotonic() - self._last_received_at
         wants_snapshot = self._needs_snapshot or absent_seconds > self._max_replay_seconds
         after_zxid = 0 if wants_snapshot else self._previous_zxid
-        return _Connection(self, after_zxid, self._create_sasl_exchange(), max_snapshot_bytes)
+        return _Connection(self, after_zxid, self._create_sasl_exchange(), max_snapshot_bytes, min_zxid)
 
     async def _follow(self, leader: LeaderAddress, connection: _Connection) -> None:
         """Stream transactions until the leader changes or the connection breaks. Raise `LearnerError` on failure."""
@@ -503,7 +505,12 @@ class _Connection(asyncio.Protocol):
     """
 
     def __init__(
-        self, learner: Learner, after_zxid: int, sasl_exchange: DigestMd5Exchange | None, max_snapshot_bytes: int
+        self,
+        learner: Learner,
+        after_zxid: int,
+        sasl_exchange: DigestMd5Exchange | None,
+        max_snapshot_bytes: int,
+        min_zxid: int,
     ) -> None:
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.last_received_at = time.monotonic()
@@ -512,7 +519,7 @@ class _Connection(asyncio.Protocol):
         self.error: LearnerError | OSError | None = None
         self._learner = learner
         self._after_zxid = after_zxid
-        self._min_zxid = learner.get_min_zxid()  # Read now, because it rises with each commit after the snapshot.
+        self._min_zxid = min_zxid
         self._sasl_exchange = sasl_exchange
         self._max_snapshot_bytes = max_snapshot_bytes
         self._transport: asyncio.Transport | None = None
@@ -718,7 +725,7 @@ class _Download(_Connection):
     def __init__(
         self, learner: Learner, on_snapshot_data: Callable[[bytes], None], on_commit: Callable[[bytes], None]
     ) -> None:
-        super().__init__(learner, after_zxid=0, sasl_exchange=None, max_snapshot_bytes=sys.maxsize)
+        super().__init__(learner, after_zxid=0, sasl_exchange=None, max_snapshot_bytes=sys.maxsize, min_zxid=0)
         self.last_zxid = 0
         self._on_snapshot_data = on_snapshot_data
         self._on_commit = on_commit
