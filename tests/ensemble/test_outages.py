@@ -47,6 +47,24 @@ def test_hung_leader_is_one_incident_with_a_new_leader() -> None:
     assert len(cluster.list_events("problem-started")) == 1 and cluster.notified == []
 
 
+def test_commit_tests_that_failed_before_an_election_are_no_new_quorum_loss() -> None:
+    """No probe sees server 3 looking, and the old leader resumes before the next commit test has finished."""
+    cluster = start_cluster("timeout")
+    cluster.can_commit = False
+    cluster.poll_for(9, **FOLLOWERS)
+    for old_leader_mode in ("", "leader"):
+        probes = (
+            Probe(cluster.members["1"], cluster.now, "leader", zxid=11 << 32),
+            Probe(cluster.members["2"], cluster.now, old_leader_mode, zxid=10 << 32),
+            Probe(cluster.members["3"], cluster.now, "follower", zxid=10 << 32),
+        )
+        cluster.inputs.probes.send(probes, cluster.now)
+        assert cluster.verdict == "holds"
+
+    cluster.poll_for(1, 11, s1="leader", s2="looking", s3="follower")
+    assert cluster.verdict == "lost", "The next commit test has failed too"
+
+
 def test_partitioned_leader_is_noticed_from_the_requests_that_wait() -> None:
     cluster = start_cluster()
     cluster.can_commit = False

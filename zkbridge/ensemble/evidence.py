@@ -284,7 +284,12 @@ class Evidence:
         roles = {server_id: self._rank(server_id, now) for server_id in self.servers}
         leader = next((server_id for server_id, role in roles.items() if role in ("leading", "standalone")), "")
         if leader:
-            self.epoch = epoch_of(self.servers[leader].probe) or self.epoch
+            epoch = epoch_of(self.servers[leader].probe) or self.epoch
+            if epoch != self.epoch:
+                # Tests that failed under the previous leader prove nothing now. Keeping one causes a new test.
+                for record in self.servers.values():
+                    del record.failed_tests[1:]
+            self.epoch = epoch
         else:
             leader = self._infer_leader(roles)
         self.leader = leader
