@@ -164,6 +164,10 @@ class Command:
         except OSError:
             return 0
 
+    def wait_until_web_reaches_bridge(self) -> None:
+        """Wait for the web process, which can reconnect a few seconds after a restarted bridge accepts connections."""
+        wait_for("the web process is connected to the bridge", lambda: self.http_status("/healthz") == 200)
+
     def finish(self, signal_number: signal.Signals, timeout: float = 5.0) -> int:
         """Send a signal to the command, wait until it exits, and return its exit code."""
         self.process.send_signal(signal_number)

@@ -41,6 +41,7 @@ def lab_reset(running_demo: Command) -> LabReset:
 @pytest.fixture
 def demo(running_demo: Command, lab_reset: LabReset) -> Command:
     """The shared demo in its initial state."""
+    running_demo.wait_until_web_reaches_bridge()  # The previous test may have killed the bridge.
     lab_reset.delete_new_znodes()
     return running_demo
 

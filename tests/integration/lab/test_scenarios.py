@@ -392,6 +392,7 @@ async def test_workload_resumes_after_a_bridge_crash(
         assert client.get_children(TASKS_PATH) == []
         for worker in client.get_children(ASSIGN_PATH):
             assert client.get_children(f"{ASSIGN_PATH}/{worker}") == []
+    await asyncio.to_thread(demo.wait_until_web_reaches_bridge)
     status, cleared = await asyncio.to_thread(operator.post, "/api/workload/clear")
     assert status == 200, cleared
 
