@@ -93,9 +93,12 @@ class HealthObserver(ManagedService):
 
     async def _run(self) -> None:
         connection = Connection(self._features.context, self._config, read_system_clock)
-        task = asyncio.create_task(connection.run())
+        tasks = [asyncio.create_task(connection.run())]
+        if connection.learner is not None:  # In a bridge, the history runs the learner.
+            tasks.append(asyncio.create_task(connection.learner.run(connection.mirror.memory.limit_bytes)))
         await asyncio.to_thread(self._stopping.wait)
-        task.cancel()
-        with contextlib.suppress(asyncio.CancelledError):
-            await task
+        for task in tasks:
+            task.cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await task
         await connection.close()
