@@ -65,6 +65,38 @@ def test_commit_tests_that_failed_before_an_election_are_no_new_quorum_loss() ->
     assert cluster.verdict == "lost", "The next commit test has failed too"
 
 
+@pytest.mark.parametrize(("awake", "duration_ms"), [({"s1": "looking"}, 14_000), ({}, None)])
+def test_roles_that_servers_repeat_after_a_pause_do_not_end_an_outage(
+    awake: dict[str, str], duration_ms: int | None
+) -> None:
+    cluster = start_cluster("timeout")
+    cluster.can_commit = False
+    cluster.set_session_state("stale")
+    cluster.poll_for(12, **awake)
+    cluster.poll_for(1, **(UP | awake))
+    assert (cluster.verdict, cluster.list_events("server-serving")) == ("unknown", [])
+
+    cluster.poll_for(1, s1="looking", s2="leader", s3="looking")
+    cluster.can_commit = True
+    cluster.poll_for(1, 11, s1="follower", s2="looking", s3="leader")
+    (restored,) = cluster.list_events("quorum-restored")
+    assert restored.duration_ms == pytest.approx(duration_ms, abs=2_000)
+    assert ("3", "following") not in [(event.server, event.role) for event in cluster.list_events("server-serving")]
+
+
+def test_resumed_leader_of_an_earlier_epoch_is_not_believed_while_no_other_server_serves() -> None:
+    cluster = start_cluster("timeout")
+    cluster.poll_for(3, 11, s1="leader", s3="follower")
+    cluster.poll_for(3, s3="looking")
+    probes = (
+        Probe(cluster.members["1"], cluster.now, failure="timeout"),
+        Probe(cluster.members["2"], cluster.now, "leader", zxid=(10 << 32) + 9, outstanding=0),
+        Probe(cluster.members["3"], cluster.now, "looking"),
+    )
+    cluster.inputs.probes.send(probes, cluster.now)
+    assert (cluster.ensemble.leader, cluster.ensemble.epoch) == ("", None)
+
+
 def test_partitioned_leader_is_noticed_from_the_requests_that_wait() -> None:
     cluster = start_cluster()
     cluster.can_commit = False

@@ -84,6 +84,8 @@ class EnsembleEvents:
         role = self._state.role(server_id)
         last_role = self._roles.get(server_id, "")
         if probe.mode and role in SERVING_ROLES:
+            if record.is_resuming and self._state.verdict != "holds":
+                return  # The role may be outdated.
             self._roles[server_id] = role
             self._recover(server_id, Event("server-serving", probe.at, "probe", server=server_id, role=role))
         elif probe.mode in ("looking", "read-only") and role != "unknown":

@@ -2,7 +2,8 @@
 
 From strongest to weakest:
 
-1. The server's own reply. The exception is a leader that has not noticed yet that it was replaced.
+1. The server's own reply. The exceptions are a leader that has not noticed yet that it was replaced, and a server that
+   has just resumed from a pause.
 2. The view of the other servers: the leader's count of its followers, and commits, which are impossible without a
    leader.
 3. A refused connection at an address where the server used to answer, as long as another server still answers.
@@ -32,6 +33,10 @@ MAX_LEADER_REPORT_AGE_MS = 12_000
 # syncLimit * tickTime, which is 10 s in ZooKeeper's sample configuration.
 CRASH_DETECTION_MS = 1_000
 HANG_DETECTION_MS = 15_000
+
+# A server that resumes from a pause reports its old role until it notices that the others have moved on. A leader takes
+# up to a tick, which is 2 s in ZooKeeper's sample configuration.
+OUTDATED_ROLE_MS = 3_000
 
 # Commits are tested once a server has had requests waiting at the same zxid in this many probes, unless another
 # server has applied a commit recently.
@@ -76,6 +81,7 @@ class ServerRecord:
         silent_since: When the first probe of the current series of unanswered ones was sent.
         mode_since: When the current mode, or the lack of an answer, was first observed.
         mode_earliest: The server took its current mode and epoch after this time, if that is known.
+        resumed_at: When the server answered again after timeouts, if it has kept the mode and epoch that it had before.
         is_deposed: Whether the server claims an epoch that another leader has ended.
         failed_tests: The start times of the first commit tests that have timed out on this server.
     """
@@ -86,6 +92,7 @@ class ServerRecord:
     reply: Probe | None = None
     silent_since: Ms | None = None
     mode_earliest: Ms | None = None
+    resumed_at: Ms | None = None
     is_deposed: bool = False
     stalled_probe_count: int = 0
     failed_tests: list[Ms] = field(default_factory=list)
@@ -109,6 +116,11 @@ class ServerRecord:
         """Whether the server itself says that it is part of a quorum."""
         return self.probe.mode in SERVING_MODES and not self.is_deposed
 
+    @property
+    def is_resuming(self) -> bool:
+        """Whether the server may only be repeating the role that it had before a pause."""
+        return self.resumed_at is not None and self.probe.sent_at - self.resumed_at < OUTDATED_ROLE_MS
+
     def add_probe(self, probe: Probe, *, is_stopped: bool) -> Ms | None:
         """Record a probe. If it shows that the server has applied a commit, return a time before that commit."""
         previous, self.latest = self.latest, probe
@@ -118,6 +130,7 @@ class ServerRecord:
         if probe.mode != self.probe.mode:
             self.mode_since = probe.at if probe.mode or previous.mode else previous.at
             self.failed_tests.clear()
+        had_timed_out = not self.probe.mode and self.probe.failure == "timeout"
         self.probe = probe
         if not probe.mode:
             self.stalled_probe_count = 0
@@ -132,7 +145,11 @@ class ServerRecord:
         has_new_epoch = epoch_of(probe) != epoch_of(reply) or progress < 0
         if has_new_mode or (probe.mode == reply.mode == "leader" and has_new_epoch):
             self.mode_earliest = reply.sent_at
-        if has_new_mode or probe.zxid != reply.zxid:
+        if has_new_mode or has_new_epoch:
+            self.resumed_at = None
+        elif had_timed_out:
+            self.resumed_at = probe.at
+        if has_new_mode or (probe.zxid != reply.zxid and not self.is_resuming):
             self.is_deposed = False
         is_waiting = is_comparable and not progress and bool(probe.outstanding)
         self.stalled_probe_count = self.stalled_probe_count + 1 if is_waiting else 0
@@ -232,8 +249,12 @@ class Evidence:
 
     @property
     def has_reported_quorum(self) -> bool:
-        """Whether a leader and enough followers have all answered their latest probes."""
-        modes = {server_id: record.latest.mode for server_id, record in self.servers.items() if record.is_serving}
+        """Whether a leader and enough followers have all answered their latest probes with roles that are current."""
+        modes = {
+            server_id: record.latest.mode
+            for server_id, record in self.servers.items()
+            if record.is_serving and not record.is_resuming
+        }
         has_leader = not {"leader", "standalone"}.isdisjoint(modes.values())
         return has_leader and self.rule.has_quorum([server_id for server_id, mode in modes.items() if mode])
 

@@ -205,8 +205,9 @@ class EnsembleState:
         if self.leader in stuck or (can_count and not self.rule.has_quorum(remaining)):
             return "lost"
         if serving:
-            # After a loss, the claim of one server is not enough, because it may be outdated. A commit test follows.
-            return "holds" if not was_lost or evidence.has_reported_quorum else self.verdict
+            # After a loss or a pause, the claim of one server may be outdated. A commit test follows.
+            is_in_doubt = was_lost or all(servers[server_id].is_resuming for server_id in serving)
+            return "holds" if not is_in_doubt or evidence.has_reported_quorum else self.verdict
         if self.has_writable_session and not stuck and not leaderless:
             return "holds"
         has_witness = bool(stuck) or any(
