@@ -27,7 +27,7 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     expect(operator.find(".workload-hint")).to_have_text("Tasks: a whole number from 1 to 100,000.")
     expect(operator.button("Start", exact=True)).to_be_disabled()
     task_count_field.fill("300")
-    duration_field.fill("50")
+    duration_field.fill("100")  # The workload must outlast the checks of its progress.
     operator.button("Start", exact=True).click()
     # The diagram shows the backlog next to the leader, and the queue length and rate next to each worker.
     expect(overview.find(".load.is-lead + .load-label")).to_have_text(re.compile(r"^\d+ unassigned$"))
