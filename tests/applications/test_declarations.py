@@ -497,7 +497,8 @@ def test_detection_time_is_linear_in_the_number_of_applications() -> None:
         assert len([*detector.groups()]) == number
         return time.process_time() - started
 
-    assert measure_cpu_seconds(4_000) < 20 * min(measure_cpu_seconds(500) for _ in range(3))
+    small, large = (min(measure_cpu_seconds(number) for _ in range(3)) for number in (500, 4_000))
+    assert large < 20 * small
 
 
 def test_application_with_many_children_is_reevaluated_less_often() -> None:
