@@ -84,6 +84,15 @@ def test_roles_that_servers_repeat_after_a_pause_do_not_end_an_outage(
     assert ("3", "following") not in [(event.server, event.role) for event in cluster.list_events("server-serving")]
 
 
+def test_role_that_lasts_after_a_pause_is_dated_from_the_first_reply() -> None:
+    cluster = start_cluster("timeout")
+    cluster.set_session_state("stale")
+    cluster.poll_for(8)
+    cluster.can_commit = False
+    cluster.poll_for(5, **UP)
+    assert [event.duration_ms for event in cluster.list_events("server-serving")] == [8_000] * 3
+
+
 def test_resumed_leader_of_an_earlier_epoch_is_not_believed_while_no_other_server_serves() -> None:
     cluster = start_cluster("timeout")
     cluster.poll_for(3, 11, s1="leader", s3="follower")

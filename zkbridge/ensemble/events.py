@@ -87,7 +87,8 @@ class EnsembleEvents:
             if record.is_resuming and self._state.verdict != "holds":
                 return  # The role may be outdated.
             self._roles[server_id] = role
-            self._recover(server_id, Event("server-serving", probe.at, "probe", server=server_id, role=role))
+            at = record.resumed_at or probe.at
+            self._recover(server_id, Event("server-serving", at, "probe", server=server_id, role=role))
         elif probe.mode in ("looking", "read-only") and role != "unknown":
             self._last_failing_at[server_id] = probe.sent_at
             if last_role and now - record.mode_since >= MIN_INTERRUPTION_MS:

@@ -134,6 +134,7 @@ class ServerRecord:
         self.probe = probe
         if not probe.mode:
             self.stalled_probe_count = 0
+            self.resumed_at = None
             return None
         reply, self.reply = self.reply, probe
         if reply is None:
