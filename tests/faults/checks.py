@@ -17,7 +17,7 @@ from tests.faults.record import (
     Record,
     View,
 )
-from tests.faults.truth import Fact, Truth, intersect, union
+from tests.faults.truth import Fact, Truth, intersect, subtract, union
 
 # The requirements.
 MAX_TIME_ERROR_SECONDS = 5.0
@@ -34,6 +34,9 @@ ELECTION_TOLERANCE_SECONDS = 0.1
 NOTIFICATION_DELAY_SECONDS = 5.0
 # A shorter interruption, such as an ordinary leader election, is harmless.
 MIN_HARMFUL_SECONDS = 2.0
+# Even that is notified if the ensemble is flapping: unreported interruptions add up to this much within the window.
+FLAPPING_TOTAL_SECONDS = 12.0
+FLAPPING_WINDOW_SECONDS = 60.0
 
 ENSEMBLE_UNAVAILABLE = "ensemble-unavailable"
 SERVER_UNAVAILABLE = "server-unavailable"
@@ -222,6 +225,17 @@ def _find_causes(truth: Truth, problem: Problem) -> list[Period]:
     return truth.data_lost if problem.check == DATA_LOSS else []
 
 
+def _is_flapping(truth: Truth, at: float) -> bool:
+    reported = [
+        Period(incident.since, incident.until)
+        for incident in truth.record.incidents
+        if incident.problem.check == ENSEMBLE_UNAVAILABLE and incident.until is not None and incident.until < at
+    ]
+    recent = (period for period in truth.out_of_service if at - FLAPPING_WINDOW_SECONDS <= period.end <= at)
+    unreported_seconds = sum(period.seconds for period in subtract(recent, reported))
+    return unreported_seconds >= FLAPPING_TOTAL_SECONDS - DURATION_TOLERANCE_SECONDS
+
+
 def _is_justified(truth: Truth, sent: Notification) -> bool:
     problem = sent.problem
     causes = _find_causes(truth, problem)
@@ -237,8 +251,9 @@ def _is_justified(truth: Truth, sent: Notification) -> bool:
         return any(outage.overlaps(sent.at - SESSION_EXPIRIES_WINDOW_SECONDS, sent.at) for outage in long_outages)
     else:  # Other warnings, such as of a slow fsync, depend on the machine.
         return True
+    is_flapping = problem.check == ENSEMBLE_UNAVAILABLE and _is_flapping(truth, sent.at)
     return any(
-        (cause.seconds >= MIN_HARMFUL_SECONDS or problem.check == DATA_LOSS)
+        (cause.seconds >= MIN_HARMFUL_SECONDS or problem.check == DATA_LOSS or is_flapping)
         and cause.overlaps(sent.at - NOTIFICATION_DELAY_SECONDS, sent.at)
         for cause in causes
     )

@@ -173,6 +173,14 @@ CASES: dict[str, tuple[list[Change], list[str]]] = {
     "critical for one blocked path": ([block("2", 200, 220), notify(OUTAGE, 210, 230)], ["false notification"]),
     "critical for lost contact": ([block("123", 200, 212), notify(OUTAGE, 210, 230)], []),
     "critical for a short interruption": ([interrupt_writes_briefly, notify(OUTAGE, 201, 210)], ["false notification"]),
+    "critical for a short interruption after two longer ones": (
+        [block("123", 170, 176), block("123", 185, 191), block("123", 200, 201), notify(OUTAGE, 201, 230)],
+        [],
+    ),
+    "critical for a short interruption after a reported outage": (
+        [block("123", 150, 151), notify(OUTAGE, 151, 180)],
+        ["false notification"],
+    ),
     "warning for one timeout": ([block("1", 200, 201), notify(SERVER_1, 203, 210)], ["false notification"]),
     "warning about its own sessions": (
         [notify(Problem("session-expiries", "ensemble", "warning"), 130, 200)],
