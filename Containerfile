@@ -29,6 +29,8 @@ RUN apt-get update && apt-get install --yes --no-install-recommends libgssapi-kr
     && install --directory --owner=65534 --group=65534 --mode=0700 /data
 # Zooscope writes only to /data, including the temporary files of uploads.
 ENV PATH=/opt/zooscope/bin:$PATH ZOOSCOPE_HOST=0.0.0.0 ZOOSCOPE_HOME=/data TMPDIR=/data
+# A container's output is a log, which others can often read.
+ENV ZOOSCOPE_PRINT_LINKS=false
 VOLUME /data
 USER 65534:65534
 EXPOSE 8000

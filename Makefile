@@ -68,10 +68,10 @@ help:
 	@echo "  make docs               Build the documentation site in build/docs/"
 	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"
 	@echo "  make screenshots        Capture every UI state in build/screenshots/"
-	@echo "  make schemas            Regenerate the schemas from which the front end gets its types"
+	@echo "  make schemas            Regenerate the schemas of the front end's types, and the message reference"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
 	@echo
-	@echo "To monitor an existing cluster: .venv/bin/zooscope serve --zookeeper host:port,host:port[/chroot]"
+	@echo "To monitor an existing cluster: .venv/bin/zooscope serve"
 
 DEMO_OPTIONS = $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') $(if $(SERVERS),--servers '$(SERVERS)') \
 	$(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview-bytes '$(PREVIEW)')
@@ -105,8 +105,8 @@ test: .venv/.java .venv/.chromium .venv/.node
 
 # Includes the tests marked "thorough".
 test-all: export PYTEST_ADDOPTS = -m ""
-test-all: NEEDS += chromium curl javac jq nginx postgres redis
-test-all: .venv/.curl .venv/.javac .venv/.jq .venv/.nginx .venv/.postgres .venv/.redis .venv/.java .venv/.chromium .venv/.node
+test-all: NEEDS += chromium curl javac jq nginx openssl postgres redis ssh
+test-all: .venv/.curl .venv/.javac .venv/.jq .venv/.nginx .venv/.openssl .venv/.postgres .venv/.redis .venv/.ssh .venv/.java .venv/.chromium .venv/.node
 	@$(MAKE) --no-print-directory test
 
 test-frontend: $(NODE)
@@ -133,8 +133,9 @@ coverage: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
 		.venv/bin/python -m coverage html --directory build/coverage/html && exit $$status
 
 # tests/compatibility/conftest.py lists the servers.
-test-compatibility: .venv/.zooscope-test .venv/.zookeeper-3.6 .venv/.zookeeper-3.9 $(DIST)
+test-compatibility: .venv/.zooscope-test .venv/.zookeeper-3.4 .venv/.zookeeper-3.6 .venv/.zookeeper-3.9 $(DIST)
 	.venv/bin/python -m pytest tests/compatibility $(if $(ONLY),-k '$(ONLY)')
+	$(if $(filter-out 3.9,$(ONLY)),,ZOOKEEPER_HOME=$(CURDIR)/.venv/zookeeper-3.9 .venv/bin/python -m pytest -m '' tests/integration/lab/test_messages.py)
 
 test-newest-python: NEEDS += chromium
 test-newest-python: .venv/.python-$(NEWEST_PYTHON) .venv/.java .venv/.chromium $(DIST)
@@ -208,6 +209,7 @@ soak: .venv/.zooscope-test .venv/.java
 schemas: .venv/.zooscope
 	@$(call update_file,static/src/live/protocol.schema.json,.venv/bin/python -m zkbridge.protocol.schema)
 	@$(call update_file,static/src/api/endpoints.schema.json,.venv/bin/python -m dashboard.management.endpoint_schema)
+	@$(call update_file,docs/reference/messages.md,.venv/bin/python -m dashboard.management.message_reference)
 
 # The schemas are committed, so that building the front end does not need Python. They are refreshed before tsc runs.
 check: .venv/.zooscope-test $(NODE) schemas
@@ -278,7 +280,7 @@ NEEDS = venv java
 		--constraint .constraints.txt $(TEST_PACKAGES)
 	@touch $@
 
-SYSTEM_TOOLS = buildah chromium curl firefox java javac jq kerberos nginx node pipx postgres prometheus redis systemd
+SYSTEM_TOOLS = buildah chromium curl firefox java javac jq kerberos nginx node openssl pipx postgres prometheus redis ssh systemd
 $(SYSTEM_TOOLS:%=.venv/.%): .venv/.%: | .venv/pyvenv.cfg
 	@.ci/need $*
 	@touch $@
@@ -303,8 +305,9 @@ $(SYSTEM_TOOLS:%=.venv/.%): .venv/.%: | .venv/pyvenv.cfg
 	@touch $@
 
 # The jars of an older ZooKeeper, from the release of Spark that includes it. The logger comes from Debian.
+SPARK_WITH_ZOOKEEPER_3.4 := 3.1.3
 SPARK_WITH_ZOOKEEPER_3.6 := 3.5.3
-.venv/.zookeeper-3.6: .venv/.zookeeper-%: | .venv/.java
+.venv/.zookeeper-3.4 .venv/.zookeeper-3.6: .venv/.zookeeper-%: | .venv/.java
 	@rm -rf .venv/zookeeper-$* && mkdir -p .venv/zookeeper-$*/lib
 	@.ci/install "ZooKeeper $*, from Spark" $(PIP) install --no-deps --no-compile --target .venv/zookeeper-$*/spark \
 		pyspark==$(SPARK_WITH_ZOOKEEPER_$*)

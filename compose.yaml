@@ -1,6 +1,7 @@
-# Zooscope beside a new three-server ZooKeeper ensemble. Run this, and open the login link that it prints:
+# Zooscope beside a new three-server ZooKeeper ensemble. Run these commands, and open the login link:
 #
-#   docker compose up --build --attach zooscope
+#   docker compose up --build --wait
+#   docker compose exec zooscope zooscope links
 name: zooscope
 
 x-server: &server

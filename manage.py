@@ -1,7 +1,48 @@
 #!/usr/bin/env python
-"""Run the ``zooscope`` command from a checkout."""
+"""Run Django's commands, and those of ``zooscope``, from a clone. ``runserver`` runs ``zooscope serve``."""
 
-from dashboard.__main__ import main
+import os
+import sys
+
+from dashboard.cli.main import SUMMARIES, run, zooscope
+
+
+def run_django() -> None:
+    # Imported late, so that the commands of `zooscope` start as quickly as without this script.
+    from django.core.management import execute_from_command_line
+
+    from dashboard.cli import startup
+    from dashboard.configuration import load
+    from dashboard.core import state_dir
+    from zkbridge.launcher.run_dir import STATE_DIRECTORY
+
+    # Create the state where `runserver` and the other commands will find it. Many of Django's commands need its key.
+    environ = startup.find_instance(os.environ, f"{STATE_DIRECTORY}/web")
+    configuration = load(environ)
+    if not configuration.secret_key:
+        state_dir.prepare(configuration.state_dir, configuration.secret_key_file)
+        configuration = load(environ)
+    with startup.use_django(configuration):
+        execute_from_command_line()
+
+
+def main() -> int:
+    match sys.argv[1:]:
+        case ["runserver", *options] | ["help", "runserver", *options]:
+            options = [option for option in options if option != "--noreload"]
+            if sys.argv[1] == "help":
+                options = ["--help"]
+            elif options and not options[0].startswith("-"):
+                host, _, port = options.pop(0).rpartition(":")
+                host = "0.0.0.0" if host == "0" else host.strip("[]")  # Django's shorthand.
+                options += ["--port", port, *(["--host", host] if host else [])]
+            return run(zooscope, ["serve", *options])
+        case ["help", name, *_] | [name, *_] if name in SUMMARIES.keys() - {"help", "migrate"}:
+            return run(zooscope, sys.argv[1:])
+    from dashboard.cli import flags
+
+    return run(flags.command()(run_django), [])
+
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -70,6 +70,7 @@ nav:
       - operations/high-availability.md
       - operations/capacity.md
       - operations/overhead.md
+      - operations/on-demand.md
       - operations/backups.md
       - operations/migration.md
       - operations/data-directory.md
@@ -79,17 +80,20 @@ nav:
       - teaching/self-study.md
       - teaching/scenarios.md
       - teaching/lab.md
+      - teaching/messages.md
       - teaching/workload.md
   - Reference:
       - reference/configuration.md
       - reference/api.md
       - reference/curl.md
       - reference/protocol.md
+      - reference/messages.md
       - reference/export-format.md
       - reference/cli.md
       - reference/compatibility.md
   - Development:
       - development/architecture.md
+      - development/front-end.md
       - development/glossary.md
       - development/testing.md
       - development/soak-test.md

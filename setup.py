@@ -23,7 +23,7 @@ NODE_REQUIREMENT = "Building Zooscope's front end requires Node.js 20.19, or 22.
 
 
 class BuildWithFrontEnd(build_py):
-    """Copy the templates, the documentation and the front end into the ``dashboard`` package.
+    """Copy the templates, the documentation, the deployment files and the front end into the ``dashboard`` package.
 
     Editable installs skip this step, because they use those files directly from the checkout.
     """
@@ -39,6 +39,7 @@ class BuildWithFrontEnd(build_py):
         dashboard = Path(self.build_lib, "dashboard")
         shutil.copytree(ROOT / "templates", dashboard / "templates")
         shutil.copytree(ROOT / "docs", dashboard / "docs", ignore=shutil.ignore_patterns("images", "requirements.txt"))
+        shutil.copytree(ROOT / "deploy", dashboard / "deploy")
         add_front_end(dashboard / "static")
 
 

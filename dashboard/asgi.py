@@ -24,7 +24,8 @@ from dashboard.core.handler import DeferredBodyHandler
 from dashboard.core.proxies import ReverseProxyMiddleware
 from dashboard.core.static_files import StaticFiles
 from dashboard.decoding.service import DecodingService
-from dashboard.live.hub import ClusterBoard, Hub
+from dashboard.live.connections import Connections
+from dashboard.live.hub import Hub
 from dashboard.live.origins import OriginMiddleware
 from dashboard.live.routing import StrictURLRouter, websocket_urlpatterns
 from zkbridge.protocol.clusters import Cluster
@@ -39,9 +40,16 @@ class ClusterMiddleware(BaseMiddleware):
     ``root_path`` that daphne put in the scope, because any client can set that value with the Daphne-Root-Path header.
     """
 
-    def __init__(self, inner: Any, hubs: Sequence[tuple[Cluster, Hub]], decoders: DecodingService) -> None:
+    def __init__(
+        self,
+        inner: Any,
+        hubs: Sequence[tuple[Cluster, Hub]],
+        decoders: DecodingService,
+        connections: Connections | None,
+    ) -> None:
         super().__init__(inner)
-        self._hubs = tuple(hubs)
+        self._hubs = hubs
+        self._connections = connections
         self._decoders = decoders
         self._sockets = SocketRegistry()
 
@@ -53,36 +61,37 @@ class ClusterMiddleware(BaseMiddleware):
             "cluster": cluster,
             "hub": hub,
             "hubs": self._hubs,
+            "connections": self._connections,
             "decoders": self._decoders,
             "sockets": self._sockets,
         }
         await self.inner(scope, receive, send)
 
-    def _select_cluster(self, path: str) -> tuple[str, Cluster, Hub]:
+    def _select_cluster(self, path: str) -> tuple[str, Cluster, Hub | None]:
         for cluster, hub in self._hubs:
             prefix = clusters.get_url_prefix(cluster.name)
             if path.startswith(f"{prefix}/"):
                 return prefix, cluster, hub
+        if not self._hubs:
+            return settings.PREFIX, clusters.NO_CLUSTER, None
         return settings.PREFIX, *self._hubs[0]
 
 
-def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: DecodingService) -> Any:
+def create_application(
+    hubs: Sequence[tuple[Cluster, Hub]],
+    origins: list[str],
+    decoders: DecodingService,
+    connections: Connections | None = None,
+) -> Any:
     http = StaticFiles(
         DatabaseThreadMiddleware(cast(ASGI3Application, django_application)), settings.STATIC_ROOT, settings.STATIC_URL
     )
     # The consumer loads the login session itself, so that it can report a database outage to the browser.
     websocket = OriginMiddleware(CookieMiddleware(StrictURLRouter(websocket_urlpatterns)), origins)
     router = ProtocolTypeRouter({"http": http, "websocket": websocket})
-    return ReverseProxyMiddleware(ClusterMiddleware(router, hubs, decoders))
-
-
-def create_hubs() -> list[tuple[Cluster, Hub]]:
-    board = ClusterBoard()
-    hubs = [(cluster, Hub(clusters.resolve_redis_url(cluster), board)) for cluster in settings.CLUSTERS]
-    for cluster, hub in hubs:
-        board.add(cluster, hub)
-    return hubs
+    return ReverseProxyMiddleware(ClusterMiddleware(router, hubs, decoders, connections))
 
 
 urls.validate_prefix(settings.PREFIX)
-application = create_application(create_hubs(), settings.ORIGINS, DecodingService())
+_connections = Connections(settings.CLUSTERS)
+application = create_application(_connections.hubs, settings.ORIGINS, DecodingService(), _connections)

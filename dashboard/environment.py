@@ -16,11 +16,10 @@ from urllib.parse import urlsplit
 
 import dj_database_url
 import msgspec
-from django.core.exceptions import ImproperlyConfigured
 from msgspec import Meta
 
 from dashboard.core import addresses
-from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, get_variable_name, list_cluster_variables
+from zkbridge.protocol.clusters import SECRET_VARIABLES, Cluster, ConfigError, get_variable_name, list_cluster_variables
 from zkbridge.protocol.config_fields import InvalidFieldError, convert_fields
 from zkbridge.protocol.extras import describe_missing_extra
 
@@ -73,7 +72,7 @@ GroupRoles = Annotated[
 
 class General(msgspec.Struct, frozen=True):
     home: Annotated[str, Meta(title="a directory path")] = ""
-    """Data directory of `demo`, `serve` and `trace`. In a checkout, it defaults to `.run`. Otherwise, it defaults to
+    """Data directory of `demo` and `serve`. In a checkout, it defaults to `.run`. Otherwise, it defaults to
     `zooscope` in `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
     state_dir: AbsolutePath = ""
     """Directory for the SQLite database, the secret key and the bridge sockets if you run `web` and `bridge` yourself.
@@ -99,6 +98,9 @@ class General(msgspec.Struct, frozen=True):
     """Reverse proxies whose `X-Forwarded-For` header is trusted."""
     max_upload_bytes: Annotated[int, Meta(gt=0, title="a positive integer")] = 1_000_000_000
     """Maximum size of an uploaded export file or zip."""
+    print_links: bool = True
+    """Whether Zooscope prints an admin's login link when it starts. Otherwise, it prints the command that creates one,
+    and opens no browser. The container image sets this to false, because its output is a log."""
     log_level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
     """Minimum level of log messages."""
     log_format: Literal["text", "json"] = "text"
@@ -138,7 +140,7 @@ class SingleSignOn(msgspec.Struct, frozen=True):
 
 
 # These variables are read elsewhere. Most are the equivalent of a command-line flag.
-_OTHER_VARIABLES = ("config", "name", "host", "port", "trace_port", "servers", "nodes", "lab_ports")
+_OTHER_VARIABLES = ("config", "name", "host", "port", "no_browser", "trace_port", "servers", "nodes", "lab_ports")
 _CLIENT_VARIABLES = ("token", "connection_file", "cluster")
 
 KNOWN_VARIABLES = frozenset(
@@ -174,7 +176,7 @@ def load(environ: Mapping[str, str]) -> tuple[General, SingleSignOn]:
     """Parse and validate the settings. An empty variable counts as unset.
 
     Raises:
-        ImproperlyConfigured: A value is invalid, or a setting requires another setting that is missing.
+        ConfigError: A value is invalid, or a setting requires another setting that is missing.
     """
     general = General(**_read_fields(environ, General))
     sso = SingleSignOn(**_read_fields(environ, SingleSignOn))
@@ -194,7 +196,7 @@ def load(environ: Mapping[str, str]) -> tuple[General, SingleSignOn]:
             group_roles=sso.group_roles,
         )
         if importlib.util.find_spec("allauth") is None:
-            raise ImproperlyConfigured(f"ZOOSCOPE_OIDC_ISSUER {describe_missing_extra('sso')}")
+            raise ConfigError(f"ZOOSCOPE_OIDC_ISSUER {describe_missing_extra('sso')}")
     return general, sso
 
 
@@ -203,7 +205,7 @@ def _require_secure_issuer(url: str) -> None:
     parts = urlsplit(url)
     address = addresses.parse_address(parts.hostname or "")
     if parts.scheme != "https" and parts.hostname != "localhost" and not (address and address.is_loopback):
-        raise ImproperlyConfigured("ZOOSCOPE_OIDC_ISSUER must start with https://, unless its host is on loopback.")
+        raise ConfigError("ZOOSCOPE_OIDC_ISSUER must start with https://, unless its host is on loopback.")
 
 
 def _read_fields(environ: Mapping[str, str], struct: type[msgspec.Struct]) -> dict[str, Any]:
@@ -213,13 +215,13 @@ def _read_fields(environ: Mapping[str, str], struct: type[msgspec.Struct]) -> di
         return convert_fields(values, struct, from_text=True)
     except InvalidFieldError as error:
         message = f"{get_variable_name(error.name)} {error.message} Got {values[error.name][:200]!r}."
-        raise ImproperlyConfigured(message) from None
+        raise ConfigError(message) from None
 
 
 def _require(dependent: str, **required: object) -> None:
-    """Raise `ImproperlyConfigured` if any of the settings that ``dependent`` requires is empty."""
+    """Raise `ConfigError` if any of the settings that ``dependent`` requires is empty."""
     if missing := [get_variable_name(name) for name, value in required.items() if not value]:
-        raise ImproperlyConfigured(f"{get_variable_name(dependent)} also requires {', '.join(missing)}.")
+        raise ConfigError(f"{get_variable_name(dependent)} also requires {', '.join(missing)}.")
 
 
 def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]) -> list[str]:
@@ -232,7 +234,7 @@ def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]
         user's own scripts, so it is not an error.
 
     Raises:
-        ImproperlyConfigured: An unknown variable resembles a setting.
+        ConfigError: An unknown variable resembles a setting.
     """
     known_names = KNOWN_VARIABLES.union(*(cluster.referenced_variables for cluster in clusters))
     warnings = []
@@ -243,7 +245,7 @@ def check_variable_names(environ: Mapping[str, str], clusters: Iterable[Cluster]
         if not difflib.get_close_matches(prefix, ["ZOOSCOPE"], cutoff=0.85):
             continue
         if suggestion := _suggest_variable(key):
-            raise ImproperlyConfigured(f"Unknown environment variable {name}. Did you mean {suggestion}?")
+            raise ConfigError(f"Unknown environment variable {name}. Did you mean {suggestion}?")
         warnings.append(f"Ignoring unknown environment variable {name}. See 'zooscope docs configuration'.")
     return warnings
 
@@ -267,9 +269,9 @@ def read_secret_file(variable: str, path: str) -> str:
         secret = Path(path).read_text().rstrip("\r\n")
     except (OSError, UnicodeDecodeError) as error:
         reason = getattr(error, "strerror", None) or "not a text file"
-        raise ImproperlyConfigured(f"{variable} cannot be read: {reason}.") from None
+        raise ConfigError(f"{variable} cannot be read: {reason}.") from None
     if not secret.strip() or "\n" in secret:
-        raise ImproperlyConfigured(f"{variable} must name a file with exactly one line.")
+        raise ConfigError(f"{variable} must name a file with exactly one line.")
     return secret
 
 
@@ -277,7 +279,7 @@ def configure_database(url: str, password_file: str, state_dir: Path) -> dict[st
     """Return the entry for Django's ``DATABASES``. Without a URL, the database is a SQLite file in ``state_dir``.
 
     Raises:
-        ImproperlyConfigured: The URL is invalid. The message omits the URL, which may contain a password.
+        ConfigError: The URL is invalid. The message omits the URL, which may contain a password.
     """
     if not url:
         return _configure_sqlite(state_dir / "zooscope.sqlite3")
@@ -288,9 +290,9 @@ def configure_database(url: str, password_file: str, state_dir: Path) -> dict[st
     if config.get("ENGINE") == "django.db.backends.postgresql":
         return _configure_postgres(config, password_file)
     if config.get("ENGINE") != "django.db.backends.sqlite3":
-        raise ImproperlyConfigured(f"DATABASE_URL must be {_DATABASE_URL_FORMATS}.")
+        raise ConfigError(f"DATABASE_URL must be {_DATABASE_URL_FORMATS}.")
     if config.get("HOST") or config.get("OPTIONS") or not config["NAME"].startswith("/"):
-        raise ImproperlyConfigured("DATABASE_URL must contain an absolute path, as in sqlite:////path/to/file.")
+        raise ConfigError("DATABASE_URL must contain an absolute path, as in sqlite:////path/to/file.")
     return _configure_sqlite(Path(config["NAME"]))
 
 
@@ -311,13 +313,13 @@ def _configure_sqlite(path: Path) -> dict[str, Any]:
 
 def _configure_postgres(config: dict[str, Any], password_file: str) -> dict[str, Any]:
     if None in (importlib.util.find_spec("psycopg"), importlib.util.find_spec("psycopg_pool")):
-        raise ImproperlyConfigured(f"PostgreSQL {describe_missing_extra('postgres')}")
+        raise ConfigError(f"PostgreSQL {describe_missing_extra('postgres')}")
     if not config["NAME"] or "/" in config["NAME"]:
-        raise ImproperlyConfigured("DATABASE_URL must name one database, as in postgres://user@host:5432/name.")
+        raise ConfigError("DATABASE_URL must name one database, as in postgres://user@host:5432/name.")
     options = config.get("OPTIONS", {})
     host = options.pop("host", config["HOST"])  # The "host" option names the directory of a Unix socket.
     if unknown := sorted(options.keys() - set(POSTGRES_OPTIONS)):
-        raise ImproperlyConfigured(
+        raise ConfigError(
             f"DATABASE_URL has the unknown option {unknown[0][:40]!r}. Supported: host, {', '.join(POSTGRES_OPTIONS)}."
         )
     return config | {

@@ -9,6 +9,7 @@ PACKAGE_DIR = Path(__file__).resolve().parent
 BASE_DIR = PACKAGE_DIR.parent
 # Only an installed package contains the templates directory, because setup.py copies it there during the build.
 IS_CHECKOUT = not (PACKAGE_DIR / "templates").is_dir()
+STATIC_DIR = BASE_DIR / "static" / "dist" if IS_CHECKOUT else PACKAGE_DIR / "static"
 
 
 def get_home(environ: Mapping[str, str]) -> Path:
@@ -20,3 +21,13 @@ def get_home(environ: Mapping[str, str]) -> Path:
     if sys.platform == "darwin":
         return Path.home() / "Library/Application Support/zooscope"
     return Path(environ.get("XDG_DATA_HOME") or Path.home() / ".local/share").absolute() / "zooscope"
+
+
+def get_version() -> str:
+    """Return the installed version, or "unknown" in a clone where only the dependencies are installed."""
+    from importlib import metadata  # Imported late, because it would slow down every command.
+
+    try:
+        return metadata.version("zooscope")
+    except metadata.PackageNotFoundError:
+        return "unknown"

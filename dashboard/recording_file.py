@@ -16,13 +16,13 @@ from __future__ import annotations
 
 import base64
 import gzip
-from importlib import metadata
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from dashboard.core.assets import NotBuiltError
+from dashboard.paths import get_version
 from zkbridge.protocol.recording import RecordedMarker, RecordingOverview
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.protocol.tree_content import find_marker_subtree
@@ -30,7 +30,7 @@ from zkbridge.protocol.tree_playback import ExportScope
 
 # The format of the recorded values changes between Zooscope releases, so the page and its data must come from the same
 # release.
-VERSION = metadata.version("zooscope")
+VERSION = get_version()
 
 DATA_PLACEHOLDER = "@recording@"
 

@@ -1,30 +1,21 @@
-"""Django settings, derived from the environment variables that `dashboard.environment` declares.
+"""Django settings, derived from the configuration that `dashboard.configuration` has validated.
 
-Importing this module does not write any files. Management commands create the state directory and the secret key.
+Importing this module does not write any files. The commands create the state directory and the secret key.
 """
 
 from __future__ import annotations
 
 import hashlib
-import json
-import logging
-import os
-import re
-import secrets
-from datetime import UTC, datetime
 from ipaddress import ip_address
-from pathlib import Path
 from urllib.parse import urlsplit
 
 from csp.constants import NONE, SELF
-from django.core.exceptions import ImproperlyConfigured
 
-from dashboard import environment
-from dashboard.core import clusters
-from dashboard.paths import BASE_DIR, IS_CHECKOUT, PACKAGE_DIR, get_home
-from zkbridge.protocol.clusters import ConfigError
+from dashboard import configuration, logs
+from dashboard.paths import BASE_DIR, IS_CHECKOUT, PACKAGE_DIR, STATIC_DIR
 
-_general, _sso = environment.load(os.environ)
+_configuration = configuration.get_active()
+_general, _sso = _configuration.general, _configuration.sso
 
 
 def _is_loopback(host: str) -> bool:
@@ -34,53 +25,25 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost" or host.endswith(".localhost")
 
 
-def _read_secret_key(path: Path) -> str:
-    try:
-        key = path.read_text().strip()
-    except FileNotFoundError:
-        # If neither a state directory nor a key file is configured, no signed data is stored, so a temporary key is
-        # sufficient. Otherwise, return an empty key, which makes Django refuse to serve requests.
-        has_persistent_state = _general.state_dir or _general.secret_key_file
-        return "" if has_persistent_state else secrets.token_urlsafe(48)
-    except (OSError, UnicodeDecodeError) as error:
-        raise ImproperlyConfigured(f"Cannot read the secret key in {path}: {error}.") from error
-    if len(key) < 40:
-        raise ImproperlyConfigured(f"The secret key in {path} is too short. Delete the file to generate a new key.")
-    return key
-
-
 # Files and clusters
-HOME = get_home(os.environ)
-STATE_DIR = Path(_general.state_dir or HOME)
-SECRET_KEY_FILE = Path(_general.secret_key_file or STATE_DIR / "secret-key")
-try:
-    CLUSTERS = clusters.load_clusters(
-        os.environ,
-        os.environ.get("ZOOSCOPE_NAME", "").strip() or "zookeeper",
-        Path(_general.bridge_socket or STATE_DIR / "bridge.sock"),
-        STATE_DIR,
-    )
-except ConfigError as error:
-    raise ImproperlyConfigured(str(error)) from None
+STATE_DIR = _configuration.state_dir
+SECRET_KEY_FILE = _configuration.secret_key_file
+# With the Connect form, this can be empty, and `dashboard.live.connections` replaces it while the process runs.
+CLUSTERS = _configuration.clusters
+CONNECT_SOCKET = _configuration.connect_socket
 
 # Public URL. Every path starts with PREFIX, which `dashboard.core.proxies` restores if a proxy strips it.
-_origin = _general.url.origin if _general.url else ""
-PREFIX = _general.url.prefix if _general.url else ""
-URL = _origin + PREFIX
-ORIGINS = list(dict.fromkeys(str(origin) for origin in (_origin, *_general.origins) if origin))
-ORIGINS = ORIGINS or ["http://127.0.0.1:8000", "http://localhost:8000"]
+PREFIX = _configuration.prefix
+URL = _configuration.url
+ORIGINS = _configuration.origins or ["http://127.0.0.1:8000", "http://localhost:8000"]
 PROXIES = _general.trusted_proxies
 
-METRICS_TOKEN = environment.read_secret_file("ZOOSCOPE_METRICS_TOKEN_FILE", _general.metrics_token_file).strip()
-if 0 < len(METRICS_TOKEN) < 32:
-    raise ImproperlyConfigured(
-        "The token in ZOOSCOPE_METRICS_TOKEN_FILE has fewer than 32 characters. Create one with: openssl rand -hex 32"
-    )
+METRICS_TOKEN = _configuration.metrics_token
 
 # Single sign-on
 REMOTE_USER = _sso.auth_proxy_user_header
 REMOTE_GROUPS = _sso.auth_proxy_groups_header
-REMOTE_PASSWORD = environment.read_secret_file("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE", _sso.auth_proxy_password_file)
+REMOTE_PASSWORD = _configuration.auth_proxy_password
 ROLES = _sso.group_roles
 SSO_SIGN_OUT_URL = _sso.sign_out_url
 OIDC_SCOPES = _sso.oidc_scopes
@@ -93,7 +56,7 @@ if _sso.oidc_issuer:
         "provider_id": hashlib.sha256(_sso.oidc_issuer.encode()).hexdigest()[:16],
         "name": _sso.oidc_name,
         "client_id": _sso.oidc_client_id,
-        "secret": environment.read_secret_file("ZOOSCOPE_OIDC_CLIENT_SECRET_FILE", _sso.oidc_client_secret_file),
+        "secret": _configuration.oidc_client_secret,
         # The discovery path is appended without the issuer's trailing slash (OpenID Connect Discovery, section 4).
         "settings": {"server_url": _sso.oidc_issuer.rstrip("/"), "scope": OIDC_SCOPES.split()},
     }
@@ -101,7 +64,7 @@ OIDC_NAME = OIDC.get("name", "")
 
 # Django
 DEBUG = False
-SECRET_KEY = _read_secret_key(SECRET_KEY_FILE)
+SECRET_KEY = _configuration.secret_key
 ROOT_URLCONF = "dashboard.urls"
 ASGI_APPLICATION = "dashboard.asgi.application"
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
@@ -111,7 +74,7 @@ INSTALLED_APPS = [
     "django.contrib.sessions",
     "csp",
     "channels",
-    "dashboard",  # For the management commands.
+    "dashboard",  # For its `migrate` command.
     "dashboard.accounts",
     "dashboard.audit",
     "dashboard.jobs",
@@ -153,11 +116,7 @@ USE_TZ = True
 TIME_ZONE = "UTC"
 APPEND_SLASH = False
 
-DATABASES = {
-    "default": environment.configure_database(
-        os.environ.get("DATABASE_URL", "").strip(), _general.database_password_file, STATE_DIR
-    )
-}
+DATABASES = {"default": _configuration.database}
 
 # Browsers share cookies between the ports of a host, so each instance needs its own cookie names.
 _COOKIE_SUFFIX = hashlib.sha256((URL or str(STATE_DIR)).encode()).hexdigest()[:8]
@@ -238,61 +197,6 @@ DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODY_BYTES_BY_PATH.values())
 
 # Vite builds the front end into static/dist. File names under assets/ contain a content hash.
 STATIC_URL = f"{PREFIX}/static/"
-STATIC_ROOT = BASE_DIR / "static" / "dist" if IS_CHECKOUT else PACKAGE_DIR / "static"
+STATIC_ROOT = STATIC_DIR
 
-LOGGING = {
-    "version": 1,
-    "disable_existing_loggers": False,
-    "filters": {"mask": {"()": "dashboard.settings.MaskTokens"}},
-    "formatters": {
-        "text": {"format": "%(asctime)s %(levelname)s %(name)s: %(message)s"},
-        "json": {"()": "dashboard.settings.JsonLines"},
-    },
-    "handlers": {
-        "terminal": {
-            "class": "logging.StreamHandler",
-            "formatter": _general.log_format,
-            "filters": ["mask"],
-        }
-    },
-    "root": {
-        "handlers": ["terminal"],
-        "level": _general.log_level,
-    },
-    "loggers": {
-        "django": {"handlers": [], "propagate": True},
-        # Silence Django's advice to edit ALLOWED_HOSTS. `dashboard.core.errors` logs a message that names the
-        # corresponding Zooscope setting instead.
-        "django.security.DisallowedHost": {"level": "CRITICAL"},
-    },
-}
-
-
-# Matches the token in a login or invite URL, and API tokens ("zs_" followed by 43 characters). The first group is the
-# prefix, which stays in the log.
-_TOKEN_PATTERN = re.compile(r"(/(?:login/link|invite|phone)/|\bzs_(?=[A-Za-z0-9_-]{43}))[^\s?#'\"<>]+")
-
-
-class MaskTokens(logging.Filter):
-    """Mask link tokens and API tokens in log messages, and drop the tracebacks of rejected requests."""
-
-    def filter(self, record: logging.LogRecord) -> bool:
-        if record.name.startswith("django.security"):
-            record.exc_info = None  # The rejection is intentional, so its traceback is only noise.
-        message = record.getMessage()
-        masked = _TOKEN_PATTERN.sub(r"\1…", message)
-        if masked != message:
-            record.msg = masked
-            record.args = None
-        return True
-
-
-class JsonLines(logging.Formatter):
-    """Format each record as a single-line JSON object, for log collectors."""
-
-    def format(self, record: logging.LogRecord) -> str:
-        timestamp = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
-        fields = {"time": timestamp, "level": record.levelname, "logger": record.name, "message": record.getMessage()}
-        if record.exc_info:
-            fields["exception"] = self.formatException(record.exc_info)
-        return json.dumps(fields)
+LOGGING = logs.build_config(_general)

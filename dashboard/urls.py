@@ -1,12 +1,12 @@
 """HTTP routes. Health checks are in `dashboard.pages.health`, and WebSocket routes in `dashboard.live.routing`."""
 
 from django.conf import settings
-from django.core.exceptions import ImproperlyConfigured
 from django.urls import URLPattern, URLResolver, path
 
 from dashboard.accounts import access_links, login
 from dashboard.api import api, openapi_view
-from dashboard.pages import api_docs, audit, health, health_reference, metrics, password, tokens, users, views
+from dashboard.pages import api_docs, audit, connect, health, health_reference, metrics, password, tokens, users, views
+from zkbridge.protocol.clusters import ConfigError
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("", views.shell_view, name="cluster"),
@@ -27,6 +27,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("invite", access_links.paste_link_view, name="paste"),
     path("login", login.login_view, name="login"),
     path("audit", audit.audit_view, name="audit"),
+    path("connect", connect.connect_view, name="connect"),
     path("users", users.users_view, name="users"),
     path("tokens", tokens.tokens_view, name="tokens"),
     path("tokens/<int:id>/revoke", tokens.revoke_view, name="revoke"),
@@ -49,7 +50,7 @@ handler500 = "dashboard.core.errors.server_error"
 
 
 def validate_prefix(prefix: str) -> None:
-    """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL has the same first segment as a Zooscope route.
+    """Raise `ConfigError` if the path of ZOOSCOPE_URL has the same first segment as a Zooscope route.
 
     In that case, Zooscope could not determine whether a reverse proxy has stripped the prefix from a request's path.
     """
@@ -57,7 +58,7 @@ def validate_prefix(prefix: str) -> None:
     paths = [*health.HEALTH_VIEWS, *(f"/{route.pattern}" for route in urlpatterns)]
     reserved_segments = {"c", "live", "static", *(page.split("/")[1] for page in paths)}
     if first_segment and first_segment in reserved_segments:
-        raise ImproperlyConfigured(
+        raise ConfigError(
             f"ZOOSCOPE_URL cannot have the path {prefix}, because Zooscope's own URLs start with /{first_segment}. "
             "Choose another path, such as /zooscope."
         )

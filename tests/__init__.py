@@ -1,0 +1,4 @@
+import os
+
+# On a desktop, `serve` and `demo` open a browser. Tests and tools inherit this one, which does nothing.
+os.environ["BROWSER"] = "true"

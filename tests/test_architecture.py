@@ -213,16 +213,15 @@ def test_web_process_imports_only_the_protocol_and_ipc() -> None:
 
 def test_lab_is_imported_only_by_the_commands_that_run_it() -> None:
     importers = {module for module, _ in find_imports(["dashboard"], ["zkbridge.lab"])}
-    assert importers == {f"dashboard.management.commands.{name}" for name in ("bridge", "demo", "scenario")}
+    assert importers == {f"dashboard.cli.{name}" for name in ("bridge", "demo", "scenario")}
 
 
 def test_production_does_not_load_the_lab() -> None:
     """The ``bridge`` command also runs the lab's bridge, so it must import the lab only on demand."""
     code = """
-import importlib, sys, django
-django.setup()
+import importlib, sys
 for name in ("serve", "bridge", "doctor"):
-    importlib.import_module(f"dashboard.management.commands.{name}")
+    importlib.import_module(f"dashboard.cli.{name}")
 assert "zkbridge.bridge" in sys.modules
 print([name for name in sys.modules if name.startswith("zkbridge.lab")])
 """

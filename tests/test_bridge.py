@@ -26,13 +26,7 @@ LIST_LAB_MODULES = """
 import sys
 from pathlib import Path
 
-import django
-from django.core.management import load_command_class
-
-django.setup()
-for name in ("serve", "bridge", "web", "trace"):
-    load_command_class("dashboard", name)
-
+from dashboard.cli import bridge, serve, web
 import dashboard.asgi
 import dashboard.urls
 from tests.support.timeouts import TIMEOUT_SECONDS

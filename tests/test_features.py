@@ -33,6 +33,8 @@ TOPICS = [name for name in TOPIC_PARAMETERS if name != "search"]
 def get_required_query(name: str) -> str:
     if "path" in TOPIC_PARAMETERS[name]:
         return "?path=%2F"
+    if "paths" in TOPIC_PARAMETERS[name]:
+        return "?paths=%2F"
     if "id" in TOPIC_PARAMETERS[name]:
         return "?id=0x200000000001000"
     return ""

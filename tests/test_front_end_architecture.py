@@ -1,4 +1,4 @@
-"""Enforce the import rules of the front end, which CONTRIBUTING.md describes."""
+"""Enforce the import rules of the front end, which docs/development/front-end.md describes."""
 
 from __future__ import annotations
 
@@ -60,6 +60,16 @@ def test_modules_have_no_import_cycles(imports: list[Import]) -> None:
     for edge in imports:
         if not edge.is_dynamic:
             graph.add(edge.importer, edge.target)
+    graph.prepare()
+
+
+def test_features_have_no_import_cycles(imports: list[Import]) -> None:
+    """Every kind of import counts. Move what two features share to ``ui/``, or to a feature below both."""
+    graph: graphlib.TopologicalSorter[str] = graphlib.TopologicalSorter()
+    for edge in imports:
+        importer, target = get_feature(edge.importer), get_feature(edge.target)
+        if importer and target and importer != target:
+            graph.add(importer, target)
     graph.prepare()
 
 

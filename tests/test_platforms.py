@@ -1,15 +1,16 @@
 """Imitate the limits of Windows and macOS. No test runs on those systems."""
 
 import inspect
+import re
 import resource
 import subprocess
 import sys
 
 import pytest
-from django.core.management import call_command
 
 from dashboard.server import raise_open_file_limit
 from tests.lab.scenarios.support import EngineHarness, wait_forever
+from tests.support.cli import invoke
 from zkbridge.lab import network
 from zkbridge.lab.scenarios.engine import NO_NETWORK_FAULTS, SCENARIOS, ScenarioEngine
 from zkbridge.protocol.scenarios import Scenarios
@@ -22,7 +23,9 @@ runpy.run_module("dashboard", run_name="__main__")
 """
 
 RELAYED_SCENARIOS = {
-    scenario.name for scenario in SCENARIOS if '"link.' in inspect.getsource(sys.modules[scenario.play.__module__])
+    scenario.name
+    for scenario in SCENARIOS
+    if re.search(r'"link\.|\.arrows', inspect.getsource(sys.modules[scenario.play.__module__]))
 }
 
 
@@ -58,12 +61,8 @@ def test_lab_without_a_relay_blocks_exactly_the_scenarios_that_use_it() -> None:
     assert blocked == RELAYED_SCENARIOS != set()
 
 
-def test_command_line_marks_and_refuses_scenarios_that_need_the_relay(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_command_line_marks_and_refuses_scenarios_that_need_the_relay(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(network, "is_supported", lambda: False)
-    call_command("scenario", "--list")
-    assert capsys.readouterr().out.count(NO_NETWORK_FAULTS) == len(RELAYED_SCENARIOS)
-    with pytest.raises(SystemExit, match="1"):
-        call_command("scenario", "slow-link")
-    assert NO_NETWORK_FAULTS in capsys.readouterr().err
+    assert invoke("scenario", "--list").stdout.count(NO_NETWORK_FAULTS) == len(RELAYED_SCENARIOS)
+    refused = invoke("scenario", "slow-link")
+    assert refused.return_value == 1 and NO_NETWORK_FAULTS in refused.stderr

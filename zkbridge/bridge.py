@@ -105,7 +105,7 @@ class Features:
         self.znodes.attach(services, self.history.change_recorder.read_latest)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)
-        self.sessions.attach(services, records)
+        self.sessions.attach(services, records, self.znodes.job_reader)
         self.health.attach(services, records)
         self.notifications.attach(services, database, records)
         self.charts.attach(services, records)
@@ -140,13 +140,16 @@ class Bridge:
             hidden=config.hidden,
             chroot=config.connection.hosts.chroot,
             limits=config.limits,
+            has_credentials=config.connection.credentials.are_configured,
             cpu_clock=time.thread_time,
         )
         create_connection = extension.create_connection if extension else Connection
         self.features = Features(context, config.notifications)
-        self.services = Services(
-            create_connection(context, config.connection, clock), Dispatcher(allow_changes=config.allow_changes)
+        connection = create_connection(context, config.connection, clock)
+        dispatcher = Dispatcher(
+            allow_changes=config.allow_changes, is_on_demand=lambda: connection.mirror.on_demand is not None
         )
+        self.services = Services(connection, dispatcher)
         self.features.attach(self.services, config, extension.get_recorders() if extension else Recorders())
         if extension:
             extension.attach(self.features, self.services)

@@ -1,4 +1,4 @@
-"""Sign in with a login link (for operators) or an invite link (for viewers).
+"""Sign in with a login link (for one admin or operator) or an invite link (for the viewers of one cluster).
 
 The URL of a link contains a secret token. To keep the token from leaking, the response immediately redirects to another
 URL, suppresses the Referer header, and is not cached.
@@ -11,7 +11,7 @@ import hashlib
 import logging
 import re
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from datetime import timedelta
 from typing import Literal
 
@@ -30,23 +30,29 @@ from django.views.decorators.http import require_POST, require_safe
 from dashboard.accounts import open_sockets, viewers
 from dashboard.accounts.forms import PasteLinkForm
 from dashboard.accounts.models import AccessLink, ApiToken
-from dashboard.accounts.permissions import OPERATORS
+from dashboard.accounts.permissions import ADMINS, OPERATORS, load_group_grants
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
-from dashboard.core import csrf, errors
+from dashboard.core import clusters, csrf, errors
+from dashboard.core.errors import RequestError
+from zkbridge.protocol.clusters import Cluster
 
 Role = AccessLink.Role
-LINK_LIFETIMES = {Role.OPERATOR: timedelta(hours=24), Role.VIEWER: timedelta(days=30)}
-# The account shared by all operators who sign in with a link.
-OPERATOR_USERNAME = "operator"
-# The session key under which an operator's session stores the ID of its login link.
+LOGIN_LINK_LIFETIME = timedelta(hours=24)
+INVITE_LINK_LIFETIME = timedelta(days=30)
+# An invite link is handed out again only if it is valid for at least this long.
+MIN_REMAINING_INVITE_LIFETIME = timedelta(days=7)
+# The roles of login links, and the account that all users of each share. The local token belongs to the operator's
+# account, so the admin needs a separate one. It is not called "admin", because many sites have a user of that name.
+USERNAMES = {Role.ADMIN: "local-admin", Role.OPERATOR: "operator"}
+# The session key under which a session stores the ID of its login link.
 LINK_SESSION_KEY = "link"
-URL_PREFIXES = {Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
+URL_PREFIXES = {Role.ADMIN: "login/link", Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
 MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
 
 logger = logging.getLogger(__name__)
 
-RejectionReason = Literal["used", "expired", "revoked", "no-such-link"]
+RejectionReason = Literal["used", "expired", "revoked", "cluster-changed", "no-such-link"]
 
 # Matches a bare token, or a URL that ends with one. The second group is the token.
 _LINK_PATTERN = re.compile(r"(?:^|/)(?:(link|invite|phone)/)?([A-Za-z0-9_-]{32})/?$")
@@ -60,24 +66,49 @@ class InvalidLinkError(Exception):
         self.reason = reason
 
 
-def create_link(role: Role) -> str:
-    """Create a link for this role, and return its token."""
-    seed = secrets.token_urlsafe(18) if role == Role.VIEWER else ""
-    token = _derive_invite_token(seed) if seed else secrets.token_urlsafe(24)
-    AccessLink.objects.create(
-        digest=_digest(token), role=role, seed=seed, expires_at=timezone.now() + LINK_LIFETIMES[role]
-    )
+def create_login_link(role: Role) -> str:
+    """Create a single-use link for an admin or an operator, and return its token."""
+    get_link_user(role)  # Permissions can then be granted to the account before the first sign-in.
+    token = secrets.token_urlsafe(24)
+    AccessLink.objects.create(digest=_digest(token), role=role, expires_at=timezone.now() + LOGIN_LINK_LIFETIME)
     return token
 
 
-def get_invite_token() -> str:
-    """Return the token of an invite link that is valid for at least another week, creating the link if necessary."""
-    min_expiry = timezone.now() + timedelta(days=7)
-    for link in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=min_expiry).order_by("-id"):
+def find_invite_token(cluster: Cluster) -> str:
+    """Return the token of an invite link for ``cluster`` that is not about to expire, or "" if there is none.
+
+    Raises:
+        RequestError: Invited viewers could not open the cluster.
+    """
+    if not load_group_grants(Group.objects.get(name=viewers.VIEWERS)).visible([cluster]):
+        message = f"An invite link cannot open {cluster.name}, because the viewers group has no access to it."
+        hint = "Add a user instead, or grant the group cluster.view on this cluster."
+        raise RequestError(errors.make_problem("not-permitted", message, hint))
+    links = AccessLink.objects.filter(cluster=cluster.name, connect_string=cluster.zookeeper, revoked_at=None)
+    for link in links.filter(expires_at__gt=timezone.now() + MIN_REMAINING_INVITE_LIFETIME).order_by("-id"):
         token = _derive_invite_token(link.seed)
         if _digest(token) == link.digest:  # The digests differ if the secret key has changed.
             return token
-    return create_link(Role.VIEWER)
+    return ""
+
+
+@transaction.atomic
+def get_or_create_invite_token(cluster: Cluster, actor: Actor | str) -> str:
+    """Like `find_invite_token`, but create a link if there is none, and record that in the audit log."""
+    if token := find_invite_token(cluster):
+        return token
+    seed = secrets.token_urlsafe(18)
+    token = _derive_invite_token(seed)
+    link = AccessLink.objects.create(
+        digest=_digest(token),
+        role=Role.VIEWER,
+        seed=seed,
+        cluster=cluster.name,
+        connect_string=cluster.zookeeper,
+        expires_at=timezone.now() + INVITE_LINK_LIFETIME,
+    )
+    audit_log.record(actor, "access_link.create", f"{link.role} link {link.pk}", {}, cluster.name)
+    return token
 
 
 def extract_token(pasted: str) -> str | None:
@@ -86,50 +117,52 @@ def extract_token(pasted: str) -> str | None:
     return match[2] if match else None
 
 
-def redeem(token: str, role: Role | None = None) -> AccessLink:
-    """Return the link with this token and record its use.
+def redeem(token: str, roles: Collection[Role]) -> AccessLink:
+    """Return the link with this token and one of these roles, and record its use.
 
     A login link can be redeemed only once, even by concurrent requests.
 
     Raises:
-        InvalidLinkError: The link is unknown, revoked, already used or expired.
+        InvalidLinkError: The link is unknown, revoked, already used or expired, or its cluster is gone.
     """
     link = AccessLink.objects.filter(digest=_digest(token)).first()
     now = timezone.now()
-    if link is None or (role and link.role != role):
+    if link is None or link.role not in roles:
         raise InvalidLinkError("no-such-link")
     if link.revoked_at:
         raise InvalidLinkError("revoked")
-    if link.last_used_at and link.role == Role.OPERATOR:
+    if _is_used_login_link(link):
         raise InvalidLinkError("used")
     if link.expires_at <= now:
         raise InvalidLinkError("expired")
-    if link.role == Role.OPERATOR:
+    if link.role != Role.VIEWER:
         # The update is conditional, so it succeeds for only one of several concurrent requests.
         unused = AccessLink.objects.filter(pk=link.pk, last_used_at=None, revoked_at=None)
         if not unused.update(last_used_at=now):
             raise InvalidLinkError("used")
+    elif not viewers.is_current(link):
+        raise InvalidLinkError("cluster-changed")
     elif link.last_used_at is None or now - link.last_used_at >= timedelta(minutes=1):
         AccessLink.objects.filter(pk=link.pk).update(last_used_at=now)
     return link
 
 
-def get_operator_user() -> User:
-    """Return the account shared by all operators who sign in with a link, creating it if necessary."""
-    user, created = get_user_model().objects.get_or_create(username=OPERATOR_USERNAME)
+def get_link_user(role: Role) -> User:
+    """Return the account shared by all who sign in with a login link of this role, creating it if necessary."""
+    user, created = get_user_model().objects.get_or_create(username=USERNAMES[role])
     if created:
         user.set_unusable_password()
         user.save(update_fields=["password"])
-    user.groups.add(Group.objects.get(name=OPERATORS))
+    user.groups.add(Group.objects.get(name=ADMINS if role == Role.ADMIN else OPERATORS))
     return user
 
 
 def revoke_all() -> None:
-    """Revoke all links, all sessions, and the API tokens of the shared operator account."""
+    """Revoke all links, all sessions, and the API tokens of the login links' accounts."""
     AccessLink.objects.filter(revoked_at=None).update(revoked_at=timezone.now())
-    ApiToken.objects.filter(user__username=OPERATOR_USERNAME, revoked_at=None).update(revoked_at=timezone.now())
+    ApiToken.objects.filter(user__username__in=USERNAMES.values(), revoked_at=None).update(revoked_at=timezone.now())
     Session.objects.all().delete()
-    for user in get_user_model().objects.filter(username=OPERATOR_USERNAME):
+    for user in get_user_model().objects.filter(username__in=USERNAMES.values()):
         user.set_unusable_password()  # Changing the password hash invalidates sessions that are already in memory.
         user.save(update_fields=["password"])
 
@@ -146,14 +179,14 @@ def list_active_links() -> list[tuple[AccessLink, bool]]:
     signed_in_link_ids = {session.get_decoded().get(LINK_SESSION_KEY) for session in sessions}
     active_links = []
     for link in AccessLink.objects.filter(revoked_at=None).order_by("-role", "-id"):
-        is_signed_in = link.role == Role.OPERATOR and link.pk in signed_in_link_ids
+        is_signed_in = link.role != Role.VIEWER and link.pk in signed_in_link_ids
         if is_signed_in or (link.expires_at > now and not _is_used_login_link(link)):
             active_links.append((link, is_signed_in))
     return active_links
 
 
 def _is_used_login_link(link: AccessLink) -> bool:
-    return link.role == Role.OPERATOR and link.last_used_at is not None
+    return link.role != Role.VIEWER and link.last_used_at is not None
 
 
 @transaction.atomic
@@ -170,11 +203,17 @@ def revoke_link(pk: int, actor: Actor | str) -> None:
     audit_log.record(actor, "access_link.revoke", f"{link.role} link {pk}", {})
 
 
+def revoke_invites(cluster_name: str, actor: Actor | str) -> None:
+    """Revoke a cluster's invite links, so that they stay invalid if its name and its address are used again."""
+    for link in AccessLink.objects.filter(role=Role.VIEWER, cluster=cluster_name, revoked_at=None):
+        revoke_link(link.pk, actor)
+
+
 def delete_expired() -> None:
     """Delete old links and sessions."""
     now = timezone.now()
     cutoff = now - viewers.SESSION_GRACE_PERIOD
-    used = Q(role=Role.OPERATOR, last_used_at__lt=cutoff)
+    used = Q(role__in=USERNAMES, last_used_at__lt=cutoff)
     AccessLink.objects.filter(used | Q(revoked_at__lt=cutoff) | Q(expires_at__lt=cutoff)).delete()
     Session.objects.filter(expire_date__lt=now).delete()
 
@@ -193,14 +232,14 @@ def _derive_invite_token(seed: str) -> str:
 
 @require_safe
 async def login_link_view(request: HttpRequest, token: str) -> HttpResponse:
-    """Sign in an operator with a single-use login link."""
-    return await handle_link(request, token, Role.OPERATOR)
+    """Sign in with a single-use login link."""
+    return await handle_link(request, token, USERNAMES.keys())
 
 
 @require_safe
 async def invite_link_view(request: HttpRequest, token: str) -> HttpResponse:
     """Sign in a viewer with an invite link."""
-    return await handle_link(request, token, Role.VIEWER)
+    return await handle_link(request, token, [Role.VIEWER])
 
 
 @require_POST
@@ -210,7 +249,7 @@ async def paste_link_view(request: HttpRequest) -> HttpResponse:
     token = extract_token(form.cleaned_data["link"]) if form.is_valid() else None
     if token is None:
         return errors.render_public_page(request, "invite.html", {"is_invalid": True}, status=400)
-    return await _redeem_and_respond(request, token, None)
+    return await _redeem_and_respond(request, token, list(Role))
 
 
 # Builds the response to a successful sign-in. It must pass the CSRF token to the page.
@@ -218,13 +257,22 @@ SuccessResponder = Callable[[HttpRequest], HttpResponse]
 
 
 def _redirect_to_dashboard(request: HttpRequest) -> HttpResponse:
-    return csrf.render_signed_in(request, reverse("cluster"))
+    return csrf.render_signed_in(
+        request, _get_url(request, "cluster", request.session.get(viewers.CLUSTER_SESSION_KEY))
+    )
+
+
+def _get_url(request: HttpRequest, route: str, cluster_name: str | None) -> str:
+    """Return the URL of ``route``, or the start page of a link's cluster if the request is for another one."""
+    if cluster_name and cluster_name != clusters.get_cluster(request).name:
+        return f"{clusters.get_url_prefix(cluster_name)}/"
+    return reverse(route)
 
 
 async def handle_link(
     request: HttpRequest,
     token: str,
-    role: Role,
+    roles: Collection[Role],
     on_success: SuccessResponder = _redirect_to_dashboard,
     redirect_route: str = "cluster",
 ) -> HttpResponse:
@@ -235,7 +283,7 @@ async def handle_link(
         # The browser discards a failed prefetch, and sends a new request when the user opens the link.
         response = HttpResponse(status=503)
     else:
-        response = await _redeem_and_respond(request, token, role, on_success, redirect_route)
+        response = await _redeem_and_respond(request, token, roles, on_success, redirect_route)
     response["Referrer-Policy"] = "no-referrer"
     return response
 
@@ -243,15 +291,19 @@ async def handle_link(
 async def _redeem_and_respond(
     request: HttpRequest,
     token: str,
-    role: Role | None,
+    roles: Collection[Role],
     on_success: SuccessResponder = _redirect_to_dashboard,
     redirect_route: str = "cluster",
 ) -> HttpResponse:
-    if role is not Role.OPERATOR and (await request.auser()).is_authenticated:
-        return HttpResponseRedirect(reverse(redirect_route), status=303)
+    if Role.VIEWER in roles and (await request.auser()).is_authenticated:
+        link = await AccessLink.objects.filter(digest=_digest(token), revoked_at=None).afirst()
+        cluster_name = link.cluster if link else None
+        # An account keeps its session. An invited viewer needs a new one for another cluster.
+        if await request.session.aget(viewers.CLUSTER_SESSION_KEY) in (None, cluster_name):
+            return HttpResponseRedirect(_get_url(request, redirect_route, cluster_name), status=303)
     try:
         old_session_key = request.session.session_key
-        await _sign_in(request, token, role)
+        await _sign_in(request, token, roles)
         open_sockets.close_session_sockets(request, old_session_key)
     except InvalidLinkError as error:
         logger.info("Rejected a login or invite link (%s) from %s", error.reason, request.META.get("REMOTE_ADDR"))
@@ -264,14 +316,15 @@ async def _redeem_and_respond(
 
 
 @sync_to_async
-def _sign_in(request: HttpRequest, token: str, role: Role | None) -> None:
-    link = redeem(token, role)
+def _sign_in(request: HttpRequest, token: str, roles: Collection[Role]) -> None:
+    link = redeem(token, roles)
     if link.role == Role.VIEWER:
         name = viewers.sign_in(request, link)
     else:
-        login(request, get_operator_user(), backend=MODEL_BACKEND)
+        user = get_link_user(Role(link.role))
+        login(request, user, backend=MODEL_BACKEND)
         request.session[LINK_SESSION_KEY] = link.pk
-        name = OPERATOR_USERNAME
+        name = user.get_username()
     logger.info("%s signed in with a link from %s", name, request.META.get("REMOTE_ADDR"))
 
 

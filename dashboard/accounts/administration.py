@@ -149,12 +149,14 @@ class UserAdministration:
                 {
                     "id": link.pk,
                     "role": link.role,
+                    "cluster": link.cluster,
                     "created_at": link.created_at,
                     "last_used_at": link.last_used_at,
                     "expires_at": link.expires_at,
                     "signed_in": is_signed_in,
                 }
                 for link, is_signed_in in access_links.list_active_links()
+                if self.can_view_cluster(link.cluster)
             ],
             "tokens": [
                 {
@@ -196,7 +198,7 @@ class UserAdministration:
             )
 
     def _check_can_grant(self, grants: Iterable[tuple[str, str, str]]) -> None:
-        missing = [grant for grant in grants if not self.grant_set.covers(*grant)]
+        missing = [grant for grant in permissions.expand_grants(grants) if not self.grant_set.covers(*grant)]
         if missing:
             names = ", ".join(sorted({name for name, _, _ in missing})[:5])
             raise UserChangeError(f"You can grant or revoke only permissions that you have. You are missing: {names}.")

@@ -16,7 +16,7 @@ from django.db import transaction
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
-from dashboard.accounts.access_links import OPERATOR_USERNAME, get_operator_user
+from dashboard.accounts.access_links import USERNAMES, Role, get_link_user
 from dashboard.accounts.models import ApiToken
 from dashboard.accounts.permissions import SignedInUser
 from dashboard.audit import audit_log
@@ -27,7 +27,7 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
 DEFAULT_LIFETIME_DAYS = 30
 MAX_LIFETIME_DAYS = 365
-# Operators who sign in with a link can create only short-lived tokens. Those operators share one account, so their
+# Users who sign in with a link can create only short-lived tokens. Those users share one account, so their
 # tokens have no identifiable owner and are never revoked by a password change.
 MAX_LINK_USER_LIFETIME_DAYS = 1
 MAX_ACTIVE_TOKENS = 50  # Per user.
@@ -81,7 +81,7 @@ def create(
         if scope not in (*PERMISSIONS, VIEW):
             raise TokenCreationError(f"Unknown permission {scope[:40]!r}.")
     if not can_have_tokens(user):
-        raise TokenCreationError("API tokens require an account with a password, or an operator login link.")
+        raise TokenCreationError("API tokens require an account with a password, or a login link.")
     if active_tokens(user).count() >= MAX_ACTIVE_TOKENS:
         raise TokenCreationError(f"You have reached the limit of {MAX_ACTIVE_TOKENS} active tokens. Revoke one first.")
     recent_tokens = ApiToken.objects.filter(user=user, created_at__gt=timezone.now() - timedelta(days=1))
@@ -95,15 +95,15 @@ def create(
 def replace_local_token() -> str:
     """Create the token of the connection file, invalidate its predecessor, and return the new secret.
 
-    The token has the permissions of a login link. It can be long-lived, because a user who can read the state
-    directory can create such links anyway. It is valid only while that file contains it.
+    The token has an operator's permissions, because scripts use it and the file may be copied. It is valid only while
+    that file contains it.
     """
-    ApiToken.objects.filter(user__username=OPERATOR_USERNAME, name=LOCAL_TOKEN_NAME).delete()
-    return _issue(get_operator_user(), LOCAL_TOKEN_NAME, list(PERMISSIONS), MAX_LIFETIME_DAYS)[1]
+    ApiToken.objects.filter(user__username=USERNAMES[Role.OPERATOR], name=LOCAL_TOKEN_NAME).delete()
+    return _issue(get_link_user(Role.OPERATOR), LOCAL_TOKEN_NAME, list(PERMISSIONS), MAX_LIFETIME_DAYS)[1]
 
 
 def _is_local(user: SignedInUser, token_name: str) -> bool:
-    return (user.get_username(), token_name) == (OPERATOR_USERNAME, LOCAL_TOKEN_NAME)
+    return (user.get_username(), token_name) == (USERNAMES[Role.OPERATOR], LOCAL_TOKEN_NAME)
 
 
 def _is_in_connection_file(token: ApiToken) -> bool:
@@ -199,7 +199,7 @@ def get_max_lifetime_days(user: SignedInUser) -> int:
 
 def can_have_tokens(user: SignedInUser) -> TypeGuard[User]:
     """Return whether the user can own tokens. Invited viewers cannot, because they have no account in the database."""
-    return user.has_usable_password() or user.get_username() == OPERATOR_USERNAME
+    return user.has_usable_password() or user.get_username() in USERNAMES.values()
 
 
 def _digest(secret: str) -> str:

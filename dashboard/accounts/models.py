@@ -18,12 +18,13 @@ class Action(models.Model):
 
 
 class AccessLink(models.Model):
-    """A login link (for an operator) or an invite link (for viewers).
+    """A login link (for an admin or an operator) or an invite link (for the viewers of one cluster).
 
     Only a digest of the token is stored, so a copy of the database is not enough to sign in.
     """
 
     class Role(models.TextChoices):
+        ADMIN = "admin"
         OPERATOR = "operator"
         VIEWER = "viewer"
 
@@ -31,6 +32,9 @@ class AccessLink(models.Model):
     role = models.CharField(max_length=8, choices=Role.choices)
     # An invite link's token is derived from this seed and the secret key, so that the link can be shown again.
     seed = models.CharField(max_length=32, blank=True)
+    # The cluster that an invite link opens. Its name is not enough, because a later ensemble can get the same one.
+    cluster = models.CharField(max_length=60, blank=True, default="")
+    connect_string = models.TextField(blank=True, default="")
     created_at = models.DateTimeField(default=timezone.now)
     expires_at = models.DateTimeField()
     # Once this field is set, a login link cannot be used again. For an invite link, the field is updated at most once a

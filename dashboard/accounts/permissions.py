@@ -34,8 +34,9 @@ from django.db.models import Exists, Q, Value
 
 from dashboard.accounts import revision
 from dashboard.accounts.models import Grant
-from dashboard.accounts.viewers import VIEWERS, SessionStore, Viewer
+from dashboard.accounts.viewers import CLUSTER_SESSION_KEY, VIEWERS, SessionStore, Viewer
 from dashboard.audit.search import Visibility
+from dashboard.core.clusters import get_default_cluster
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import ErrorInfo
@@ -89,6 +90,11 @@ DATA_DIRECTORY_PERMISSIONS = frozenset(
 # Permissions that can be limited to a subtree. All others apply to a whole cluster.
 PATH_SCOPED_PERMISSIONS = TREE_WRITE_PERMISSIONS | {"subtree.export"}
 
+# A grant with this name stands for the permissions below. Copies, moves and imports are left out, because they can
+# replace the ACLs of existing znodes.
+WRITE_GRANT = "write"
+WRITE_GRANT_PERMISSIONS = ("znode.create", "znode.set", "znode.delete", "subtree.delete")
+
 
 @dataclass(frozen=True)
 class ClusterPermissions:
@@ -134,7 +140,10 @@ def get_session_user(session_key: str | None) -> AnyUser:
 
 
 def _load_session_user(session: SessionBase) -> AnyUser:
-    return get_user(SimpleNamespace(session=session))  # type: ignore[arg-type]
+    user = get_user(SimpleNamespace(session=session))  # type: ignore[arg-type]
+    if isinstance(user, Viewer):
+        user.cluster = session[CLUSTER_SESSION_KEY]
+    return user
 
 
 @sync_to_async
@@ -406,7 +415,7 @@ class _AccessContext:
 
 
 def _get_context(user: AnyUser) -> _AccessContext:
-    return getattr(user, "zooscope_access", None) or _AccessContext(settings.CLUSTERS[0])
+    return getattr(user, "zooscope_access", None) or _AccessContext(get_default_cluster())
 
 
 @dataclass(frozen=True)
@@ -415,12 +424,17 @@ class GrantSet:
 
     # Each grant is (permission, path prefix, cluster name). An empty cluster name means all clusters.
     grants: tuple[tuple[str, str, str], ...] = ()
+    # For an invited viewer, the name of the link's cluster. No grant applies on any other.
+    only_cluster: str | None = None
 
     def visible(self, clusters: Iterable[Cluster]) -> frozenset[str]:
         """Return the names of the ``clusters`` that can be viewed. A private cluster requires a grant that names it."""
         granted = {cluster for name, _, cluster in self.grants if name == VIEW}
         return frozenset(
-            cluster.name for cluster in clusters if cluster.name in granted or ("" in granted and not cluster.private)
+            cluster.name
+            for cluster in clusters
+            if self.only_cluster in (None, cluster.name)
+            and (cluster.name in granted or ("" in granted and not cluster.private))
         )
 
     def covers(self, name: str, prefix: str, cluster: str) -> bool:
@@ -428,6 +442,8 @@ class GrantSet:
 
         An empty ``cluster`` means all clusters.
         """
+        if self.only_cluster not in (None, cluster):
+            return False
         # This list is empty if ``cluster`` is "".
         named_clusters = [candidate for candidate in settings.CLUSTERS if candidate.name == cluster]
         if len(self.visible(named_clusters)) < len(named_clusters):
@@ -441,7 +457,7 @@ class GrantSet:
 
     def limited_to(self, names: Iterable[str]) -> "GrantSet":
         allowed = frozenset(names)
-        return GrantSet(tuple((name, prefix, cluster) for name, prefix, cluster in self.grants if name in allowed))
+        return replace(self, grants=tuple(grant for grant in self.grants if grant[0] in allowed))
 
     def for_cluster(self, cluster: Cluster) -> ClusterPermissions:
         if not self.visible([cluster]):
@@ -472,7 +488,12 @@ def _get_grants(user: AnyUser, revision_number: int | None = None) -> GrantSet:
     """Return the user's grants from the cache. Pass ``revision_number`` if it was just read, to save a query."""
     if not user.is_active:
         return GrantSet()
-    return _get_cached_grants(user.pk, revision.get_current() if revision_number is None else revision_number)
+    grant_set = _get_cached_grants(user.pk, revision.get_current() if revision_number is None else revision_number)
+    return _limit_to_link(user, grant_set)
+
+
+def _limit_to_link(user: AnyUser, grant_set: GrantSet) -> GrantSet:
+    return replace(grant_set, only_cluster=user.cluster) if isinstance(user, Viewer) else grant_set
 
 
 @lru_cache(maxsize=4_000)
@@ -498,7 +519,7 @@ def _query_grants(user_id: int | None) -> GrantSet:
     restricted = Grant.objects.filter(Q(user__in=account) | Q(group__in=groups))
     # Read restricted and unrestricted grants in one query. Separate queries could see only part of a concurrent change.
     grants = restricted.values_list("permission", "prefix", "cluster").union(unrestricted.order_by())
-    return GrantSet(tuple(sorted(grants)))
+    return GrantSet(expand_grants(grants))
 
 
 def load_user_grants(user: AnyUser) -> GrantSet:
@@ -506,7 +527,7 @@ def load_user_grants(user: AnyUser) -> GrantSet:
 
     This bypasses the cache, so it sees changes made in the current transaction. It ignores ``is_active``.
     """
-    grant_set = _query_grants(user.pk)
+    grant_set = _limit_to_link(user, _query_grants(user.pk))
     scopes = _get_context(user).scopes
     return grant_set if scopes is None else grant_set.limited_to({*scopes, VIEW})
 
@@ -516,7 +537,17 @@ def load_group_grants(group: Group) -> GrantSet:
     names = group.permissions.filter(content_type__app_label="accounts").values_list("codename", flat=True)
     unrestricted = [(name, "/", "") for name in names]
     restricted = group.grants.values_list("permission", "prefix", "cluster")
-    return GrantSet((*unrestricted, *restricted))
+    return GrantSet(expand_grants((*unrestricted, *restricted)))
+
+
+def expand_grants(grants: Iterable[tuple[str, str, str]]) -> tuple[tuple[str, str, str], ...]:
+    """Return sorted, unique (permission, prefix, cluster) tuples, with `WRITE_GRANT` replaced by its permissions."""
+    expanded = {
+        (permission, prefix, cluster)
+        for name, prefix, cluster in grants
+        for permission in (WRITE_GRANT_PERMISSIONS if name == WRITE_GRANT else (name,))
+    }
+    return tuple(sorted(expanded))
 
 
 def _validate_path(path: str) -> None:
@@ -532,6 +563,9 @@ def _check_writable(cluster: Cluster, name: str) -> None:
     if cluster.is_data_directory and name in PERMISSIONS and name not in DATA_DIRECTORY_PERMISSIONS:
         raise RequestError(make_problem("not-permitted", "A data directory has no servers and cannot be changed."))
     if name in WRITE_PERMISSIONS and not cluster.allow_changes:
+        if settings.CONNECT_SOCKET:
+            hint = "An admin can allow changes under Manage clusters."
+            raise RequestError(make_problem("not-permitted", "The cluster is read-only.", hint))
         raise RequestError(
             make_problem(
                 "not-permitted",

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from asgiref.sync import sync_to_async
+from django.db import connection
 
 from dashboard.accounts.models import Revision
 
@@ -41,6 +42,13 @@ def get_current() -> int:
 
 
 aget_current = sync_to_async(get_current)
+
+
+@sync_to_async
+def increment() -> None:
+    """Start a new revision, after a change of access that no table records."""
+    with connection.cursor() as cursor:
+        cursor.execute(_INCREMENT_SQL)
 
 
 def install_triggers(database: Any) -> None:

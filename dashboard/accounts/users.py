@@ -16,9 +16,9 @@ from django.contrib.sessions.models import Session
 from django.core.exceptions import ValidationError
 from django.db import transaction
 
-from dashboard.accounts import api_tokens
+from dashboard.accounts import access_links, api_tokens
 from dashboard.accounts.models import Grant, SsoAccount, SsoGroupMembership
-from dashboard.accounts.permissions import ADMINS, OPERATORS, PATH_SCOPED_PERMISSIONS
+from dashboard.accounts.permissions import ADMINS, OPERATORS, PATH_SCOPED_PERMISSIONS, WRITE_GRANT
 from dashboard.accounts.viewers import VIEWER_NAME_PATTERN, VIEWERS
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
@@ -28,7 +28,7 @@ from zkbridge.protocol.topics import InvalidTopicError, check_path
 ROLES = {"viewer": VIEWERS, "operator": OPERATORS, "admin": ADMINS}
 
 # The usernames reserved for users who sign in with a link.
-LINK_USERNAME_PATTERN = re.compile(rf"operator|{VIEWER_NAME_PATTERN.pattern}")
+LINK_USERNAME_PATTERN = re.compile("|".join([*access_links.USERNAMES.values(), VIEWER_NAME_PATTERN.pattern]))
 
 
 class UserChangeError(ValueError):
@@ -124,10 +124,10 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
 @transaction.atomic
 def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
     """Grant a permission on the subtree at ``prefix``. If ``cluster`` is empty, the grant applies to all clusters."""
-    available = (*PERMISSIONS, VIEW)
+    available = (WRITE_GRANT, *PERMISSIONS, VIEW)
     if permission not in available:
         raise UserChangeError(f"Unknown permission {permission!r}. Available permissions: {', '.join(available)}.")
-    if prefix != "/" and permission not in PATH_SCOPED_PERMISSIONS:
+    if prefix != "/" and permission not in {WRITE_GRANT, *PATH_SCOPED_PERMISSIONS}:
         raise UserChangeError(f"{permission} applies to a whole cluster and cannot be limited to a path.")
     try:
         check_path(prefix)
@@ -196,7 +196,7 @@ def get_group(name: str) -> Group:
 
 
 def list_users() -> Iterator[User]:
-    """Yield all users. The shared account for login links is included only if it has active API tokens."""
+    """Yield all users. A shared account for login links is included only if it has active API tokens."""
     for user in get_user_model().objects.order_by("username").prefetch_related("groups", "grants"):
         if not LINK_USERNAME_PATTERN.fullmatch(user.username) or api_tokens.active_tokens(user).exists():
             yield user

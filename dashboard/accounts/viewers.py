@@ -2,8 +2,9 @@
 
 A viewer's session is stored entirely in a signed cookie, so opening the link repeatedly cannot fill the database.
 
-The session ends when the link is revoked, or `SESSION_GRACE_PERIOD` after the link expires. Signing out doesn't
-invalidate copies of the cookie. This is acceptable because the viewer could sign in again with the link anyway.
+The session ends when the link is revoked or its cluster is gone, or `SESSION_GRACE_PERIOD` after the link expires.
+Signing out doesn't invalidate copies of the cookie. This is acceptable because the viewer could sign in again with the
+link anyway.
 """
 
 import re
@@ -12,6 +13,7 @@ from datetime import timedelta
 from typing import Any
 
 from asgiref.sync import sync_to_async
+from django.conf import settings
 from django.contrib.auth import BACKEND_SESSION_KEY, SESSION_KEY
 from django.contrib.auth.backends import BaseBackend
 from django.contrib.auth.models import AnonymousUser, Group
@@ -33,6 +35,9 @@ SESSION_GRACE_PERIOD = timedelta(days=7)
 # The session stores `AccessLink.seed` under this key to identify the invite link. The seed is not a secret.
 _LINK_SEED_SESSION_KEY = "link"
 
+# The session stores `AccessLink.cluster` under this key.
+CLUSTER_SESSION_KEY = "cluster"
+
 _SALT = "dashboard.accounts.viewers"
 
 VIEWER_NAME_PATTERN = re.compile(r"viewer-[0-9a-f]{12}")
@@ -48,6 +53,8 @@ class Viewer(AnonymousUser):
     is_authenticated: bool = True  # type: ignore[assignment]
     is_anonymous: bool = False  # type: ignore[assignment]
     username: str  # type: ignore[assignment]
+    # The only cluster that the viewer can open. Backends get no session, so `dashboard.accounts.permissions` sets it.
+    cluster = ""
 
     def __init__(self, name: str) -> None:
         self.username = name
@@ -89,7 +96,7 @@ class SessionStore(db.SessionStore):
             data = {}
         cutoff = timezone.now() - SESSION_GRACE_PERIOD
         active_links = AccessLink.objects.filter(revoked_at=None, expires_at__gt=cutoff)
-        if data and active_links.filter(seed=data[_LINK_SEED_SESSION_KEY]).exists():
+        if data and any(map(is_current, active_links.filter(seed=data[_LINK_SEED_SESSION_KEY]))):
             return data
         self._session_key = None
         return {}
@@ -110,12 +117,24 @@ class SessionStore(db.SessionStore):
         await sync_to_async(self.save)(must_create)
 
 
+def is_current(link: AccessLink) -> bool:
+    """Return whether an invite link's cluster is still configured, with the same connect string."""
+    return any(
+        (cluster.name, cluster.zookeeper) == (link.cluster, link.connect_string) for cluster in settings.CLUSTERS
+    )
+
+
 def sign_in(request: HttpRequest, link: AccessLink) -> str:
     """Start a session for a new viewer and return the viewer's name."""
     user_id = secrets.randbits(48)
     request.session.flush()
     request.session.update(
-        {SESSION_KEY: str(user_id), BACKEND_SESSION_KEY: VIEWER_BACKEND, _LINK_SEED_SESSION_KEY: link.seed}
+        {
+            SESSION_KEY: str(user_id),
+            BACKEND_SESSION_KEY: VIEWER_BACKEND,
+            _LINK_SEED_SESSION_KEY: link.seed,
+            CLUSTER_SESSION_KEY: link.cluster,
+        }
     )
     request.session.set_expiry(link.expires_at + SESSION_GRACE_PERIOD)
     rotate_token(request)

@@ -26,6 +26,7 @@ from dashboard.api import (
     history,
     identity,
     incidents,
+    invite,
     jobs,
     lab,
     me,
@@ -53,6 +54,7 @@ ROUTERS = [
     module.router
     for module in (
         me,
+        invite,
         lab,
         sessions,
         applications,

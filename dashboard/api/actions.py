@@ -15,6 +15,7 @@ from uuid import UUID
 
 import msgspec
 from asgiref.sync import sync_to_async
+from django.conf import settings
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
@@ -224,6 +225,8 @@ def get_hub(request: ApiRequest) -> AuthorizedHub:
     Raises:
         CallError: The cluster has no hub.
     """
+    if not settings.CLUSTERS:
+        raise CallError(errors.NOT_CONNECTED)
     hub = find_hub(request)
     if hub is None:
         raise CallError(

@@ -15,7 +15,7 @@ from dashboard.core.errors import RequestError
 from zkbridge.protocol import application_tables as tables
 from zkbridge.protocol import calls
 from zkbridge.protocol.groups import ApplicationState, Group, Groups, Leadership
-from zkbridge.protocol.status import SERVED_STATES, Status
+from zkbridge.protocol.status import SERVED_STATES, Status, explain_needs_mirror
 
 router = Router("applications", "/applications")
 
@@ -58,7 +58,10 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
     if "status" not in snapshots or "groups" not in snapshots:
         reason = "Applications cannot be listed because the bridge is unavailable."
         raise RequestError(errors.make_problem("bridge-unavailable", reason, "Try again soon."))
-    if msgspec.convert(snapshots["status"], Status).state not in SERVED_STATES:
+    status = msgspec.convert(snapshots["status"], Status)
+    if status.on_demand is not None:
+        raise RequestError(explain_needs_mirror("Application monitoring"))
+    if status.state not in SERVED_STATES:
         reason = "Applications cannot be listed because Zooscope does not have the current tree."
         raise RequestError(errors.make_problem("not-live", reason, "Try again when the status is LIVE."))
     groups = msgspec.convert(snapshots["groups"], Groups)

@@ -2,19 +2,19 @@
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.actions import execute_action, run_action
+from dashboard.api.actions import execute_action, query_bridge, run_action
 from dashboard.api.routing import Done, Router
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs import store
 from zkbridge.protocol import calls, lab
 from zkbridge.protocol.base import Message
-from zkbridge.protocol.scenarios import RunReference, RunScenario, ScenarioTarget
+from zkbridge.protocol.message_diagram import ReadMessages, RecentMessages
+from zkbridge.protocol.scenarios import RunReference, RunScenario, ScenarioTarget, ShowStep
 from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStarted, WorkloadStopped
 
 router = Router("lab")
 
-MAX_JOBS_CHECKED = 100
 
 # Nodes
 
@@ -116,6 +116,12 @@ async def heal_link(request: ApiRequest, body: lab.LinkTarget) -> Done[Message]:
     return await run_action(request, calls.LINK_HEAL, body, body.label)
 
 
+@router.get("/lab/messages", summary="Get the recent messages between the lab's servers")
+async def get_messages(request: ApiRequest, id: str = "") -> RecentMessages:
+    """Lists the latest writes and elections, with the diagram of the one with this `id`, or of the newest."""
+    return await query_bridge(request, calls.LAB_MESSAGES, ReadMessages(id))
+
+
 @router.post("/lab/heal", summary="Heal all faults in the lab")
 async def heal_all(request: ApiRequest, body: lab.HealAll) -> Done[lab.HealedFaults]:
     return await run_action(request, calls.LAB_HEAL, body)
@@ -131,26 +137,19 @@ async def run_scenario(request: ApiRequest, body: RunScenario) -> Done[RunRefere
     return await execute_action(request, calls.SCENARIO_RUN, body, body.name)
 
 
-@router.post("/scenarios/{name}/continue", status=202, summary="Continue a scenario that is waiting")
-async def continue_scenario(request: ApiRequest, body: ScenarioTarget) -> Done[RunReference]:
-    return await run_action(request, calls.SCENARIO_CONTINUE, body, body.name)
+@router.post("/scenarios/{name}/step", status=202, summary="Show a step of the running scenario")
+async def show_scenario_step(request: ApiRequest, body: ShowStep) -> Done[RunReference]:
+    return await run_action(request, calls.SCENARIO_STEP, body, body.name)
 
 
-@router.post("/scenarios/{name}/cancel", status=202, summary="Cancel the running scenario")
-async def cancel_scenario(request: ApiRequest, body: ScenarioTarget) -> Done[RunReference]:
-    return await run_action(request, calls.SCENARIO_CANCEL, body, body.name)
-
-
-@router.post("/scenarios/{name}/reset", status=202, summary="Reset the lab after a scenario")
+@router.post("/scenarios/{name}/reset", status=202, summary="End the running scenario and reset the lab")
 async def reset_scenario(request: ApiRequest, body: ScenarioTarget) -> Done[RunReference]:
     return await run_action(request, calls.SCENARIO_RESET, body, body.name)
 
 
 async def _check_no_running_jobs(request: ApiRequest) -> None:
     """Reject the request while a subtree job is running, because killing servers could make the job fail."""
-    await store.close_abandoned()
-    jobs = await store.list_recent(clusters.get_cluster(request).name, username=None, limit=MAX_JOBS_CHECKED)
-    if any(job.state == "running" for job in jobs):
+    if await store.has_running_job(clusters.get_cluster(request).name):
         raise RequestError(
             errors.make_problem(
                 "invalid-state",

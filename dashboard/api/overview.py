@@ -11,7 +11,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import SNAPSHOT_TIMEOUT_SECONDS
 from dashboard.api.routing import Router
-from dashboard.core import clusters
+from dashboard.core import clusters, errors
 from dashboard.live.access import find_hub
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, Servers
@@ -20,7 +20,7 @@ from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.overview import ClusterList, ClusterOverview, ClusterStatus, KeyMetrics
 from zkbridge.protocol.problems import BRIDGE_NOT_RESPONDING, Health
 from zkbridge.protocol.sessions import SESSIONS_FIRST_PAGE, Sessions
-from zkbridge.protocol.status import SERVED_STATES, Status
+from zkbridge.protocol.status import READABLE_STATES, SERVED_STATES, Status
 
 router = Router("overview")
 
@@ -44,6 +44,8 @@ class Topics(msgspec.Struct, frozen=True, rename={"sessions": SESSIONS_FIRST_PAG
 @router.get("/overview", summary="Get the status of the cluster")
 async def get_overview(request: ApiRequest) -> ClusterOverview:
     """Also works during an outage. Stale metrics are then omitted."""
+    if not settings.CLUSTERS:
+        raise errors.RequestError(errors.NOT_CONNECTED)
     cluster = clusters.get_cluster(request)
     topics = await _read_topics(request, cluster, (*STATUS_TOPICS, "events"))
     servers = list(topics.ensemble.servers.values()) if topics.ensemble else []
@@ -66,7 +68,7 @@ async def _read_topics(request: ApiRequest, cluster: Cluster, keys: Sequence[str
 
 
 def _build_status(cluster: Cluster, topics: Topics) -> ClusterStatus:
-    is_served = topics.status is not None and topics.status.state in SERVED_STATES
+    is_served = topics.status is not None and topics.status.state in SERVED_STATES and not topics.status.on_demand
     # A group has no `kind` if its znodes match no known application.
     application_count = sum(bool(group.kind) for group in topics.groups.groups.values()) if topics.groups else None
     return ClusterStatus(
@@ -85,7 +87,7 @@ def _build_status(cluster: Cluster, topics: Topics) -> ClusterStatus:
 
 
 def _compute_metrics(topics: Topics, *, is_served: bool) -> KeyMetrics:
-    if topics.status is None or not is_served:
+    if topics.status is None or topics.status.state not in READABLE_STATES:
         return KeyMetrics()
     servers = [
         server
@@ -98,10 +100,12 @@ def _compute_metrics(topics: Topics, *, is_served: bool) -> KeyMetrics:
     rates = topics.status.change_rates[-WRITE_RATE_SECONDS:]
     return KeyMetrics(
         latency_ms=round(fmean(latencies), 3) if latencies else None,
-        writes_per_second=None if topics.status.data_directory else fmean(rates or [0]),
+        writes_per_second=None if topics.status.data_directory or not is_served else fmean(rates or [0]),
         sessions=sessions.total if sessions else None,
         sessions_incomplete=sessions is not None and not sessions.lists_connections,
-        ephemerals=sessions.ephemerals if sessions else None,
-        znodes=topics.status.znodes,
+        ephemerals=sessions.ephemerals if sessions and is_served else None,
+        znodes=topics.status.znodes
+        if is_served
+        else max((server.znodes or 0 for server in servers), default=0) or None,
         data_size_bytes=max((detail.data_size for detail in details if detail.data_size is not None), default=None),
     )

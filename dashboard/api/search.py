@@ -61,6 +61,8 @@ class FindQuery(Request, frozen=True):
     # The `next` cursor of the previous page.
     after: ZnodePath | None = None
     allow_stale: AllowStale = False
+    # In on-demand mode, list more than 100,000 children of one znode instead of failing.
+    list_all: bool = False
 
 
 class FoundZnode(Struct):
@@ -114,7 +116,13 @@ async def _read_page(request: ApiRequest, query: FindQuery, before: str, after: 
         page = SubtreePage(past.entries, past.next)
     else:
         params = ReadSubtreePage(
-            query.path, after, data=bool(query.data), acl=False, allow_stale=query.allow_stale, depth=query.depth
+            query.path,
+            after,
+            data=bool(query.data),
+            acl=False,
+            allow_stale=query.allow_stale,
+            depth=query.depth,
+            list_all=query.list_all,
         )
         page = await query_bridge(request, calls.SUBTREE_PAGE, params)
     if not page.entries and not after:

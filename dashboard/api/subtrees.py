@@ -61,7 +61,12 @@ class HiddenAcls(Struct):
 @router.get("/subtree/acls", summary="Count ACLs with hidden password digests")
 async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HiddenAcls:
     page_request = ReadSubtreePage(validate_path(path), data=False, bytes=1_000_000)
-    page = await query_bridge(request, calls.SUBTREE_PAGE, page_request)
+    try:
+        page = await query_bridge(request, calls.SUBTREE_PAGE, page_request)
+    except RequestError as error:
+        if error.problem.code != "many-children":
+            raise
+        return HiddenAcls(0, truncated=True)
     hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
     return HiddenAcls(hidden, truncated=page.next != "")
 
@@ -131,6 +136,7 @@ async def open_download(
         )
     pages = (items async for items, _ in client.iterate_pages(path, acl=acl))
     is_partial = subtree_count.unreadable > 0 or subtree_count.unlisted > 0 or client.allows_stale
+    is_partial |= subtree_count.is_lower_bound  # The znodes that were not counted may be unreadable.
     return SubtreeDownload(pages, subtree_count.zxid, is_partial, subtree_count.stale_since, subtree_count.znodes)
 
 

@@ -13,6 +13,6 @@ router = Router("znodes", "/usage")
 async def get_usage(request: ApiRequest, query: ReadUsage) -> Usage:
     """Changes are counted over the last ``hours`` hours. If ``hours`` is 0, the whole history is used.
 
-    Responses are cached for a few seconds.
+    Responses are cached for a few seconds. In on-demand mode, `scan` is required, and only znodes are counted.
     """
     return await query_bridge(request, calls.USAGE_READ, query)

@@ -56,10 +56,12 @@ class Group(Struct):
 class AccessLink(Struct):
     id: int
     role: str
+    # The cluster that an invite link opens. It is '' for a login link.
+    cluster: str
     created_at: Timestamp
     last_used_at: Timestamp | None
     expires_at: Timestamp
-    # Whether the operator who used this link is still signed in.
+    # Whether the user of this login link is still signed in.
     signed_in: bool
 
 

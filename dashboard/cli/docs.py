@@ -5,17 +5,21 @@ from pathlib import Path
 
 import click
 
+from dashboard.cli.reporting import format_examples
 from dashboard.paths import BASE_DIR, IS_CHECKOUT, PACKAGE_DIR
 
-DOCS_DIR = (BASE_DIR if IS_CHECKOUT else PACKAGE_DIR) / "docs"
-
-_FILE_PATTERNS = ("*.md", "*/*.md", "deploy/*.*")
+_ROOT = BASE_DIR if IS_CHECKOUT else PACKAGE_DIR
+_FILE_PATTERNS = ("docs/*.md", "docs/*/*.md", "deploy/*.*")
 # Code blocks match too, so that a comment in one is not mistaken for a heading.
 _HEADING_OR_CODE = re.compile(r"^```.*?^```|^(?P<marks>#+) (?P<title>[^\n]+)", re.MULTILINE | re.DOTALL)
 
 
-@click.command(epilog="Example: zooscope docs clusters tls")
-@click.argument("page", required=False)
+def _complete_page(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
+    return sorted({file.name.removesuffix(".md") for file in _list_files() if file.name.startswith(incomplete)})
+
+
+@click.command(epilog=format_examples("zooscope docs clusters tls"))
+@click.argument("page", required=False, shell_complete=_complete_page)
 @click.argument("section", required=False)
 def docs(page: str | None, section: str | None) -> None:
     """Print a page of the documentation as Markdown, or one section of it. Without arguments, list the pages."""
@@ -50,4 +54,4 @@ def read_page(name: str, anchor: str | None = None) -> str:
 
 
 def _list_files() -> list[Path]:
-    return [file for pattern in _FILE_PATTERNS for file in sorted(DOCS_DIR.glob(pattern))]
+    return [file for pattern in _FILE_PATTERNS for file in sorted(_ROOT.glob(pattern))]

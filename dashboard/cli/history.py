@@ -29,7 +29,7 @@ POLL_INTERVAL_SECONDS = 1.0
 EVENT_DELAY_MS = 60_000
 
 limit_option = click.option(
-    "--limit", type=click.IntRange(1), default=100, metavar="N", help="Show the latest N entries (default: 100)."
+    "--limit", type=click.IntRange(1), default=100, metavar="N", help="Show the latest N entries.", show_default=True
 )
 follow_option = click.option("-f", "--follow", is_flag=True, help="Keep printing new entries until Ctrl-C.")
 

@@ -28,7 +28,7 @@ from dashboard.cli.output import (
     write_json,
     write_result,
 )
-from dashboard.management.reporting import EXIT_PROBLEMS, Progress
+from dashboard.cli.reporting import EXIT_PROBLEMS, Progress
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 
 POLL_INTERVAL_SECONDS = 0.2
@@ -199,7 +199,7 @@ def transfer_options(function: Callable[..., None]) -> Callable[..., None]:
         ("--ephemerals", ["skip", "persistent"], "ephemeral znodes"),
         ("--existing", ["overwrite", "skip", "fail"], "znodes that exist and differ"),
     ):
-        summary = f"What to do with {subject} (default: {choices[0]})."
+        summary = f"What to do with {subject}.  [default: {choices[0]}]"
         function = click.option(flag, type=click.Choice(choices), default=choices[0], help=summary)(function)
     summary = "Copy ACLs (the default). Without them, any client can modify the new znodes."
     return click.option("--acl/--no-acl", default=True, help=summary)(function)

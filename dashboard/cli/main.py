@@ -1,55 +1,151 @@
-"""Assemble the client's commands, and turn their outcomes into exit statuses."""
+"""The tree of all commands, and the exit statuses of their outcomes."""
 
 import io
 import os
+import pkgutil
 import signal
 import sys
 import traceback
-from collections.abc import Mapping
+from typing import cast
 
 import click
-from click.shell_completion import get_completion_class
+from click.shell_completion import CompletionItem, get_completion_class
 
-from dashboard.cli import docs, history, jobs, silences, status, znodes
-from dashboard.cli.output import note
-from dashboard.management.reporting import EXIT_ERROR, EXIT_INTERRUPTED
+from dashboard.cli.reporting import EXIT_ERROR, EXIT_INTERRUPTED, escape, format_examples
+from dashboard.paths import get_version
+
+# Each command's name, its "module:function" in this package, and its summary, by section of the help.
+SECTIONS = {
+    "Start Zooscope": [
+        ("demo", "demo:demo", "Start a local ensemble, sample clients and the dashboard."),
+        ("serve", "serve:serve", "Start the dashboard for existing clusters."),
+        ("replay", "replay:replay", "View a saved recording."),
+        ("scenario", "scenario:run_scenario", "Run a failure scenario against the demo."),
+    ],
+    "Work with a cluster through a running Zooscope": [
+        ("status", "status:status", "Show the quorum, servers, applications and problems."),
+        ("silence", "silences:silence", "Stop notifications for a period."),
+        ("ls", "znodes:ls", "List the children of a znode."),
+        ("get", "znodes:get", "Print the data of a znode."),
+        ("find", "znodes:find", "Search a subtree by name, data, age or number of children."),
+        ("set", "znodes:set_data", "Write the data of a znode."),
+        ("rm", "znodes:rm", "Delete a znode, a subtree, or the znodes that match a filter."),
+        ("events", "history:events", "List what happened to the servers and the applications."),
+        ("history", "history:history", "List the changes of a znode, and who made them."),
+        ("diff", "jobs:diff", "Compare subtrees, clusters, export files or points in time."),
+        ("cp", "jobs:cp", "Copy a subtree to a path, a cluster or an export file."),
+        ("restore", "jobs:restore", "Restore a deleted subtree, or an earlier state."),
+    ],
+    "Work without a running Zooscope": [
+        ("doctor", "doctor:doctor", "Check a cluster once, and print its problems and advice."),
+        ("backup", "backup:take_backup", "Back up a running ensemble."),
+        ("datadir", "datadir:datadir", "Check, browse or recover a ZooKeeper server's data directory."),
+    ],
+    "Administer Zooscope on its machine": [
+        ("links", "links:links", "Print new login and invite links."),
+        ("users", "users:manage_users", "Manage users, roles, permissions and API tokens."),
+        ("audit", "audit:audit", "Show or prune the audit log."),
+        ("accept", "accept:accept", "Accept the state of an ensemble that was restored from a backup."),
+    ],
+    "Run under a service manager, instead of serve": [
+        ("migrate", "migrate:migrate", "Create or upgrade the database, and upgrade the history."),
+        ("bridge", "bridge:bridge", "Run the bridge process of one cluster."),
+        ("web", "web:web", "Run the web process."),
+    ],
+    "Get help": [
+        ("help", "main:show_help", "Show the options and examples of a command."),
+        ("docs", "docs:docs", "List the pages of the documentation, or print one."),
+        ("completion", "main:completion", "Print a shell completion script."),
+    ],
+}
+SUMMARIES = {name: summary for section in SECTIONS.values() for name, _, summary in section}
+_FUNCTIONS = {name: function for section in SECTIONS.values() for name, function, _ in section}
 
 
-@click.command(epilog="Example: source <(zooscope completion bash)")
+class LazyGroup(click.Group):
+    """A group that lists, suggests and completes the commands in `SECTIONS` without importing them."""
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        function = _FUNCTIONS.get(cmd_name)
+        return cast(click.Command, pkgutil.resolve_name(f"dashboard.cli.{function}")) if function else None
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        for title, section in SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(max(map(len, SUMMARIES))), summary) for name, _, summary in section])
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        names = [
+            CompletionItem(name, help=summary) for name, summary in SUMMARIES.items() if name.startswith(incomplete)
+        ]
+        return names + click.Command.shell_complete(self, ctx, incomplete)
+
+
+def _print_version(context: click.Context, _: click.Parameter, is_given: bool) -> None:
+    if is_given and not context.resilient_parsing:
+        print(get_version())
+        context.exit()
+
+
+@click.group(
+    cls=LazyGroup,
+    commands=[click.Command(name) for name in SUMMARIES],  # Click uses only the names of these placeholders.
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    epilog=format_examples(
+        "zooscope demo --servers 5 --port 9000",
+        "zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181",
+        "zooscope status solr",
+        "zooscope history /configs/books --since 2h --diff",
+        "zooscope help users add",
+    ),
+)
+@click.option("--version", is_flag=True, expose_value=False, callback=_print_version, help="Show the version and exit.")
+def zooscope() -> None:
+    """A live web dashboard for Apache ZooKeeper."""
+
+
+def _find_context(context: click.Context) -> click.Context:
+    """Return a context for the command that the arguments of ``help`` name."""
+    target = context.find_root()
+    for name in context.params["names"] or ():
+        if not isinstance(target.command, click.Group):
+            break
+        if command := target.command.resolve_command(target, [name])[1]:
+            target = click.Context(command, target, name, resilient_parsing=context.resilient_parsing)
+    return target
+
+
+def _complete_command(context: click.Context, _: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    target = _find_context(context)
+    return target.command.shell_complete(target, incomplete)
+
+
+@click.command("help", epilog=format_examples("zooscope help users add"))
+@click.argument("names", nargs=-1, metavar="[COMMAND]...", shell_complete=_complete_command)
+def show_help(names: tuple[str, ...]) -> None:
+    """Show the options and examples of a command."""
+    print(_find_context(click.get_current_context()).get_help())
+
+
+@click.command(epilog=format_examples("source <(zooscope completion bash)"))
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 def completion(shell: str) -> None:
-    """Print a script that completes commands, options and znode paths."""
+    """Print a script that completes commands, options, files and znode paths."""
     completer = get_completion_class(shell)
     assert completer is not None
     print(completer(zooscope, {}, "zooscope", "_ZOOSCOPE_COMPLETE").source())
 
 
-zooscope = click.Group(
-    commands=[
-        *(status.status, silences.silence, history.events, history.history, docs.docs, completion),
-        *(znodes.ls, znodes.get, znodes.find, znodes.set_data, znodes.rm),
-        *(jobs.diff, jobs.cp, jobs.restore),
-    ],
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
-)
-
-
-def run(summaries: Mapping[str, str]) -> int:
-    """Run the command in ``sys.argv``, and return its exit status.
-
-    Args:
-        summaries: Describes all ``zooscope`` commands, so that the shell also completes those outside this package.
-    """
-    for name, summary in summaries.items():
-        zooscope.commands.setdefault(name, click.Command(name)).short_help = summary
+def run(command: click.Command, arguments: list[str]) -> int:
+    """Run a command, and return its exit status. A command returns that status, or None for 0."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
     if "_ZOOSCOPE_COMPLETE" in os.environ:
         zooscope.main(prog_name="zooscope")
     # Click's own handling would exit with 1 after most failures. That status means "unhealthy" or "different" here.
     try:
-        with zooscope.make_context("zooscope", sys.argv[1:]) as context:
-            exit_status = zooscope.invoke(context) or 0
+        with command.make_context("zooscope", arguments) as context:
+            exit_status = command.invoke(context) or 0
         sys.stdout.flush()
         return int(exit_status)
     except click.exceptions.Exit as request:
@@ -59,12 +155,16 @@ def run(summaries: Mapping[str, str]) -> int:
     except click.UsageError as error:
         error.show()
     except click.ClickException as error:
-        note(f"Error: {error.format_message()}")
+        _print_error(error.format_message())
     except OSError as error:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Or flushing at exit could fail again.
         if isinstance(error, BrokenPipeError):
             return 128 + signal.SIGPIPE
-        note(f"Error: {error.filename}: {error.strerror}." if error.filename else f"Error: {error}.")
+        _print_error(f"{error.filename}: {error.strerror}." if error.filename else f"{error}.")
     except Exception:
         traceback.print_exc()
     return EXIT_ERROR
+
+
+def _print_error(message: str) -> None:
+    print(f"Error: {escape(message)}", file=sys.stderr)

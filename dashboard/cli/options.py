@@ -16,6 +16,7 @@ import click
 from click.shell_completion import CompletionItem
 
 from dashboard.cli.api import Api
+from dashboard.cli.reporting import format_examples
 
 CLUSTER_VARIABLE = "ZOOSCOPE_CLUSTER"
 
@@ -65,6 +66,13 @@ def get_flags(context: click.Context | None = None) -> Flags:
     return (context or click.get_current_context()).ensure_object(Flags)
 
 
+def complete_cluster(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
+    try:
+        return [entry["name"] for entry in Api("").get("/clusters")["clusters"] if entry["name"].startswith(incomplete)]
+    except click.ClickException:
+        return []
+
+
 def command(example: str, *, name: str = "", writes: bool = False) -> Callable[[Callable[..., Any]], click.Command]:
     """Declare a command with the options in `Flags`. By default, its name is taken from the example."""
 
@@ -75,15 +83,20 @@ def command(example: str, *, name: str = "", writes: bool = False) -> Callable[[
         setattr(get_flags(context), str(option.name), value or getattr(Flags, str(option.name)))
 
     def declare(function: Callable[..., Any]) -> click.Command:
-        declared = click.command(name or example.split()[1], epilog=f"\b\nExample:\n  {example}")(function)
+        declared = click.command(name or example.split()[1], epilog=format_examples(example))(function)
         # The options are eager, because `Location` needs them.
         flag = partial(click.option, is_eager=True, expose_value=False, callback=store)
         if writes:
             flag("--dry-run", is_flag=True, help="Only show what would change.")(declared)
             flag("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")(declared)
-        flag("--cluster", envvar=CLUSTER_VARIABLE, metavar="NAME", help="Cluster to use, if there are several.")(
-            declared
-        )
+        flag(
+            "--cluster",
+            envvar=CLUSTER_VARIABLE,
+            show_envvar=True,
+            shell_complete=complete_cluster,
+            metavar="NAME",
+            help="Cluster to use, if there are several.",
+        )(declared)
         return flag("--format", type=click.Choice(["text", "json"]), help="Format of the result.")(declared)
 
     return declare

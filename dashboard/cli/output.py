@@ -15,17 +15,13 @@ import click
 
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode, get_flags
+from dashboard.cli.reporting import escape
 from zkbridge.protocol.abbreviation import escape_invisible
 
 # A longer cell is printed in full, but does not widen its column.
 MAX_COLUMN_CHARS = 100
 
 Row = Sequence[object]
-
-
-def escape(text: str) -> str:
-    """Escape control characters, except for newlines and tabs."""
-    return "\n".join("\t".join(map(escape_invisible, line.split("\t"))) for line in text.split("\n"))
 
 
 def write(text: str, file: TextIO | None = None) -> None:

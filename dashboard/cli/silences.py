@@ -25,7 +25,7 @@ def _parse_future_time(text: str) -> int:
 @click.option("--problem", metavar="ID", help="Only this active problem, while it gets no worse.")
 @click.option("--start", type=_parse_future_time, metavar="TIME", help="Start later, such as in 30m or at 22:00.")
 @click.option("--end", type=_parse_future_time, metavar="TIME", help="End at this time, instead of --duration.")
-@click.option("--duration", type=options.parse_duration, metavar="DURATION", help="How long it lasts (default: 2h).")
+@click.option("--duration", type=options.parse_duration, metavar="DURATION", help="How long it lasts.  [default: 2h]")
 def add(start: int | None, end: int | None, duration: int | None, **fields: str | None) -> None:
     """Create a silence. Without --check, --subject or --problem, it covers the whole cluster."""
     if empty := [name for name, value in fields.items() if value == ""]:

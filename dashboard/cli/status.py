@@ -15,8 +15,10 @@ from dashboard.cli.output import (
     write,
     write_json,
 )
-from dashboard.management.reporting import EXIT_ERROR, EXIT_PROBLEMS
+from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS
 from zkbridge.protocol.application_tables import MAX_PAGE_ROWS
+
+ROLE_LABELS = {"leading": "leader", "following": "follower", "observing": "observer"}
 
 
 @options.command("zooscope status solr --table replicas --filter collection:books")
@@ -27,7 +29,8 @@ from zkbridge.protocol.application_tables import MAX_PAGE_ROWS
     "--fail-on",
     type=click.Choice(["warning", "critical"]),
     default="critical",
-    help="Lowest status that causes exit status 1 (default: critical).",
+    help="Lowest status that causes exit status 1.",
+    show_default=True,
 )
 def status(application: str | None, table: str | None, terms: str | None, fail_on: str) -> int:
     """Show the quorum, the servers, the applications and the active problems.
@@ -102,9 +105,10 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
     write(f"Cluster: {cluster['title'] or cluster['name']}")
     write(f"Status:  {cluster['health']}. {cluster['summary']}")
     write(f"Quorum:  {cluster.get('quorum', {}).get('message', 'unknown')}")
-    server_columns = ("role", "address", "zxid", "lag", "connections", "version")
+    server_columns = ("address", "zxid", "lag", "connections", "version")
     _write_section(
-        ["server", *server_columns], [[server["id"], *map(server.get, server_columns)] for server in servers]
+        ["server", "role", *server_columns],
+        [[server["id"], format_role(server), *map(server.get, server_columns)] for server in servers],
     )
     _write_section(
         ["application", "path", "status", "leader", "members"],
@@ -132,6 +136,15 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
     )
     if omitted_count := cluster.get("omitted_count"):
         write(f"Problems that are not shown: {omitted_count:,}.")
+
+
+def format_role(server: Json) -> str:
+    """Return the word that the pages use, as `formatRole` of the front end does."""
+    role: str = server["role"]
+    may_be_running = role == "unknown" or (role == "down" and not server.get("process"))
+    if may_be_running and server.get("contact", "responding") != "responding":
+        return "unreachable"
+    return "paused" if (role, server.get("process")) == ("down", "paused") else ROLE_LABELS.get(role, role)
 
 
 def _format_state(state: str) -> str:

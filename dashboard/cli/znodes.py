@@ -24,18 +24,23 @@ from dashboard.cli.output import (
     write_json,
     write_result,
 )
-from dashboard.management.reporting import Progress
+from dashboard.cli.reporting import Progress
 from zkbridge.model.text import format_bytes, format_count
+from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
+list_all_option = click.option(
+    "--list-all", flag_value=True, default=None, help="In on-demand mode, list even more than 100,000 children."
+)
 version_option = click.option("--version", type=int, metavar="N", help="Fail unless the znode has this version.")
 
 
 @options.command("zooscope ls /configs --at 2h")
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @options.at
-def ls(znode: Znode, at: int | None) -> None:
+@list_all_option
+def ls(znode: Znode, at: int | None, list_all: bool | None) -> None:
     """List the children of a znode."""
-    _find(znode, {"depth": 1, "at": at}, includes_root=False)
+    _find(znode, {"depth": 1, "at": at, "list_all": list_all}, includes_root=False)
 
 
 @options.command("zooscope find /jobs --name 'task-*' --older-than 7d")
@@ -47,6 +52,7 @@ def ls(znode: Znode, at: int | None) -> None:
 @click.option("--min-children", type=click.IntRange(0), metavar="N", help="Select znodes with at least N children.")
 @click.option("--max-depth", "depth", type=click.IntRange(0), metavar="N", help="Descend at most N levels.")
 @options.at
+@list_all_option
 def find(znode: Znode, **filters: object) -> None:
     """List the znodes of a subtree that match all filters."""
     _find(znode, filters, includes_root=True)
@@ -183,7 +189,7 @@ def _check_version(current: Json, version: int | None, hint: str = "") -> Json:
 @options.syntax
 @options.older_than
 @click.option("--keep-newest", type=click.IntRange(1), metavar="N", help="Keep the N newest matches of each parent.")
-@click.option("--depth", type=click.IntRange(1), metavar="N", help="Filter N levels below PATH (default: 1).")
+@click.option("--depth", type=click.IntRange(1), metavar="N", help="Filter N levels below PATH.  [default: 1]")
 @click.option("--include-ephemerals", flag_value=True, default=None, help="Let the filter select ephemeral znodes.")
 def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool, **filters: Any) -> None:
     """Delete a znode or a subtree. With a filter, keep PATH and delete its matching children."""
@@ -212,6 +218,8 @@ def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool
     if stat["children"]:
         raise click.ClickException(f"{path} has children. Use --recursive to delete them too.")
     summary = f"Version {stat['version']} of {path} ({format_bytes(stat['data_length'])}) would be deleted."
+    if api.get("/overview")["cluster"]["connection"] == "on-demand":
+        summary += f" {NOT_RESTORABLE_NOTE}"
     if approve(znode, current, summary):
         result = api.send("DELETE", "/znodes", path=path, version=stat["version"], mzxid=stat["mzxid"])
         write_result(result, f"Deleted {path}.")

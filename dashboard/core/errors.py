@@ -62,6 +62,10 @@ CSRF_BAD_TOKEN = ErrorInfo(
     "Reload the page. If the error persists, sign in again or open a new link.",
 )
 
+NOT_CONNECTED = ErrorInfo(
+    "not-found", "Zooscope is not connected to a cluster yet.", "An admin can connect to one in the browser."
+)
+
 UNKNOWN_HOST = ErrorInfo(
     "bad-request",
     "Zooscope is not configured for this host name.",

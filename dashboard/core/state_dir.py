@@ -1,4 +1,4 @@
-"""The web process's state directory, ``settings.STATE_DIR``. Only management commands write to this directory."""
+"""The web process's state directory, ``settings.STATE_DIR``. Only commands write to this directory."""
 
 import os
 import secrets
@@ -9,8 +9,9 @@ CONNECTION_FILE = "connection.toml"
 
 
 def prepare(state_dir: Path, secret_key_file: Path) -> None:
-    """Create the directory with mode 0700 and generate a secret key, unless they already exist."""
-    state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
+    """Create the directory and its parents with mode 0700 and generate a secret key, unless they already exist."""
+    for directory in (*reversed(state_dir.parents), state_dir):
+        directory.mkdir(mode=0o700, exist_ok=True)
     if not secret_key_file.exists():
         _write_once(secret_key_file, secrets.token_urlsafe(48) + "\n")
 

@@ -39,9 +39,11 @@ class AclChange(SubtreeOperation):
         self._first_problem: ErrorInfo | None = None
 
     async def _plan(self) -> str:
-        subtree_count = await self._count_root()
+        await self._count_root()
+        unlisted_count = 0
         admin_access_counts: Counter[AdminAccess] = Counter()
         async for item in self._iterate_items():
+            unlisted_count += item.unlisted
             new_acl = self._compute_change(item)
             group = self._context.done
             if isinstance(new_acl, ErrorInfo):
@@ -56,7 +58,7 @@ class AclChange(SubtreeOperation):
                 self._warnings.add(join_path(self._root, item.path))
                 await self._writes.add(Step("overwrite", item.path, item.revision, group=group))
             self._on_checked(1)
-        self._summary.notes = _format_warnings(admin_access_counts, subtree_count.unlisted)
+        self._summary.notes = _format_warnings(admin_access_counts, unlisted_count)
         counts = self._report.counts
         message = f"The ACL of {format_znodes(counts['overwrite'])} would be changed; {counts['same']:,} already match."
         if problem := self._first_problem:

@@ -58,11 +58,13 @@ class BridgeClient:
             that writes must not set this.
         stale_since: The time at which the stale data was last known to be current, in Unix milliseconds. It is None
             until a stale page has been read.
+        is_on_demand: Whether the latest page was read in on-demand mode.
     """
 
     def __init__(self, hub: AuthorizedHub) -> None:
         self.allows_stale = False
         self.stale_since: float | None = None
+        self.is_on_demand = False
         self._hub = hub
 
     @property
@@ -89,7 +91,7 @@ class BridgeClient:
 
         Password digests in the ACL are not masked, because callers use the ACL only to create a sibling or a child.
         """
-        request = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
+        request = ReadSubtreePage(path, data=False, acl=acl, depth=0)
         entries = (await self._read(calls.SUBTREE_PAGE, request)).entries
         return subtree.from_entry(entries[0], path) if entries and entries[0].path == path else None
 
@@ -122,7 +124,7 @@ class BridgeClient:
             in_place: Whether the caller will write the ACLs back to the same znodes. If so, password digests are left
                 unmasked even if the user lacks the export permission.
         """
-        request = ReadSubtreePage(path, "", leaves_first, data, acl, depth=depth, stat=stat)
+        request = ReadSubtreePage(path, "", leaves_first, data, acl, depth=depth, stat=stat, list_all=True)
         page = await self._read_page(request)
         while True:
             # Prefetch the next page while the caller processes this one.
@@ -193,6 +195,7 @@ class BridgeClient:
         request = msgspec.structs.replace(request, allow_stale=self.allows_stale)
         page = await self._read(calls.SUBTREE_PAGE, request)
         self.stale_since = page.stale_since or self.stale_since
+        self.is_on_demand = page.is_on_demand
         return page
 
     async def check_size(self, op: Operation) -> None:
@@ -379,6 +382,10 @@ def format_znodes(count: int, singular: str = "", plural: str = "") -> str:
     noun = "znode" if count == 1 else "znodes"
     verb = singular if count == 1 else plural
     return f"{count:,} {noun} {verb}" if verb else f"{count:,} {noun}"
+
+
+def format_size(count: SubtreeCount) -> str:
+    return f"{'at least ' if count.is_lower_bound else ''}{format_znodes(count.znodes)}"
 
 
 def format_with_verb(count: int, singular: str, plural: str) -> str:

@@ -26,19 +26,22 @@ class Deletion(SubtreeOperation):
         self._include_changes = include_changes
 
     async def _plan(self) -> str:
-        subtree_count = await self._count_root()
+        await self._count_root()
+        size_bytes = ephemeral_count = 0
         client = self._context.client
-        async for items, _ in client.iterate_pages(self._root, data=False, acl=False, stat=True, leaves_first=True):
+        async for items, page in client.iterate_pages(self._root, data=False, acl=False, stat=True, leaves_first=True):
             self._check_listable(items)
             for item in items:
                 is_uncertain = item.unreadable and not self._include_changes
                 revision = await self._read_revision(item) if is_uncertain else item.revision
                 await self._plan_delete(self._target, Step("delete", item.path, revision))
+            size_bytes += sum(entry.length for entry in page.entries)
+            ephemeral_count += sum(item.kind == "ephemeral" for item in items)
             self._on_checked(len(items))
-        size = "1 byte" if subtree_count.bytes == 1 else f"{subtree_count.bytes:,} bytes"
+        size = "1 byte" if size_bytes == 1 else f"{size_bytes:,} bytes"
         message = (
             f"{format_znodes(self._report.counts['delete'])} ({size}, "
-            f"{subtree_count.ephemerals:,} ephemeral) would be deleted, including {self._root}."
+            f"{ephemeral_count:,} ephemeral) would be deleted, including {self._root}."
         )
         if self._include_changes:
             message += " Znodes that are created or changed after this dry run would be deleted too."

@@ -26,7 +26,7 @@ STATUSES = ("delete", "keep", "skip")
 MAX_HISTORY_ZNODES = 2_000
 
 # These problem codes indicate that the history is disabled or failing.
-_NO_HISTORY_CODES = frozenset({"no-recording", "not-recorded", "failed"})
+_NO_HISTORY_CODES = frozenset({"no-recording", "not-recorded", "failed", "on-demand"})
 
 
 def compile_name_pattern(pattern: str, syntax: Literal["glob", "regex"]) -> re2._Regexp:
@@ -207,7 +207,7 @@ class FilteredDeletion(SubtreeOperation):
 
     def _format_restorable(self, history_error: str) -> str:
         total = self._report.counts["delete"]
-        if not total:
+        if not total or self._context.client.is_on_demand:
             return ""
         if history_error:
             return f" {history_error} Do not rely on it to restore the data or the ACLs."

@@ -7,7 +7,7 @@ A znode that is not copied remains at the source, and so do its ancestors.
 from __future__ import annotations
 
 from dashboard.jobs.applier import MAX_BATCH_BYTES, Side, Write, build_delete, estimate_size, find_change
-from dashboard.jobs.context import JobContext, JobFailedError, format_znodes
+from dashboard.jobs.context import JobContext, JobFailedError, format_size, format_znodes
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import is_below, merge_by_path
@@ -80,8 +80,8 @@ class Move(Transfer):
         source = await self._context.client.count(self._origin.root)
         target = await self._context.client.count(self._root)
         return (
-            f"{self._origin.root} now has {format_znodes(source.znodes)}, and {self._root} has "
-            f"{target.znodes:,}. Diff the two subtrees."
+            f"{self._origin.root} now has {format_size(source)}, and {self._root} has "
+            f"{format_size(target)}. Diff the two subtrees."
         )
 
     async def _try_atomic_move(self) -> bool:

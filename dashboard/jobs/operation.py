@@ -8,12 +8,13 @@ from typing import Any
 import msgspec
 
 from dashboard.jobs.applier import Applier, Side
-from dashboard.jobs.context import JobContext, JobFailedError, Outcome, Report, format_znodes, shorten
+from dashboard.jobs.context import JobContext, JobFailedError, Outcome, Report, format_size, format_znodes, shorten
 from dashboard.jobs.plan import Step, Steps
 from dashboard.jobs.subtree import join_path
 from dashboard.jobs.write_warnings import WriteWarningCheck
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import SubtreeCount
+from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
 WRITE_STATUSES = ("create", "overwrite", "delete")
 
@@ -88,7 +89,7 @@ class SubtreeOperation(ABC):
 
     async def describe_current_state(self) -> str:
         subtree_count = await self._context.client.count(self._root)
-        return f"{self._root} now has {format_znodes(subtree_count.znodes)}, including itself."
+        return f"{self._root} now has {format_size(subtree_count)}, including itself."
 
     def close(self) -> None:  # noqa: B027
         pass
@@ -98,6 +99,8 @@ class SubtreeOperation(ABC):
         message = await self._plan()
         await self._writes.flush()
         await self._deletes.flush()
+        if self._deletes.page_count and self._context.client.is_on_demand:
+            message += f" {NOT_RESTORABLE_NOTE}"
         summary = self._summary
         summary.write_pages = self._writes.page_count
         summary.delete_pages = self._deletes.page_count
@@ -128,7 +131,7 @@ class SubtreeOperation(ABC):
         subtree_count = await self._context.client.count(self._root)
         if not subtree_count.exists:
             raise JobFailedError(ErrorInfo("no-znode", f"{self._root} does not exist.", "It may have been deleted."))
-        self._context.total = subtree_count.znodes
+        self._context.total = None if subtree_count.is_lower_bound else subtree_count.znodes
         return subtree_count
 
     async def _plan_delete(self, side: Side, step: Step) -> None:

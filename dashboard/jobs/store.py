@@ -15,10 +15,12 @@ from uuid import UUID
 import msgspec
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, transaction
+from django.db.models import Q
 from django.utils import timezone
 
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
+from dashboard.core.clusters import reconfigured_at
 from dashboard.core.errors import RequestError
 from dashboard.jobs.context import Outcome
 from dashboard.jobs.models import Job, PlanPage
@@ -188,6 +190,13 @@ async def get(pk: UUID, cluster: str) -> Job | None:
     return await Job.objects.filter(pk=pk, cluster=cluster).afirst()
 
 
+async def has_running_job(cluster: str) -> bool:
+    """Return whether a job is running on a cluster, or copying to it."""
+    await close_abandoned()
+    on_cluster = Q(cluster=cluster) | Q(target_audit_entry__cluster=cluster)
+    return await Job.objects.filter(on_cluster, state=Job.State.RUNNING).aexists()
+
+
 async def get_by_audit_entry(entry: AuditEntry) -> Job | None:
     return await Job.objects.filter(audit_entry=entry).afirst()
 
@@ -208,7 +217,7 @@ def is_withheld(job: Job, cluster: Cluster) -> bool:
     visible when those jobs ran.
     """
     restricted = (*cluster.hidden, *cluster.redacted)
-    if not restricted or job.started_at >= CONFIGURED_AT:
+    if not restricted or job.started_at >= reconfigured_at.get(cluster.name, CONFIGURED_AT):
         return False
     values = (job.path, *job.parameters.values())
     paths = [value for value in values if isinstance(value, str) and value.startswith("/")]

@@ -20,6 +20,7 @@ from dashboard.jobs.candidates import Candidate, SkipReason, format_skipped, ope
 from dashboard.jobs.context import (
     JobContext,
     JobFailedError,
+    format_size,
     format_uncopyable_acls,
     format_with_verb,
     format_znodes,
@@ -485,7 +486,7 @@ class Transfer(SubtreeOperation):
         return self._format_written() + (f" and deleted {deleted_count:,}" if deleted_count else "")
 
     async def describe_current_state(self) -> str:
-        current_count = format_znodes((await self._context.client.count(self._root)).znodes)
+        current_count = format_size(await self._context.client.count(self._root))
         message = f"{self._root}{self._cluster_suffix} now has {current_count}."
         if uncleaned_count := len(self._applier.temporary_acls):
             message += f" {format_znodes(uncleaned_count)} may still have Zooscope's temporary ACL entry."

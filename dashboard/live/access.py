@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from posixpath import commonpath
+from typing import Any
 
 import msgspec
 from asgiref.sync import sync_to_async
@@ -27,10 +28,9 @@ MAX_AUDITED_PATHS = 20
 def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:
     """Return every cluster with its hub. For a request under ``/c/NAME``, return only the cluster NAME."""
     scope = getattr(request, "scope", {})
-    own_hub = [(get_cluster(request), scope.get("hub"))]
+    own_hub: Any = [(get_cluster(request), scope.get("hub"))]
     is_cluster_url = request.META.get("SCRIPT_NAME", "") != settings.PREFIX
-    hubs: Sequence[tuple[Cluster, Hub]] = own_hub if is_cluster_url else scope.get("hubs") or own_hub  # type: ignore[assignment]
-    return hubs
+    return tuple(own_hub if is_cluster_url else scope.get("hubs", own_hub))
 
 
 def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:

@@ -19,9 +19,10 @@ from dashboard.accounts import permissions, sso
 from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.accounts.viewers import SessionStore
 from dashboard.core import errors
+from dashboard.core.clusters import NO_CLUSTER
 from dashboard.core.limits import CapacityError
 from dashboard.live.browser_connection import BrowserConnection
-from dashboard.live.hub import Hub
+from dashboard.live.hub import CLOSE_FORBIDDEN, Hub
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
@@ -45,7 +46,6 @@ CLOSE_CONNECTION_LIMIT = 4013
 CLOSE_RATE_LIMITED = 4029
 CLOSE_MALFORMED_FRAMES = 4400
 CLOSE_NOT_AUTHENTICATED = 4401
-CLOSE_FORBIDDEN = 4403
 CLOSE_DATABASE_UNAVAILABLE = 4503
 
 DATABASE_UNAVAILABLE = msgspec.structs.replace(
@@ -117,6 +117,9 @@ class LiveConsumer(AsyncWebsocketConsumer):
             return
         if access is Access.NOT_AUTHENTICATED:
             await self.reject(errors.make_problem("not-authenticated"), CLOSE_NOT_AUTHENTICATED)
+            return
+        if self.cluster is NO_CLUSTER:
+            await self.reject(errors.NOT_CONNECTED, CLOSE_FORBIDDEN)
             return
         if access is Access.FORBIDDEN:
             await self.reject(permissions.no_access_problem(self.cluster), CLOSE_FORBIDDEN)

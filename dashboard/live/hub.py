@@ -17,7 +17,7 @@ import msgspec
 
 from dashboard.core.limits import CapacityError, Slots, WorkQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
-from dashboard.live.browser_connection import BrowserConnection, HubCounters
+from dashboard.live.browser_connection import BrowserConnection, CloseFrame, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command, ParamsT, ResultT
@@ -42,9 +42,9 @@ class ClusterBoard:
         self._hubs: dict[str, MonitoredHub] = {}
         self._titles: list[ClusterTitle] = []
 
-    def add(self, cluster: Cluster, hub: MonitoredHub) -> None:
-        self._hubs[cluster.name] = hub
-        self._titles.append(ClusterTitle(cluster.name, cluster.title, cluster.label))
+    def replace(self, hubs: Sequence[tuple[Cluster, MonitoredHub]]) -> None:
+        self._hubs = {cluster.name: hub for cluster, hub in hubs}
+        self._titles = [ClusterTitle(cluster.name, cluster.title, cluster.label) for cluster, _ in hubs]
 
     @property
     def has_multiple_clusters(self) -> bool:
@@ -87,7 +87,7 @@ POLL_INTERVAL_SECONDS = 0.01
 # A topic stays cached after its last subscriber leaves, because users often return to it.
 TOPIC_GRACE_SECONDS = 5.0
 # Child lists expire sooner: fast scrolling abandons dozens of them per second, and the bridge recomputes each cached
-# list up to 20 times per second.
+# list up to 20 times per second. So do searches, which walk the ensemble in on-demand mode until they expire.
 CHILDREN_GRACE_SECONDS = 1.0
 
 # Limits per process. A topic counts once, however many subscribers it has.
@@ -105,6 +105,8 @@ MAX_RUNNING_CALLS = 24
 MAX_WAITING_CALLS = 1_000
 
 CLOSE_TOO_SLOW = 4008
+CLOSE_CLUSTER_EDITED = 4012
+CLOSE_FORBIDDEN = 4403  # Browsers do not reconnect after this code.
 
 logger = logging.getLogger(__name__)
 
@@ -123,6 +125,7 @@ class Hub:
         self.counters = HubCounters()
         self._bridge = BridgeConnection(cluster, self._on_frame, self._on_bridge_state)
         self._tasks: list[asyncio.Task[None]] = []
+        self._retirement: CloseFrame | None = None
         self._browsers: set[BrowserConnection] = set()
         self._browser_slots = Slots(MAX_CONNECTIONS, MAX_USER_CONNECTIONS)
         self._topic_slots = Slots(math.inf, MAX_USER_TOPICS)
@@ -140,10 +143,8 @@ class Hub:
 
     def start(self) -> None:
         """Start the background tasks, unless they are already running."""
-        if not self._tasks:
-            if self._board.has_multiple_clusters:
-                self._cache.setdefault(STATUS_TOPIC, CachedTopic())
-                self._bridge.subscribe(STATUS_TOPIC)
+        if not self._tasks and self._retirement is None:
+            self._pin_status()
             coroutines = (self._bridge.run(), self._tick_forever(), self._report_awake_phones())
             self._tasks = [asyncio.create_task(coroutine) for coroutine in coroutines]
 
@@ -152,6 +153,27 @@ class Hub:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         self._tasks = []
+
+    async def retire(self, *, is_replaced: bool) -> None:
+        """Stop for good, because the cluster was edited or removed. Browsers reconnect only to a replacement."""
+        if is_replaced:
+            self._retirement = CloseFrame(CLOSE_CLUSTER_EDITED, "The cluster's settings have changed.")
+        else:
+            self._retirement = CloseFrame(CLOSE_FORBIDDEN, "An admin has removed this cluster from Zooscope.")
+        for browser in self._browsers:
+            browser.close(self._retirement.code, self._retirement.reason)
+        await self.stop()
+
+    def on_clusters_changed(self) -> None:
+        """Update the cluster switcher after another cluster was added, edited or removed."""
+        self._pin_status()
+        for browser in self._browsers:
+            self.send_hello(browser)
+
+    def _pin_status(self) -> None:
+        if self._is_pinned(STATUS_TOPIC):
+            topic = self._cache.get(STATUS_TOPIC) or self._open_topic(STATUS_TOPIC)
+            topic.unused_since = None
 
     async def call(
         self,
@@ -164,6 +186,8 @@ class Hub:
 
         ``before_send`` is awaited when the call leaves the queue. If ``before_send`` raises, the call is not sent.
         """
+        if self._retirement is not None:
+            raise CallError(ErrorInfo("bridge-unavailable", self._retirement.reason, "Reload the page."))
         self.start()
         await self._bridge.wait_until_state_known()
         with self.counters.count_call(command.name):
@@ -235,7 +259,7 @@ class Hub:
         if not isinstance(value, dict) or not self._bridge.is_state_known:
             return "connecting"
         state: ClusterCondition = value["state"]
-        return "critical" if state == "live" and value.get("health") == "critical" else state
+        return "critical" if state in ("live", "on-demand") and value.get("health") == "critical" else state
 
     # Browsers
 
@@ -245,6 +269,9 @@ class Hub:
         self.start()
         self._browsers.add(browser)
         browser.counters = self.counters
+        if self._retirement is not None:  # The hub was retired while the browser was being authorized.
+            browser.close(self._retirement.code, self._retirement.reason)
+            return
         self.send_hello(browser)
         if self._bridge.is_state_known:
             browser.push(self._encode_heartbeat(browser.clusters, browser.role), time.monotonic())
@@ -450,7 +477,7 @@ class Hub:
         """Send heartbeats, expire unused topics, and disconnect browsers that have stopped acknowledging frames."""
         self._send_heartbeats(now)
         for key, topic in list(self._cache.items()):
-            grace_seconds = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
+            grace_seconds = CHILDREN_GRACE_SECONDS if key.startswith(("children?", "search?")) else TOPIC_GRACE_SECONDS
             if topic.unused_since is not None and now - topic.unused_since > grace_seconds:
                 self._close_topic(key)
         for browser in self._browsers:

@@ -38,15 +38,16 @@ def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
     """Yield the metric families of all clusters, omitting unknown values."""
     metrics = _MetricBuilder()
     for name, snapshots in clusters:
-        is_current = False
+        is_current = is_on_demand = False
         if "status" in snapshots:
             status = msgspec.convert(snapshots["status"], Status)
-            is_current = status.state in CURRENT_STATES
+            is_current = status.state in CURRENT_STATES and status.on_demand is None
+            is_on_demand = status.state == "on-demand"
             _add_status(metrics, name, status)
         if "ensemble" in snapshots:
             _add_ensemble(metrics, name, msgspec.convert(snapshots["ensemble"], Ensemble))
-        if SESSIONS_TOPIC in snapshots and is_current:
-            _add_sessions(metrics, name, msgspec.convert(snapshots[SESSIONS_TOPIC], Sessions))
+        if SESSIONS_TOPIC in snapshots and (is_current or is_on_demand):
+            _add_sessions(metrics, name, msgspec.convert(snapshots[SESSIONS_TOPIC], Sessions), has_tree=is_current)
         if "groups" in snapshots and is_current:
             _add_applications(metrics, name, msgspec.convert(snapshots["groups"], Groups))
         _add_health(metrics, name, msgspec.convert(snapshots.get("health", BRIDGE_NOT_RESPONDING), Health))
@@ -80,7 +81,9 @@ def _add_status(metrics: _MetricBuilder, cluster: str, status: Status) -> None:
     metrics.gauge(
         "session_epoch", "Connections made to the ensemble since the bridge started.", status.epoch, cluster=cluster
     )
-    if status.state not in CURRENT_STATES:
+    if status.overhead is not None and status.state in (*CURRENT_STATES, "on-demand"):
+        _add_overhead(metrics, cluster, status.overhead)
+    if status.state not in CURRENT_STATES or status.on_demand is not None:
         return
     metrics.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.znodes, cluster=cluster)
     help_text = "Znode changes in the last second."
@@ -88,8 +91,6 @@ def _add_status(metrics: _MetricBuilder, cluster: str, status: Status) -> None:
     epoch, counter = _split_zxid(status.zxid)
     metrics.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
     metrics.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
-    if status.overhead is not None:
-        _add_overhead(metrics, cluster, status.overhead)
 
 
 def _add_overhead(metrics: _MetricBuilder, cluster: str, overhead: Overhead) -> None:
@@ -151,12 +152,13 @@ def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: Server)
     metrics.gauge("server_zxid_counter", "Counter of the server's zxid.", counter, **labels)
 
 
-def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: Sessions) -> None:
+def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: Sessions, *, has_tree: bool) -> None:
     help_text = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
     metrics.gauge("sessions", help_text, sessions.total, cluster=cluster)
     help_text = "Whether all servers list their connections."
     metrics.gauge("sessions_complete", help_text, float(sessions.lists_connections), cluster=cluster)
-    metrics.gauge("ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.ephemerals, cluster=cluster)
+    if has_tree:
+        metrics.gauge("ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.ephemerals, cluster=cluster)
 
 
 def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> None:

@@ -49,7 +49,7 @@ async def readiness_view(request: HttpRequest) -> JsonResponse:
 async def bridge_health_view(request: HttpRequest) -> JsonResponse:
     """Return 200 if at least one cluster's bridge is up, and otherwise 503."""
     states = await asyncio.gather(*(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in get_hubs(request)))
-    best = next(state for state in ("up", "unresponsive", "down") if state in states)
+    best = next((state for state in ("up", "unresponsive") if state in states), "down")
     return JsonResponse({"web": "up", "bridge": best}, status=200 if best == "up" else 503)
 
 

@@ -144,7 +144,7 @@ async def _filter_permitted(user: User, hubs: Hubs) -> Hubs:
         cluster_permissions = await permissions.get_permissions(permissions.copy_for_cluster(user, cluster))
         if PERMISSION in cluster_permissions.cluster_wide:
             permitted.append((cluster, hub))
-    if not permitted:
+    if not permitted and (hubs or not await permissions.allows(user, PERMISSION)):
         raise RequestError(permissions.missing_permission_problem(user, PERMISSION))
     return permitted
 

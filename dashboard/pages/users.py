@@ -95,6 +95,7 @@ async def _render_page(
     page_context = {
         "selected": selected,
         "is_group": is_group,
+        "all_scopes": list(PERMISSIONS),
         "roles": list(ROLES),
         "permission_groups": _group_grantable_permissions(admin),
         "clusters": [cluster.name for cluster in settings.CLUSTERS if admin.can_view_cluster(cluster.name)],

@@ -33,18 +33,30 @@ async def shell_view(request: HttpRequest) -> HttpResponse:
         return errors.render_public_page(request, "invite.html", status=401)
     if token_response := csrf.deliver_missing_token(request):
         return token_response
+    role = permissions.get_role(user, cluster_permissions)
+    if not all_clusters and role == "admin":
+        return HttpResponseRedirect(f"{settings.PREFIX}/connect")
+    if not all_clusters:
+        return errors.error_response(request, errors.NOT_CONNECTED)
     if cluster.name not in visible:
         other_name = next((candidate.name for candidate in all_clusters if candidate.name in visible), "")
         if other_name:  # The root URL shows the first cluster, but the user has access only to another one.
             return HttpResponseRedirect(clusters.get_url_prefix(other_name) + request.path_info)
         explanation = await request.session.aget(sso.GROUPS_EXPLANATION_KEY, "")
         return errors.error_response(request, permissions.no_access_problem(cluster, explanation))
+    if settings.CONNECT_SOCKET and request.META.get("SCRIPT_NAME", "") == settings.PREFIX:
+        # If the first cluster were removed, a tab at the root URL would write to the next one.
+        return HttpResponseRedirect(clusters.get_url_prefix(cluster.name) + request.get_full_path_info())
     try:
         assets = load_assets(settings.STATIC_ROOT, "main")
     except NotBuiltError as error:
         return errors.render_public_page(request, "not_built.html", {"error": str(error)}, status=503)
-    role = permissions.get_role(user, cluster_permissions)
-    page_context = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
+    page_context = {
+        "has_password": user.has_usable_password(),
+        "cluster": cluster,
+        "role": role,
+        "has_connect_form": bool(settings.CONNECT_SOCKET),
+    }
     return render(request, "page.html", {"assets": assets, **page_context})
 
 
@@ -66,7 +78,7 @@ async def phone_invite_view(request: HttpRequest, token: str) -> HttpResponse:
     return await access_links.handle_link(
         request,
         token,
-        AccessLink.Role.VIEWER,
+        [AccessLink.Role.VIEWER],
         on_success=lambda signed_in_request: _render_phone(signed_in_request, csrf.issue_token(signed_in_request)),
         redirect_route="phone",
     )
@@ -141,6 +153,8 @@ async def get_page_context(
     return {
         "assets": assets,
         "title": cluster.title if cluster_permissions.can_view else "",
+        "has_clusters": bool(settings.CLUSTERS),
+        "has_connect_form": bool(settings.CONNECT_SOCKET),
         "has_lab": topic_values.get("status", {}).get("lab", False),
         "username": user.get_username(),
         "role": permissions.get_role(user, cluster_permissions),

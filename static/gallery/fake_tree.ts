@@ -157,6 +157,13 @@ export class FakeTree {
     switch (name) {
       case "children":
         return this.publish(topic, this.listChildren(query));
+      case "previews": {
+        const paths = query.get("paths")!.split("\n");
+        const entries = paths.map(
+          (key) => [key, { text: new TextDecoder().decode(this.getZnode(key)?.data.slice(0, 160)) }] as const,
+        );
+        return this.publish(topic, { previews: Object.fromEntries(entries) });
+      }
       case "znode":
         return this.publish(topic, describeZnode(path, this.getZnode(path), this.now()));
       case "search":

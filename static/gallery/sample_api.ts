@@ -1,5 +1,6 @@
 // Sample API responses: subtree counts, ACLs, and jobs in every state.
 import { FakeApi, finishedJob, operatorHandler, type RequestHandler } from "./fake_api";
+import { INVITE_URL } from "./invite_url";
 
 const ACL = [
   { scheme: "world", id: "anyone", perms: "r" },
@@ -125,6 +126,7 @@ const handlers: RequestHandler[] = [
   operatorHandler,
   ({ pathname, method }) => (pathname === "/api/jobs" && method === "GET" ? { jobs: JOBS } : undefined),
   (request) => (request.pathname === "/api/jobs/delete" ? finishedJob(request, { delete: 431 }) : undefined),
+  ({ pathname }) => (pathname === "/api/invite" ? { url: INVITE_URL } : undefined),
   ({ pathname, path }) => (pathname === "/api/acl" ? { acl: ACL, aversion: 3, path } : undefined),
   ({ pathname }) =>
     pathname === "/api/subtree"

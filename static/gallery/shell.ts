@@ -25,7 +25,6 @@ import { reconfigPreviewHandler } from "./reconfig_preview";
 import { ZNODE_PERMISSIONS } from "./fake_api";
 import { sampleRecording } from "./recording";
 import { NOW, sample, SAMPLES } from "./samples";
-import { INVITE_URL } from "./invite_url";
 import { createSampleBackend } from "./shell_backend";
 import { addOptionalFeatures } from "./shell_features";
 import { replayInteractions, replayWriteInteractions } from "./shell_interactions";
@@ -165,7 +164,7 @@ function dispatch(command: Command): void {
       focusTreeSearch();
       break;
     case "open-dialog":
-      dialogs.open(command.name === "keys" ? new ShortcutsDialog() : new ShareDialog(fetchSampleInvite));
+      dialogs.open(command.name === "keys" ? new ShortcutsDialog() : new ShareDialog());
       break;
     case "znode-action":
       znodeActions.run(command.action, currentTargets(view, znodeSelection), view);
@@ -185,10 +184,6 @@ function select(selection: Selection): void {
 
 function pauseAt(time: number): void {
   view = { ...view, playback: { playing: false, liveStatus: view.connection }, now: time };
-}
-
-function fetchSampleInvite(): Promise<{ url: string; problem: null }> {
-  return Promise.resolve({ url: INVITE_URL, problem: null });
 }
 
 /** Reports an unknown outcome, because the gallery has no cluster to run the action on. */

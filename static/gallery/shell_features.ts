@@ -5,7 +5,6 @@ import { classroom } from "./classroom";
 import { feedHealth, HEALTH_SAMPLES } from "./health";
 import { INVITE_URL } from "./invite_url";
 import { NOW, workload } from "./samples";
-import { SCENARIO_SAMPLES } from "./scenarios";
 
 const WORKLOAD_DELAY_MS = 50;
 
@@ -13,7 +12,6 @@ const WORKLOAD_DELAY_MS = 50;
 export function addOptionalFeatures(initialView: ViewState, query: URLSearchParams, redraw: () => void): ViewState {
   let view = initialView;
   if (query.has("health")) view = addHealth(view, query);
-  if (query.has("scenario")) view = addScenario(view, query);
   if (query.has("phones")) view = addClassroom(view, query);
   if (query.has("workload")) view = addWorkload(view, query, redraw);
   return view;
@@ -23,17 +21,6 @@ export function addOptionalFeatures(initialView: ViewState, query: URLSearchPara
 function addHealth(view: ViewState, query: URLSearchParams): ViewState {
   feedHealth(view.store, HEALTH_SAMPLES[query.get("health") as keyof typeof HEALTH_SAMPLES]);
   return withPermissions(view, "health.scan", "health.security", "health.silence", "alerts.change");
-}
-
-/** &scenario=running shows a run of a scenario (a scripted experiment), on the lab page and next to the diagram. */
-function addScenario(view: ViewState, query: URLSearchParams): ViewState {
-  const sampleName = query.get("scenario") ?? "";
-  const buildScenarios = SCENARIO_SAMPLES[sampleName];
-  if (!buildScenarios) return view;
-  // The store holds named values, called topics. It ignores the data of a topic that has no subscriber.
-  view.store.subscribe("scenario", () => {});
-  sendSnapshot(view, "scenario", { ...buildScenarios() });
-  return withPermissions(view, "scenario.run");
 }
 
 /**

@@ -36,7 +36,7 @@ class Demo(ManagedService):
             self.home, "demo", ZOOSCOPE_PORT=str(port), ZOOSCOPE_NODES=str(self.node_count), ZOOSCOPE_URL=self.base_url
         )
         self._command.wait_until_ready()
-        self.operator_link, self.viewer_link = self._command.link("Operator"), self._command.link("Viewers")
+        self.operator_link, self.viewer_link = self._command.link("Admin"), self._command.link("Viewers")
 
     def stop(self) -> None:
         """Stop the demo with SIGINT, and then kill any of its processes that are still running."""

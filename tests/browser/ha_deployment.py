@@ -59,9 +59,9 @@ class HaDeployment(Demo):
         self.base_url = self._processes.environment["ZOOSCOPE_URL"]
         self.start_process("first")
         links: dict[str, str] = {}
-        for line in self.manage("links", "--migrate", "--permit", "ensemble.reconfig", "--on", "tested").splitlines():
+        for line in self.manage("links", "--migrate", "--role=admin", "--role=viewer").splitlines():
             links |= json.loads(line)
-        self.operator_link = links["operator"]
+        self.operator_link = links["admin"]
         self.viewer_link = links["viewer"]
         for name in ("second", *WEB_NAMES):
             self.start_process(name)

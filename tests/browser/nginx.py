@@ -1,4 +1,4 @@
-"""Run nginx with the example configuration from docs/deploy."""
+"""Run nginx with the example configuration from deploy/."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class Nginx:
     ) -> None:
         self.prefix_passing_port, self.prefix_stripping_port = free_ports(2)
         certificate, key = CertificateAuthority(directory).issue("site", HOST)
-        config = (ROOT / "docs/deploy/nginx.conf").read_text()
+        config = (ROOT / "deploy/nginx.conf").read_text()
         for placeholder, value in {
             "server 127.0.0.1:8000 max_fails=0;": " ".join(
                 f"server 127.0.0.1:{upstream_port} max_fails=0;" for upstream_port in upstream_ports

@@ -199,7 +199,7 @@ class Page:
     def run_action(self, target: Locator, label: str, confirm: bool = False) -> float:
         """Select ``target``, click an action, and optionally confirm it. Return the monotonic time of the click."""
         target.click()
-        self.find(".action-group .action-row button", label).first.click()
+        self.find(".pane-actions button", label).first.click()
         if confirm:
             clicked_at = time.monotonic()
             self.find("dialog[open] .btn-danger").click()

@@ -24,7 +24,6 @@ LIVE_PAGES = [
     "/sessions?tab=ended",
     "/usage",
     "/lab",
-    "/lab?tab=study",
     "/lab?tab=faults",
     "/lab?tab=processes",
     "/lab?tab=workload",
@@ -133,8 +132,8 @@ def open_delete_dialog(page: Page) -> None:
 
 def open_kill_dialog(page: Page) -> None:
     page.open()
-    page.node(page.any_follower()).click()
-    page.find(".action-group .action-row button", "Kill").first.click()
+    page.find(".server-box").first.click()
+    page.find(".pane-actions button", "Kill").first.click()
 
 
 def open_shortcuts_dialog(page: Page) -> None:

@@ -53,7 +53,7 @@ def test_viewer_sees_leader_but_no_actions(viewer: Page, demo: Demo) -> None:
     expect(viewer.button("Add node")).to_have_count(0)
     viewer.node(leader).click()
     expect(viewer.find(".inspector")).to_contain_text(leader)
-    expect(viewer.find(".action-group button")).to_have_count(0)
+    expect(viewer.find(".pane-actions button")).to_have_count(0)
 
 
 def test_inspector_shows_live_data_and_stat(operator: Page, demo: Demo) -> None:
@@ -263,15 +263,15 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
     tab.keyboard.press("Enter")
     expect(operator.find(".inspector .title")).to_contain_text(name)
     for _ in range(40):
-        if tab.evaluate(focused_label_script) == f"Kill {name}":
+        if tab.evaluate(focused_label_script) == f"Expire the session of {name}":
             break
         tab.keyboard.press("Tab")
     tab.keyboard.press("Enter")
     dialog = operator.find("dialog[open]")
-    expect(dialog).to_contain_text(f"Kill {name}?")
+    expect(dialog).to_contain_text(name)
     tab.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    assert tab.evaluate(focused_label_script) == f"Kill {name}", "the focus must return to the button"
+    assert tab.evaluate(focused_label_script) == f"Expire the session of {name}", "the focus must return to the button"
     assert name in operator.nodes_in_state("alive")
 
 

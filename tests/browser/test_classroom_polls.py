@@ -93,26 +93,16 @@ def test_participant_can_stop_and_resume_following_lecturer(operator: Page, open
 
 
 @pytest.mark.thorough
-def test_scenario_waits_for_the_class_to_vote(operator: Page, open_page: OpenPage, demo: Demo) -> None:
+def test_scenario_shows_the_votes_of_the_class(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/lab")
     page, _ = join_class(open_page, demo)
-    run_button = operator.button("Run: Kill a node in the middle")
-    expect(run_button).to_be_enabled()
-    operator.find(".scenario-option input").uncheck()
-    run_button.click()
-    options = page.find(".phone-options button")
-    expect(options).to_have_count(3)
-    options.first.click()
-    expect(operator.find(".question-panel header")).to_contain_text(re.compile(r"1 of \d have answered\."))
-    expect(operator.button("Close voting", exact=True)).to_be_in_viewport()
-    operator.button("Close voting", exact=True).click()
-    expect(page.find(".phone-result")).to_be_visible()
-    # The scenario pauses so that the class can discuss the answer.
-    expect(operator.find(".run-details .run-state")).to_contain_text("waiting for the lecturer")
-    operator.open("/classroom")
-    expect(operator.find(".question-panel header")).to_contain_text(re.compile("[01] of 1 answered correctly"))
-    expect(operator.find(".question-panel .is-correct")).to_have_count(1)
-    operator.open("/lab")
-    operator.button("Continue").click()
-    expect(operator.find(".question-panel")).to_have_count(0)
-    expect(operator.find(".run-details .run-state")).to_contain_text("passed")
+    operator.button("Start: Znode types").click()
+    operator.button("Next", exact=True).click()
+    page.find(".phone-options button", "yes").click()
+    expect(operator.find(".player-note")).to_contain_text(re.compile(r"1 of \d have answered\."))
+    operator.button("Next", exact=True).click()
+    expect(page.find(".phone-result")).to_have_attribute("data-verdict", "wrong")
+    expect(operator.find(".player-options li", "yes")).to_contain_text("1 vote")
+    expect(operator.find(".player-options [data-verdict=right]")).to_contain_text("0 votes")
+    operator.button("Exit", exact=True).click()
+    expect(page.find(".phone-result")).to_have_count(0)

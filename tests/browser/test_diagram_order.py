@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import pytest
+from playwright.sync_api import expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
+from tests.browser.player import play_to_end
 from zkbridge.lab.scenarios.engine import SCENARIOS
 
 # Returns the sequence number of each node that has a znode, in reading order on the screen, and whether it is crowned.
@@ -23,8 +25,8 @@ RUNNABLE_SCENARIOS = [scenario for scenario in SCENARIOS if scenario.supports_si
 def test_diagram_follows_the_znodes_after_a_scenario(name: str, operator: Page, demo: Demo) -> None:
     operator.open()
     url = f"/api/scenarios/{name}"
-    operator.wait_until("the scenario starts", lambda: operator.request("POST", f"{url}/run", {"hold": True}).ok)
-    operator.wait_until("the scenario ends", lambda: operator.find(".scenario-bar[data-state=holding]").count(), 120)
+    operator.wait_until("the scenario starts", lambda: operator.request("POST", f"{url}/run", {}).ok)
+    assert play_to_end(operator) == "conclusion"
 
     def matches_znodes() -> bool:
         with demo.zookeeper() as client:
@@ -32,7 +34,8 @@ def test_diagram_follows_the_znodes_after_a_scenario(name: str, operator: Page, 
         expected = [[number, number == numbers[0]] for number in numbers]
         return bool(numbers) and operator.tab.evaluate(READ_LINE_SCRIPT) == expected
 
-    # The reset also restarts nodes, and restores the diagram if the scenario showed a table or another group instead.
+    # The reset also restarts nodes.
     assert operator.request("POST", f"{url}/reset", {}).ok
-    operator.wait_until("the lab is reset", lambda: operator.find(".scenario-bar[data-state=passed]").count())
+    expect(operator.open("/lab").button("Start: Znode types")).to_be_enabled()
+    operator.open()
     operator.wait_until("the diagram's order matches the znodes", matches_znodes, 90)

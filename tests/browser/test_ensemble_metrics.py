@@ -35,7 +35,7 @@ def run_server_action(page: Page, number: str, label: str) -> None:
     """Select a server, and run an action from its inspector."""
     server_row(page, number).click()
     expect(page.find(".inspector .title")).to_contain_text(f"server {number}")
-    page.find(".action-group .action-row button", label).first.click()
+    page.find(".pane-actions button", label).first.click()
     if label == "Kill":
         page.find("dialog[open] .btn-danger").click()
 

@@ -86,7 +86,7 @@ def test_killed_server_is_a_problem_and_then_a_past_incident(operator: Page, vie
     expect(problem).to_have_count(0)
     number = operator.wait_until("a server is a follower", lambda: servers_in_role(operator, "follower"))[0]
     operator.server(number).click()
-    operator.find(".action-group .action-row button", "Kill").first.click()
+    operator.find(".pane-actions button", "Kill").first.click()
     expect(operator.find("dialog[open]")).to_contain_text("leaves 2 of 3 servers. There is still a quorum")
     operator.find("dialog[open] .btn-danger").click()
     expect(operator.find(".slot-diagram")).to_contain_text("can lose no")

@@ -20,6 +20,7 @@ from playwright.sync_api import TimeoutError as PlaywrightTimeoutError
 from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.ha_deployment import PROCESS_NAMES, WEB_NAMES, HaDeployment
 from tests.browser.page import Page, znode_url
+from tests.browser.player import play_to_end
 from tests.support import postgres
 
 pytestmark = [
@@ -151,7 +152,7 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
     ann.expected_errors |= {"Failed to fetch dynamically imported module", "Unable to preload CSS"}
     form = ann.find("dialog[open]")
     error_toast = ann.find(f".toast{ERROR_TONES}")
-    scenario_run = ann.find(".run-details", "Znode types")
+    scenario_run = ann.find(".player, .scenario-bar", "Znode types")
 
     def create(name: str) -> bool:
         click_until_registered(ann.open(znode_url("/")).button("Create child"))
@@ -175,22 +176,24 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
     def kill(node: str) -> bool:
         click_until_registered(ann.open().node(node))
         click_until_registered(ann.button(f"Kill {node}", exact=True))
-        click_until_registered(form.locator(".btn-danger"))
         ann.wait_until(
             "the node is dead or an error is shown", lambda: node in ann.nodes_in_state("dead") or error_toast.count()
         )
         return not error_toast.count()
 
     def start_scenario() -> bool:
-        ann.open("/lab").find(".scenario-option input").uncheck()
-        click_until_registered(ann.button("Run: Znode types"))
+        ann.open("/lab")
+        click_until_registered(ann.button("Start: Znode types"))
         ann.wait_until("the run or an error is shown", lambda: scenario_run.count() or error_toast.count())
         return scenario_run.count() > 0
 
     # Killing a bridge would abort its scenario, so kill only the web processes while the scenario runs.
     with deployment.restarting_processes(WEB_NAMES):
         retry_until_applied(ann, "start a scenario", start_scenario, scenario_run.count)
-        expect(scenario_run).to_have_attribute("data-state", "passed")
+    ann.open()
+    assert play_to_end(ann) == "conclusion"
+    ann.button("Finish").click()
+    expect(ann.find(".scenario-last")).to_be_visible()
 
     with deployment.restarting_processes(PROCESS_NAMES) as has_killed_all, deployment.zookeeper() as client:
         for number in count():

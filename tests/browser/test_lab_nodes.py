@@ -23,6 +23,16 @@ def operator(open_page: OpenPage, operator_state: StorageState) -> Page:
     return open_page(operator_state, reduced_motion="no-preference")
 
 
+def test_kill_and_add_need_no_scrolling_on_a_laptop(operator: Page) -> None:
+    operator.tab.set_viewport_size({"width": 1366, "height": 768})
+    operator.open().find(".server-box.is-following").first.click()
+    actions = operator.find(".pane-actions button")
+    expect(actions).to_contain_text(["Pause", "Stop", "Kill"])
+    expect(actions.filter(has_text=re.compile("Start|Resume|Heal"))).to_have_count(0)
+    for button in (*actions.all(), *map(operator.button, ("Kill leader", "Add node", "Add server"))):
+        expect(button).to_be_in_viewport(ratio=0.99)
+
+
 def test_added_node_appears_in_diagram_tree_and_summary(operator: Page, demo: Demo) -> None:
     operator.open()
     initial_nodes = set(operator.wait_until("the diagram is drawn", operator.nodes))
@@ -42,11 +52,7 @@ def test_added_node_appears_in_diagram_tree_and_summary(operator: Page, demo: De
 def test_successor_leads_after_stop(operator: Page) -> None:
     operator.open()
     old_leader = operator.wait_until("a node is the leader", operator.leader)
-    operator.node(old_leader).click()
-    operator.find(".action-group .action-row button", "Stop").first.click()
-    dialog = operator.find("dialog[open]")
-    expect(dialog).to_contain_text(f"Stop {old_leader}?")
-    dialog.locator(".btn-danger").click()
+    operator.run_action(operator.node(old_leader), "Stop")
     operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", old_leader))
     operator.wait_until("the old leader is shown as dead", lambda: old_leader in operator.nodes_in_state("dead"))
 
@@ -55,11 +61,8 @@ def test_successor_leads_after_stop(operator: Page) -> None:
 def test_successor_leads_after_session_of_killed_leader_expires(operator: Page) -> None:
     operator.open()
     old_leader = operator.wait_until("a node is the leader", operator.leader)
-    operator.node(old_leader).click()
-    operator.find(".action-group .action-row button", "Kill").first.click()
-    expect(operator.find("dialog[open]")).to_contain_text(f"Kill {old_leader}?")
     with operator.expect_to_appear(SESSION_COUNTDOWN):
-        operator.find("dialog[open] .btn-danger").click()
+        operator.button("Kill leader").click()
     operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", old_leader))
     operator.wait_until("the old leader is shown as dead", lambda: old_leader in operator.nodes_in_state("dead"))
     expected_parts = (f"{old_leader} was killed", operator.leader(), "leads")

@@ -19,7 +19,7 @@ def test_failover_can_be_replayed_and_shared_by_link(operator: Page, viewer: Pag
     leader = operator.wait_until("a node is the leader", operator.leader)
     # Let the leader run for a while, because the test later rewinds to two seconds before the kill.
     operator.tab.wait_for_timeout(3_000)
-    operator.run_action(operator.node(leader), "Kill", confirm=True)
+    operator.run_action(operator.node(leader), "Kill")
     operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", leader))
     successor = operator.leader()
     operator.wait_until("the summary reports the kill", lambda: f"{leader} was killed" in operator.headline())

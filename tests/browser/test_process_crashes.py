@@ -32,7 +32,7 @@ def test_history_survives_bridge_restart(operator: Page, demo: Demo) -> None:
     operator.open()
     operator.expected_errors = {"503", "504"}  # A request in flight when the bridge dies gets a 504.
     killed_node = operator.any_follower()
-    operator.run_action(operator.node(killed_node), "Kill", confirm=True)
+    operator.run_action(operator.node(killed_node), "Kill")
     operator.wait_until("the node's session has expired", lambda: " after " in operator.nodes()[killed_node]["label"])
     # A history query makes the bridge flush its pending changes.
     operator.tab.evaluate("fetch('api/history?path=/').then((response) => response.text())")

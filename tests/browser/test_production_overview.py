@@ -53,7 +53,7 @@ def page(chromium: Browser, servers: RunningEnsemble, sample: SampleCluster, tmp
     command = Command(tmp_path / "home", "serve", "--config", str(config))
     try:
         command.wait_until_ready()
-        link = command.link("Operator")
+        link = command.link("Admin")
         base_url = "/".join(link.split("/")[:3])
         context = chromium.new_context(storage_state=sign_in(chromium, link, base_url), viewport=DESKTOP_VIEWPORT)
         page = Page(context, base_url)

@@ -23,7 +23,7 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
     followers = [number for number in "123" if number != leader]
     kill_server(operator, followers[0])
     operator.server(followers[1]).click()
-    operator.find(".action-group .action-row button", "Kill").first.click()
+    operator.find(".pane-actions button", "Kill").first.click()
     expect(operator.find("dialog[open]")).to_contain_text("would lose the quorum")
     operator.find("dialog[open] .btn-danger").click()
     operator.wait_for_status("NO QUORUM")
@@ -56,7 +56,7 @@ def test_warning_that_appears_in_an_open_dialog_does_not_force_the_action(
     leader = operator.wait_until("a server is the leader", lambda: servers_in_role(operator, "quorum leader"))[0]
     first, second = (number for number in "123" if number != leader)
     operator.server(first).click()
-    operator.find(".action-group .action-row button", "Kill").first.click()
+    operator.find(".pane-actions button", "Kill").first.click()
     dialog = operator.find("dialog[open]")
     cancel = dialog.get_by_role("button", name="Cancel")
     expect(cancel).to_be_focused()

@@ -1,4 +1,4 @@
-"""Test dynamic reconfiguration of the ensemble from the Lab page and from the Reconfigure dialog."""
+"""Test dynamic reconfiguration of the ensemble from the overview, the Lab page and the Reconfigure dialog."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ def member_labels(page: Page) -> list[str]:
 
 
 def test_add_and_remove_server(operator: Page, demo: Demo) -> None:
-    operator.tab.goto(demo.base_url + "/lab?tab=processes")
-    operator.wait_until("three servers are listed", lambda: len(member_labels(operator)) == 3)
-    operator.button("Add server").click()
-    expect(operator.find(".lab-toolbar", "one is starting and will join")).to_be_visible()
+    operator.open().button("Add server").click()
+    expect(operator.find(".band button", "Adding")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
     expect(toast).to_contain_text("4 voters, quorum of 3")
+    expect(operator.find(".server-box")).to_have_count(4)
+    operator.tab.goto(demo.base_url + "/lab?tab=processes")
     # The ensemble already had two followers, so the new server is the third follower.
     extra_followers = operator.wait_until(
         "the new server is a follower", lambda: [label for label in member_labels(operator) if "follower" in label][2:]
@@ -48,8 +48,9 @@ def servers_page(open_page: OpenPage, operator_state: StorageState) -> Page:
     return open_page(operator_state).open("/servers")
 
 
-def test_reconfigure_dialog_previews_quorum_and_rejects_unreachable_server(servers_page: Page, demo: Demo) -> None:
+def test_reconfigure_dialog_previews_quorum_and_changes_roles(servers_page: Page, demo: Demo) -> None:
     servers_page.expected_errors |= {"409"}
+    expect(servers_page.button("Add server")).to_be_enabled()
     servers_page.button("Reconfigure…").click()
     rows = servers_page.find(".reconfig-members li")
     expect(rows).to_have_count(3)
@@ -58,16 +59,7 @@ def test_reconfigure_dialog_previews_quorum_and_rejects_unreachable_server(serve
     )[0]
     rows.nth(follower).get_by_role("button", name="Make observer").click()
     expect(servers_page.find(".reconfig-preview")).to_contain_text("needs 2 of 2, can lose none")
-    rows.nth(follower).get_by_role("button", name="Make participant").click()
-    servers_page.button("Add server").click()
-    servers_page.tab.get_by_label("Host", exact=True).fill("127.0.0.1")
-    for label, port in (("Client port", "1"), ("Quorum port", "2"), ("Election port", "3")):
-        servers_page.tab.get_by_label(label).fill(port)
-    error = servers_page.find(".note[data-tone=problem]")
-    expect(error).to_contain_text("does not respond: no ZooKeeper server on client port")
-    expect(servers_page.find("dialog[open] button[type=submit]")).to_be_disabled()
-    servers_page.button("Discard new server").click()
-    rows.nth(follower).get_by_role("button", name="Make observer").click()
+    expect(servers_page.find("dialog[open] button", "Add server")).to_have_count(0)
     submit = servers_page.find("dialog[open] button[type=submit]")
     expect(submit).to_be_enabled()
     submit.click()

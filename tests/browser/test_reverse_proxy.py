@@ -1,4 +1,4 @@
-"""Test Zooscope behind nginx, configured as in docs/deploy with TLS, a different host name and a path prefix."""
+"""Test Zooscope behind nginx, configured as in deploy/ with TLS, a different host name and a path prefix."""
 
 from __future__ import annotations
 
@@ -41,8 +41,8 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
     try:
         command.wait_until_ready()
         yield {
-            "operator": command.link("Operator"),
-            "viewer": command.link("Viewers"),
+            "operator": command.link("Admin"),
+            "viewer": command.create_link("viewer"),
             "stripping_origin": stripping_origin,
         }
         # ZOOSCOPE_TRUSTED_PROXIES is not set, so the server must log a hint.

@@ -17,7 +17,7 @@ def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_pa
     operator.open()
     leader = operator.wait_until("a node is the leader", operator.leader)
     time_before_kill = time.strftime("%H:%M:%S")
-    operator.run_action(operator.node(leader), "Kill", confirm=True)
+    operator.run_action(operator.node(leader), "Kill")
     operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", leader))
     successor = operator.leader()
     operator.wait_until("the summary reports the kill", lambda: f"{leader} was killed" in operator.headline())

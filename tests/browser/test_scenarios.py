@@ -7,21 +7,14 @@ import re
 import pytest
 from playwright.sync_api import Locator, expect
 
+from tests.browser.accessibility import find_accessibility_violations
 from tests.browser.demo import Demo
-from tests.browser.page import SESSION_COUNTDOWN, Page
+from tests.browser.page import Page
+from tests.browser.player import play_to_end, wait_for_step
 
 
 def scenario_row(page: Page, title: str) -> Locator:
     return page.find(".scenario-list > li").filter(has=page.tab.get_by_role("heading", name=re.compile(f"^{title}")))
-
-
-def wait_until_runnable(page: Page) -> None:
-    expect(page.button("Run: Watch types")).to_be_enabled()
-
-
-def disable_keep_end_state(page: Page) -> None:
-    """Make scenarios reset the lab as soon as they finish."""
-    page.find(".scenario-option input").uncheck()
 
 
 def read_lab_state(demo: Demo) -> tuple[set[str], int]:
@@ -33,72 +26,57 @@ def read_lab_state(demo: Demo) -> tuple[set[str], int]:
         return set(client.get_children("/")) - {"class"}, len(client.get_children("/election"))
 
 
-@pytest.mark.thorough
-def test_scenario_steps_are_visible_without_scrolling(operator: Page) -> None:
-    operator.tab.set_viewport_size({"width": 1280, "height": 720})
-    operator.open("/lab")
-    wait_until_runnable(operator)
-    disable_keep_end_state(operator)
-    operator.button("Run: Kill the leader").click()
-    steps = operator.find(".run-details", "Kill the leader").locator(".run-steps > li")
-    expect(steps.first).to_be_in_viewport()
-    assert operator.tab.evaluate("document.documentElement.scrollTop") == 0, "the page must not scroll"
-    operator.tab.keyboard.press("c")
-    expect(operator.find(".slot-summary .headline")).to_be_in_viewport(ratio=1)
-    operator.button("All steps").click()
-    expect(steps.first).to_be_in_viewport()
-    wait_until_runnable(operator)
-
-
-def test_scenario_reports_each_step_and_cleans_up(operator: Page, viewer: Page, demo: Demo) -> None:
-    # Open the viewer's diagram before the scenario starts, because the expiring session is visible only briefly.
+def test_scenario_advances_like_slides_and_cleans_up(operator: Page, viewer: Page, demo: Demo) -> None:
     viewer.open()
     operator.open("/lab")
-    wait_until_runnable(operator)
-    disable_keep_end_state(operator)
     initial_state = read_lab_state(demo)
-    with (
-        operator.expect_to_appear(".run-details .run-state", "running"),
-        viewer.expect_to_appear(".scenario-bar", "Wait for its session to expire"),
-        viewer.expect_to_appear(SESSION_COUNTDOWN),
-    ):
-        operator.button("Run: Kill the leader").click()
-    run_panel = operator.find(".run-details")
-    expect(run_panel.locator(".run-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")
-    expect(run_panel.locator(".run-state")).to_contain_text("passed")
-    expect(run_panel.locator(".run-message")).to_have_text("7 checks passed.")
-    checks = run_panel.locator(".run-checks > li")
-    assert checks.count() == 7 and run_panel.locator('.run-checks > li[data-passed="false"]').count() == 0
-    expect(checks.filter(has_text="Clients notified after the kill")).to_contain_text(
-        "Clients notified after the kill: 1"
-    )
-    assert run_panel.locator('.run-steps > li:not([data-state="done"])').count() == 0
-    expect(scenario_row(operator, "Kill the leader").locator(".scenario-last")).to_have_text("passed")
+    operator.button("Start: Kill the leader").click()
+    wait_for_step(operator, 1)
+    leader = operator.find(".node.is-leader .node-name")
+    first_leader = leader.inner_text()
+    operator.tab.keyboard.press("PageDown")
+    operator.button(re.compile("^no one")).click()
+    expect(operator.find(".player-options [data-verdict=wrong]")).to_contain_text("no one")
+    expect(operator.find(".player-options [data-verdict=right]")).to_contain_text(leader.inner_text())
+    wait_for_step(viewer, 3)
+    expect(viewer.find(".player-controls")).to_have_count(0)
+
+    operator.tab.keyboard.press("ArrowLeft")
+    expect(leader).to_have_text(first_leader)
+    assert read_lab_state(demo)[1] == initial_state[1] - 1, "Back must not change the lab"
+
+    assert play_to_end(operator) == "conclusion"
+    operator.button("Finish").click()
+    expect(scenario_row(operator, "Kill the leader").locator(".scenario-last")).to_have_text("completed")
     assert read_lab_state(demo) == initial_state
 
 
 @pytest.mark.thorough
-def test_end_state_is_retained_until_reset(operator: Page, viewer: Page, demo: Demo) -> None:
-    """By default, the lab is not reset right after a scenario, so that a class has time to discuss the result."""
-    viewer.open("/znodes")
+def test_projector_view_enlarges_the_question_and_survives_a_change_of_page(operator: Page) -> None:
+    def measure_question() -> float:
+        return operator.find(".player-sentence").evaluate("(text) => parseFloat(getComputedStyle(text).fontSize)")
+
+    operator.open("/lab").button("Start: Znode types").click()
+    wait_for_step(operator, 1)
+    operator.tab.keyboard.press("ArrowRight")
+    wait_for_step(operator, 2)
+    normal_size = measure_question()
+    operator.tab.keyboard.press("p")
+    operator.tab.keyboard.press("l")
+    operator.button("Show the scenario").click()
+    assert measure_question() > 1.3 * normal_size
+    operator.button("yes", exact=True).click()
+    wait_for_step(operator, 3)
+    assert find_accessibility_violations(operator) == []
+    operator.button("Exit", exact=True).click()
+    expect(operator.button("Start: Znode types")).to_be_enabled()
+
+
+@pytest.mark.thorough
+def test_scenario_offers_to_restore_its_servers(operator: Page, demo: Demo) -> None:
+    members = demo.lab.members
     operator.open("/lab")
-    wait_until_runnable(operator)
-    initial_state = read_lab_state(demo)
-    expect(operator.find(".scenario-option")).to_be_in_viewport()
-    operator.button("Run: Znode types").click()
-    run_panel = operator.find(".run-details").filter(has_text="Znode types")
-    expect(run_panel.locator(".run-state")).to_contain_text("end state kept")
-    expect(run_panel.locator(".run-state time")).to_have_text(re.compile(r"^(10:00|9:\d\d)$"))
-    steps = run_panel.locator(".run-steps > li")
-    assert steps.count() == 7 and "Reset the lab" not in steps.last.inner_text()
-    expect(operator.button("Run: Kill the leader")).to_be_disabled()
-    status_line = viewer.find(".scenario-bar")
-    expect(status_line).to_contain_text("end state kept")
-    expect(status_line.get_by_role("button", name="Reset")).to_have_count(0)
-    expect(viewer.row("/scenario")).to_be_visible()
-    assert "scenario" in read_lab_state(demo)[0]
-    operator.tab.keyboard.press("c")
-    expect(operator.find(".slot-summary .scenario-bar")).to_contain_text("checks passed.")
-    operator.find(".scenario-bar").get_by_role("button", name="Reset").click()
-    expect(operator.find(".scenario-bar")).to_contain_text("passed")
-    operator.wait_until("the lab is reset", lambda: read_lab_state(demo) == initial_state)
+    assert operator.request("POST", "/api/servers", {}).ok
+    scenario_row(operator, "Quorum and consensus").get_by_role("button", name="Restore 3 servers").click()
+    expect(operator.button("Start: Quorum and consensus")).to_be_enabled()
+    assert demo.lab.members == members

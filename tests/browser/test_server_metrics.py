@@ -53,7 +53,7 @@ def page(chromium: Browser, ensemble: RunningEnsemble, tmp_path_factory: pytest.
         command = Command(home, "serve", "--config", str(home / "zooscope.toml"), ZOOSCOPE_PORT=str(port))
         try:
             command.wait_until_ready()
-            state = sign_in(chromium, command.link("Operator"), base)
+            state = sign_in(chromium, command.link("Admin"), base)
             with chromium.new_context(storage_state=state, viewport=DESKTOP_VIEWPORT) as context:
                 page = Page(context, base)
                 yield page

@@ -83,7 +83,7 @@ def test_expiring_leader_session_causes_failover_and_reconnect(operator: Page, d
     )
     page.tab.goto(page.base_url + "/")
     # The node may notice the expiry before the bridge does, which changes the wording.
-    pattern = f"{name}(.s session| learned .* its session) was expired by operator"
+    pattern = f"{name}(.s session| learned .* its session) was expired by local-admin"
     page.wait_until("the summary names the operator", lambda: re.search(pattern, page.headline()))
     assert "session expired" not in page.headline()
     page.node(name).click()

@@ -423,7 +423,7 @@ def multi_cluster_page(demo: Demo, client: KazooClient, chromium: Browser, tmp_p
     try:
         command.wait_until_ready()
         base = f"http://127.0.0.1:{port}"
-        page = Page(chromium.new_context(storage_state=sign_in(chromium, command.link("Operator"), base)), base)
+        page = Page(chromium.new_context(storage_state=sign_in(chromium, command.link("Admin"), base)), base)
         yield page
         page.tab.context.close()
         assert page.errors == []

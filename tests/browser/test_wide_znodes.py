@@ -47,7 +47,7 @@ def znodes(demo: Demo) -> Iterator[None]:
 def tree_page(viewer: Page) -> Page:
     viewer.tab.goto(viewer.base_url + "/znodes")
     viewer.wait_until_live()
-    expect(viewer.row("/wide")).to_contain_text(re.compile(r"3,\d+\s*children"))
+    expect(viewer.row("/wide").locator(".tree-cell-children")).to_have_text(re.compile(r"3,\d+"))
     return viewer
 
 

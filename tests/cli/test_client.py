@@ -18,7 +18,9 @@ import pytest
 from dashboard.cli.api import Api, Connection, Json, find_connection
 from dashboard.cli.main import zooscope
 from dashboard.cli.options import ExportFile, Znode, parse_time
-from dashboard.cli.output import Table, escape
+from dashboard.cli.output import Table
+from dashboard.cli.reporting import escape
+from dashboard.cli.status import format_role
 from dashboard.core import state_dir
 from tests.support.stack import ROOT
 from zkbridge.launcher import run_dir
@@ -28,7 +30,8 @@ HEAVY_PACKAGES = {"aiohttp", "asyncio", "channels", "django", "duckdb", "kazoo",
 
 def parse(line: str) -> dict[str, object]:
     name, *arguments = shlex.split(line)
-    return zooscope.commands[name].make_context(name, arguments).params
+    root = zooscope.make_context("zooscope", [name])
+    return zooscope.get_command(root, name).make_context(name, arguments, root).params
 
 
 def test_client_loads_no_heavy_packages_and_exits_with_2_if_unreachable() -> None:
@@ -38,14 +41,6 @@ def test_client_loads_no_heavy_packages_and_exits_with_2_if_unreachable() -> Non
     packages = set(re.findall(r"^import time:.*\| +(\w+)", result.stderr, re.MULTILINE))
     assert "urllib3" in packages and not packages & HEAVY_PACKAGES
     assert (result.returncode, result.stdout) == (2, "") and "Traceback" not in result.stderr
-
-
-@pytest.mark.parametrize("name", zooscope.commands)
-def test_reference_documents_every_option(name: str) -> None:
-    reference = (ROOT / "docs/reference/cli.md").read_text()
-    shared, section = (reference.split(f"# {title}\n")[1].split("\n#")[0] for title in ("Client commands", name))
-    flags = {flag for parameter in zooscope.commands[name].params for flag in parameter.opts if flag.startswith("--")}
-    assert flags <= set(re.findall(r"--[a-z-]+", shared + section))
 
 
 def test_times_are_relative_or_absolute() -> None:
@@ -162,3 +157,10 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
     with contextlib.suppress(click.ClickException):
         zooscope.main(line.split(), standalone_mode=False)
     assert capsys.readouterr().err.count("Solr\\x1b owns it") == 1
+
+
+def test_roles_have_the_words_of_the_pages() -> None:
+    labels = (ROOT / "static/src/format/servers.ts").read_text().split("const ROLE_LABELS")[1].split("}")[0]
+    roles = dict(re.findall(r'([\w-]+)"?: "(.*)"', labels))
+    assert "leading" in roles and all(format_role({"role": role}) in label.split() for role, label in roles.items())
+    assert format_role({"role": "down", "contact": "refused"}) == "unreachable"

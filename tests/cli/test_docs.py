@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[2]
 CLONE_PATH = re.compile(r"(?<![\w/])docs/\w")
 COMMAND = re.compile(r"zooscope docs ([a-z][\w.@-]*)(?: ([a-z][\w-]*))?")
 # This script runs only in a clone, where it writes a page of the documentation.
-GENERATOR = ROOT / "dashboard/management/config_reference.py"
+GENERATOR = ROOT / "dashboard/cli/config_reference.py"
 
 
 def read_python_strings(source: str) -> Iterator[str]:
@@ -49,7 +49,7 @@ def read_visible_text() -> Iterator[tuple[Path, str]]:
 
 def test_messages_refer_only_to_pages_that_an_installation_has() -> None:
     texts = list(read_visible_text())
-    assert [file for file, text in texts if CLONE_PATH.search(text) or "zooscope help" in text] == []
+    assert [file for file, text in texts if CLONE_PATH.search(text)] == []
     references = {reference for _, text in texts for reference in COMMAND.findall(text)}
     assert {("alerts", ""), ("export-format", ""), ("history", "recorded-values")} <= references
     for page, section in references:
@@ -86,4 +86,4 @@ def test_unknown_page_or_section_is_an_error(page: str, section: str) -> None:
 
 def test_command_prints_an_example_file_unchanged() -> None:
     result = subprocess.run([sys.executable, "-m", "dashboard", "docs", "nginx.conf"], capture_output=True, check=True)
-    assert result.stdout == (ROOT / "docs/deploy/nginx.conf").read_bytes()
+    assert result.stdout == (ROOT / "deploy/nginx.conf").read_bytes()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import itertools
 import re
 import shlex
@@ -11,19 +10,18 @@ from pathlib import Path
 
 import click
 import pytest
-from django.core.management import CommandError, load_command_class
 
-from dashboard.__main__ import CLICK_COMMANDS, SECTIONS
 from dashboard.cli.main import zooscope
-from dashboard.management import backup
 
 ROOT = Path(__file__).parents[2]
-COMMANDS = {name for section in SECTIONS.values() for name in section}
+COMMANDS = set(zooscope.commands)
 
 # Values for the placeholders of a synopsis. Other placeholders are valid as they are.
 PLACEHOLDERS = dict.fromkeys(["PATH", "OTHER", "SOURCE", "DESTINATION"], "/a") | {
     "TIME": "2h",
     "N": "1",
+    "PORT": "1",
+    "NAME": "quorum",
     "COMMAND": "ls",
 }
 
@@ -53,44 +51,21 @@ def list_commands(markdown: str) -> Iterator[tuple[list[str], bool]]:
             yield [PLACEHOLDERS.get(word, word) for word in words if word not in ("...", "[options]")], not code["span"]
 
 
-def allow_missing_arguments(parser: argparse.ArgumentParser) -> None:
-    for group in parser._mutually_exclusive_groups:
-        group.required = False
-    for action in parser._actions:
-        action.required = False
-        if isinstance(action, argparse._SubParsersAction):
-            for subparser in action.choices.values():
-                allow_missing_arguments(subparser)
-
-
 def find_error(words: list[str], is_complete: bool) -> str:
-    name, *arguments = words
-    if name not in COMMANDS:
-        return "" if words in (["--help"], ["--version"]) else "unknown command"
+    # Click opens input files while it parses, so read standard input instead.
+    arguments = ["-" if previous == "--file" else word for previous, word in itertools.pairwise(["", *words])]
+    command = zooscope
+    root = click.Context(zooscope, **zooscope.context_settings)
     try:
-        if name in CLICK_COMMANDS:
-            # Click opens input files while it parses, so read standard input instead.
-            arguments = ["-" if previous == "--file" else word for previous, word in itertools.pairwise(words)]
-            command = zooscope.commands[name]
-            if isinstance(command, click.Group) and arguments:
-                _, command, arguments = command.resolve_command(click.Context(command), arguments)
-            command.make_context(name, arguments).close()
-            return ""
-        if name == "backup":
-            parser = backup._create_parser()
-        else:
-            parser = load_command_class("dashboard", name).create_parser("zooscope", name)
-        if not is_complete:
-            allow_missing_arguments(parser)
-        parser.parse_args(arguments)
+        while isinstance(command, click.Group) and arguments and not arguments[0].startswith("-"):
+            _, command, arguments = command.resolve_command(root, arguments)
+        command.make_context(command.name, arguments, root).close()
     except (click.MissingParameter, click.exceptions.NoArgsIsHelpError) as error:
         return str(error) if is_complete else ""
-    except (click.UsageError, CommandError) as error:
+    except click.UsageError as error:
         return str(error)
     except click.exceptions.Exit:
         pass  # It was --help.
-    except SystemExit as error:
-        return "see the captured output" if error.code else ""
     return ""
 
 

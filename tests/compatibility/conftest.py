@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,26 +13,47 @@ from kazoo.client import KazooClient
 
 from dashboard.cli.api import Api
 from tests.support.cli import Client, Command
-from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble, wait_for
+from zkbridge.lab import java
+from zkbridge.lab.servers import HOST
 
 
 class Release(NamedTuple):
-    """A server to test. ``home`` is where the Makefile puts it in the virtual environment, or '' for the system's."""
+    """A server to test. ``home`` is where the Makefile puts it in the virtual environment, or '' for the system's.
+
+    ``on_demand`` is the expected reason for on-demand mode, or '' if the tree is mirrored.
+    """
 
     version: str
     home: str
     has_admin_server: bool = True
     reports_identities: bool = True
+    on_demand: str = ""
 
 
 RELEASES = (
+    Release("3.4.14", "zookeeper-3.4", has_admin_server=False, reports_identities=False, on_demand="too-old"),
     Release("3.6.3", "zookeeper-3.6", has_admin_server=False, reports_identities=False),
     Release("3.8", ""),
     Release("3.9.4", "zookeeper-3.9"),
+    Release("3.9.4", "zookeeper-3.9", on_demand="configured"),
+    Release("3.9.4", "zookeeper-3.9", on_demand="no-persistent-watches"),
 )
 
 
-@pytest.fixture(scope="module", params=RELEASES, ids=lambda release: release.version)
+class StaticEnsemble(RunningEnsemble):
+    """An ensemble of ZooKeeper 3.4, which has no dynamic configuration."""
+
+    def launch(self, server: str) -> None:
+        config = self.home(server) / "zoo.cfg"
+        port = self.plan.ports[int(server) - 1].client
+        config.write_text(re.sub(";.*", "", config.read_text()) + f"clientPort={port}\nclientPortAddress={HOST}\n")
+        super().launch(server)
+
+
+@pytest.fixture(
+    scope="module", params=RELEASES, ids=lambda release: f"{release.version}-{release.on_demand or 'mirror'}"
+)
 def release(request: pytest.FixtureRequest) -> Release:
     return request.param
 
@@ -39,9 +61,13 @@ def release(request: pytest.FixtureRequest) -> Release:
 @pytest.fixture(scope="module")
 def ensemble(release: Release, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemble]:
     settings = {"admin.enableServer": str(release.has_admin_server).lower()}
+    if release.on_demand == "no-persistent-watches":
+        settings["watchManagerName"] = "org.apache.zookeeper.server.watch.WatchManagerOptimized"
+    ensemble_class = StaticEnsemble if release.on_demand == "too-old" else RunningEnsemble
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("ZOOKEEPER_HOME", release.home and str(Path(sys.prefix, release.home)))
-        with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 3, **settings) as running:
+        patch.setattr(java, "MIN_ZOOKEEPER_VERSION", (3, 4))  # Only the demo needs a newer one.
+        with ensemble_class(tmp_path_factory.mktemp("ensemble"), 3, **settings) as running:
             assert f"version: {release.version}" in running.four_letter_word("srvr")
             yield running
 
@@ -56,12 +82,24 @@ def zk(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
 
 
 @pytest.fixture(scope="module")
-def cli(ensemble: RunningEnsemble, zk: KazooClient, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Client]:
-    serve = Command(tmp_path_factory.mktemp("home"), "serve", "--zookeeper", ensemble.hosts, "--allow-changes")
+def cli(
+    release: Release, ensemble: RunningEnsemble, zk: KazooClient, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Client]:
+    serve = Command(
+        tmp_path_factory.mktemp("home"),
+        "serve",
+        "--zookeeper",
+        ensemble.hosts,
+        "--allow-changes",
+        ZOOSCOPE_ON_DEMAND=str(release.on_demand == "configured").lower(),
+    )
     try:
         serve.wait_until_ready()
         client = Client(serve.home)
-        client.wait_until_recording()
+        if release.on_demand:
+            wait_for("the root can be listed", lambda: client.run("ls").returncode == 0)
+        else:
+            client.wait_until_recording()
         yield client
     finally:
         serve.destroy()

@@ -6,6 +6,7 @@ import json
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 from kazoo.client import KazooClient
@@ -14,7 +15,9 @@ from kazoo.security import READ_ACL_UNSAFE, make_acl
 from dashboard.cli.api import Api, ApiError
 from tests.compatibility.conftest import Release, count_unknown_opcodes
 from tests.support.cli import Client
+from tests.support.embedded_bridge import running_bridge
 from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
+from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(600)]
 
@@ -25,6 +28,12 @@ def no_unknown_opcode(ensemble: RunningEnsemble) -> Iterator[None]:
     before = count_unknown_opcodes(ensemble)
     yield
     assert count_unknown_opcodes(ensemble) == before
+
+
+@pytest.fixture
+def history(release: Release) -> None:
+    if release.on_demand:
+        pytest.skip("on-demand mode has no history")
 
 
 def read(zk: KazooClient, path: str) -> bytes | None:
@@ -51,6 +60,49 @@ def test_existing_znodes_can_be_browsed(cli: Client) -> None:
     assert cli.text("get /existing/child --raw") == "before Zooscope"
 
 
+async def test_topics_follow_another_client(ensemble: RunningEnsemble, zk: KazooClient, release: Release) -> None:
+    async with running_bridge(ensemble.hosts, on_demand=release.on_demand == "configured") as bridge:
+        await bridge.watch("children?path=/")
+        zk.create("/displayed", b"one")
+        await bridge.watch("children?path=/", lambda value: "displayed" in value["rows"])
+        await bridge.watch("znode?path=/displayed", lambda value: value.get("data") == "b25l")
+        assert (await bridge.watch("status")).get("on_demand", {}).get("code", "") == release.on_demand
+
+
+def test_search_and_usage_cover_the_tree(api: Api) -> None:
+    assert [hit["path"] for hit in api.get("/search", q="before Zoo")["hits"]] == ["/existing/child"]
+    sizes = {subtree["path"]: subtree.get("znodes") for subtree in api.get("/usage", scan=True)["subtrees"]}
+    assert sizes["/existing"] == 2
+
+
+def test_subtree_jobs_apply_their_plans(
+    cli: Client, api: Api, zk: KazooClient, release: Release, tmp_path: Path
+) -> None:
+    def apply(operation: str, **body: object) -> str:
+        """Return the message of the dry run."""
+        jobs: list[dict[str, Any]] = []
+        for _ in range(2):
+            approval = {"dry_run_id": jobs[0]["id"]} if jobs else {"dry_run": True}
+            url = f"/jobs/{api.send('POST', f'/jobs/{operation}', body | approval)['job']['id']}"
+            wait_for("the job has ended", lambda: api.get(url)["job"]["state"] != "running")  # noqa: B023
+            jobs.append(api.get(url)["job"])
+            assert jobs[-1]["state"] == "done", jobs[-1]
+        return str(jobs[0]["message"])
+
+    for name in ("kept/a", "old-1", "old-2"):
+        zk.create(f"/jobs/{name}", name.encode(), makepath=True)
+    cli.text(f"cp /jobs file:{tmp_path}/jobs.ndjson")
+    cli.text(f"cp file:{tmp_path}/jobs.ndjson /imported -y")
+    cli.text("diff /jobs /imported")
+    apply("move", path="/imported", to="/moved", confirm="/imported")
+    apply("delete-filtered", path="/moved", pattern="old-*", confirm="/moved")
+    assert (read(zk, "/imported"), read(zk, "/moved/kept/a"), zk.get_children("/moved")) == (None, b"kept/a", ["kept"])
+    cli.text("diff /jobs /moved", 1)
+    assert (NOT_RESTORABLE_NOTE in apply("delete", path="/moved", confirm="/moved")) == bool(release.on_demand)
+    assert read(zk, "/moved") is None
+
+
+@pytest.mark.usefixtures("history")
 def test_changes_of_another_client_are_followed(cli: Client, zk: KazooClient) -> None:
     zk.create("/followed", b"one")
     wait_for_changes(cli, "/followed", "created")
@@ -68,9 +120,14 @@ def test_znode_is_created_edited_and_deleted(cli: Client, zk: KazooClient) -> No
 
 
 @pytest.mark.parametrize("kind", ["ephemeral", "container", "ttl"])
-def test_special_znode_is_created(api: Api, zk: KazooClient, kind: str) -> None:
-    api.send("POST", "/znodes", {"path": f"/{kind}", "kind": kind, "ttl": 600_000 if kind == "ttl" else 0})
-    assert read(zk, f"/{kind}") == b""
+def test_special_znode_is_created(api: Api, zk: KazooClient, release: Release, kind: str) -> None:
+    body = {"path": f"/{kind}", "kind": kind, "ttl": 600_000 if kind == "ttl" else 0}
+    if release.on_demand == "too-old" and kind != "ephemeral":
+        with pytest.raises(ApiError, check=lambda error: error.code == "unsupported"):
+            api.send("POST", "/znodes", body)
+    else:
+        api.send("POST", "/znodes", body)
+        assert read(zk, f"/{kind}") == b""
 
 
 def test_acl_is_set_and_then_denies_a_write(cli: Client, api: Api, zk: KazooClient, release: Release) -> None:
@@ -107,6 +164,7 @@ def test_copy_keeps_an_acl_that_forbids_creating_children(cli: Client, zk: Kazoo
     assert read(zk, "/copy/a") == b"copied" and zk.get_acls("/copy")[0] == READ_ACL_UNSAFE
 
 
+@pytest.mark.usefixtures("history")
 def test_deleted_subtree_is_restored(cli: Client, zk: KazooClient) -> None:
     zk.create("/deleted/a", b"restored", makepath=True)
     wait_for_changes(cli, "/deleted/a", "created")
@@ -127,7 +185,9 @@ def test_doctor_completes_its_scans(cli: Client, zk: KazooClient, ensemble: Runn
     assert "replica-divergence" in [passed["check"] for passed in report["passed"]]
 
 
-def test_server_starts_from_a_backup(cli: Client, ensemble: RunningEnsemble, tmp_path: Path) -> None:
+def test_server_starts_from_a_backup(cli: Client, ensemble: RunningEnsemble, release: Release, tmp_path: Path) -> None:
+    if release.on_demand == "too-old":
+        pytest.skip("ZooKeeper 3.4 does not publish its quorum ports")
     backup = cli.text(f"backup --zookeeper {ensemble.hosts} --learner plain --output {tmp_path}/backups").strip()
 
     class RestoredEnsemble(RunningEnsemble):

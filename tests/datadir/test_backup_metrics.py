@@ -7,7 +7,8 @@ import msgspec
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from dashboard.management import backup
+from dashboard.cli import backup
+from dashboard.cli.main import run, zooscope
 from zkbridge.datadir.backup import MANIFEST_FILE, Manifest
 
 
@@ -22,7 +23,7 @@ def test_backup_from_the_future_does_not_make_a_failed_run_look_fresh(
         manifest = Manifest(name, "127.0.0.1:1", time_ms, "0x1", 1, {})
         (tmp_path / name / MANIFEST_FILE).write_bytes(msgspec.json.encode(manifest))
 
-    assert backup.main(["--zookeeper", "127.0.0.1:1", "--learner", "plain", "--output", str(tmp_path)]) == 2
+    assert run(zooscope, ["backup", "--zookeeper", "127.0.0.1:1", "--learner", "plain", "--output", str(tmp_path)]) == 2
 
     families = text_string_to_metric_families((tmp_path / backup.DEFAULT_METRICS_FILE).read_text())
     metrics = {family.name.removeprefix("zooscope_backup_"): family.samples[0].value for family in families}

@@ -21,7 +21,7 @@ import cramjam
 import psutil
 import pytest
 
-from dashboard.management.commands.datadir import Command
+from dashboard.cli import main
 from tests.support.data_files import (
     CLOSE_SESSION,
     CREATE,
@@ -69,11 +69,7 @@ Run = Callable[..., Result]
 @pytest.fixture
 def run(capfd: pytest.CaptureFixture[str]) -> Iterator[Run]:
     def run(*arguments: str | Path) -> Result:
-        status = 0
-        try:
-            Command().run_from_argv(["zooscope", "datadir", *map(str, arguments)])
-        except SystemExit as system_exit:
-            status = system_exit.code
+        status = main.run(main.zooscope, ["datadir", *map(str, arguments)])
         output, error = capfd.readouterr()
         assert "Traceback" not in error, error
         return Result(status, " ".join(output.split()), error)

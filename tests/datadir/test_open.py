@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import click
 import msgspec
 import pytest
-from django.test import override_settings
 
-from dashboard.management.open_data_directory import OpenCommand
+from tests.support.cli import invoke
 from tests.support.data_files import encode_snapshot, write_data_dir
 from zkbridge.datadir.files import locate
 from zkbridge.offline.loader import Loader
-from zkbridge.protocol.clusters import ConfigError
 
 
 def prepare(data_dir: Path) -> None:
-    OpenCommand().prepare(path=write_data_dir(data_dir, {}), log_dir=None, jute_maxbuffer="")
+    invoke("datadir", "open", str(write_data_dir(data_dir, {})))
 
 
 @pytest.mark.parametrize("variable", ["DATABASE_URL", "ZOOSCOPE_OIDC_ISSUER", "ZOOSCOPE_AUTH_PROXY_USER_HEADER"])
@@ -24,13 +23,16 @@ def test_open_is_rejected_if_shared_authentication_is_configured(
     variable: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(variable, "set")
-    with pytest.raises(ConfigError, match=f"{variable} would let"):
+    with pytest.raises(click.ClickException, match=f"{variable} would let"):
         prepare(tmp_path)
 
 
-def test_run_directory_is_not_created_inside_the_data_directory(tmp_path: Path) -> None:
+def test_run_directory_is_not_created_inside_the_data_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The default ZOOSCOPE_HOME is in the user's home directory. For the zookeeper user, that is often the dataDir."""
-    with override_settings(HOME=tmp_path / ".local/share/zooscope"), pytest.raises(ConfigError, match="ZOOSCOPE_HOME"):
+    monkeypatch.setenv("ZOOSCOPE_HOME", str(tmp_path / ".local/share/zooscope"))
+    with pytest.raises(click.ClickException, match="ZOOSCOPE_HOME"):
         prepare(tmp_path)
 
 

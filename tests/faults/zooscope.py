@@ -76,7 +76,7 @@ class Zooscope:
         )
         await asyncio.to_thread(self._command.wait_until_ready)
         self._record.begin("zooscope", "", time.time())
-        self._user = await asyncio.to_thread(SignedInUser, self._command.link("Operator"))
+        self._user = await asyncio.to_thread(SignedInUser, self._command.link("Admin"))
         self._page = await self._running.enter_async_context(TopicClient(self._user, list(self.topics)))  # type: ignore[arg-type]
         await self._page.until("the page has loaded", lambda: self._page.values.keys() >= set(self.topics))
         self._running.callback(asyncio.create_task(self._watch_page()).cancel)

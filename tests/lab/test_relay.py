@@ -353,3 +353,13 @@ async def test_node_requests_are_traced(harness: RelayHarness) -> None:
     server.writer.transport.abort()
     await client.expect_eof()
     assert traced.disconnected_at
+
+
+async def test_quorum_traffic_that_cannot_be_parsed_is_forwarded_and_reported(harness: RelayHarness) -> None:
+    harness.route = Route("server-2", "server-1", peer_address(2, 1), harness.port, "quorum")
+    await harness.set_links()
+    follower, leader = await harness.connect_pair()
+    for data in (b"this is not a quorum packet", b"nor is this"):
+        follower.send(data)
+        await leader.expect(data)
+    assert "2 → 1" in harness.relay.packets.read().problem

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from zkbridge.launcher import readiness
-from zkbridge.launcher.options import OptionError
+from zkbridge.protocol.clusters import ConfigError
 
 
 @pytest.fixture
@@ -96,5 +96,5 @@ def test_port_range_variable_is_respected(monkeypatch: pytest.MonkeyPatch) -> No
 
 @pytest.mark.parametrize("text", ["21000", "21000-", "21009-21000", "80-90", "65530-65536", "-1-5", "21000-21000 x"])
 def test_invalid_port_range_is_rejected(text: str) -> None:
-    with pytest.raises(OptionError, match="two ports"):
+    with pytest.raises(ConfigError, match="two ports"):
         readiness.read_port_range({readiness.PORT_RANGE_VARIABLE: text})

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.core import clusters
+from dashboard import configuration
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
@@ -37,7 +37,7 @@ def test_config_file_round_trips_and_is_readable_only_by_its_owner(tmp_path: Pat
     bridges = plan_bridges((CLUSTER_A, CLUSTER_B), Path("/run"))
     path = write_config(tmp_path, bridges)
     assert stat.S_IMODE(path.stat().st_mode) == 0o600 and list(tmp_path.iterdir()) == [path]
-    assert clusters.read_config_file(path) == tuple(bridge.cluster for bridge in bridges)
+    assert configuration.read_config_file(path) == tuple(bridge.cluster for bridge in bridges)
     assert set(json.loads(path.read_text())) == {"clusters"}
 
 

@@ -16,7 +16,6 @@ from asgiref.testing import ApplicationCommunicator
 from channels.testing import HttpCommunicator
 from django.conf import settings
 from django.contrib.auth.models import User
-from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.accounts.models import Grant
 from dashboard.asgi import create_application
@@ -28,7 +27,7 @@ from tests.live.sockets import ORIGIN, LiveSocket, sign_in
 from tests.live.support import FakeBridge, FakeBrowser, until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.protocol.calls import VIEW
-from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.protocol.frames import Snapshot
 
 FIRST_CLUSTER = Cluster("one", title="One", label="production", allow_changes=True)
@@ -45,8 +44,7 @@ class TwoClusters:
         for cluster in (FIRST_CLUSTER, SECOND_CLUSTER):
             configured = msgspec.structs.replace(cluster, socket=str(directory / f"{cluster.name}.sock"))
             cluster_hubs.append((cluster, Hub(configured, board)))
-        for pair in cluster_hubs:
-            board.add(*pair)
+        board.replace(cluster_hubs)
         self.hubs = [hub for _, hub in cluster_hubs]
         self.app = create_application(cluster_hubs, [ORIGIN], DecodingService())
 
@@ -191,7 +189,7 @@ async def test_reverse_proxy_can_strip_or_keep_the_url_prefix(site: TwoClusters,
 @pytest.mark.parametrize("prefix", ["/lab", "/api/zoo", "/c", "/static", "/livez"])
 def test_prefix_that_collides_with_route_is_rejected(prefix: str) -> None:
     validate_prefix("/zooscope")
-    with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_URL"):
+    with pytest.raises(ConfigError, match="ZOOSCOPE_URL"):
         validate_prefix(prefix)
 
 

@@ -11,17 +11,16 @@ import pytest
 
 from dashboard.core.errors import HTTP_STATUS
 from dashboard.live import browser_connection, consumer, hub
+from dashboard.management import message_reference
 from zkbridge.protocol import topics
 from zkbridge.protocol.calls import LAB_METHODS
 from zkbridge.protocol.frames import (
     MAX_BROWSER_FRAME_BYTES,
-    Call,
     ClientFrame,
     Delta,
     ErrorFrame,
     Heartbeat,
     Hello,
-    Result,
     Snapshot,
 )
 from zkbridge.protocol.patch import apply_patch
@@ -40,38 +39,19 @@ def read_sections(name: str) -> dict[str, str]:
 
 SECTIONS = read_sections("reference/protocol.md")
 API = read_sections("reference/api.md")
-DEFINITIONS: dict[str, Any] = build_schema()["definitions"]
 
 
-@pytest.mark.parametrize("name", DEFINITIONS)
-def test_reference_lists_exactly_the_fields_of_each_message(name: str) -> None:
-    assert name in SECTIONS, f"docs/reference/protocol.md has no section {name!r}"
-    documented = set(re.findall(r"^\| `(\w+)` \|", SECTIONS[name], re.MULTILINE))
-    assert documented == DEFINITIONS[name]["properties"].keys() - {"op", "type"}
+def test_message_reference_is_up_to_date() -> None:
+    assert (ROOT / "docs/reference/messages.md").read_text() == message_reference.render(), "Run: make schemas"
 
 
-@pytest.mark.parametrize("name", DEFINITIONS)
-def test_reference_lists_enum_values_defaults_and_required_fields(name: str) -> None:
-    for field, field_schema in DEFINITIONS[name]["properties"].items():
-        row = re.search(rf"^\| `{field}` \|.*$", SECTIONS[name], re.MULTILINE)
-        if row is None:
-            assert field in ("op", "type")
-            continue
-        for value in field_schema.get("enum", []):
-            assert f"`{value}`" in row.group() or value == "", f"{name}.{field} must list the value {value!r}"
-        if "default" in field_schema and field_schema["default"] not in ([], {}):
-            assert f"`{msgspec.json.encode(field_schema['default']).decode()}`" in row.group(), (
-                f"the default of {name}.{field} must be documented"
-            )
-        assert ("| always |" in row.group()) == (field in DEFINITIONS[name].get("required", [])), (
-            f"{name}.{field} must be marked 'always' if and only if it is required"
-        )
-
-
-@pytest.mark.parametrize("frame", [Call, Result])
-def test_reference_lists_fields_of_call_and_result_frames(frame: type) -> None:
-    for field in frame.__struct_fields__:  # type: ignore[attr-defined]
-        assert f"`{field}`" in SECTIONS[frame.__name__] or f'"{field}"' in SECTIONS[frame.__name__]
+def test_message_reference_lists_the_fields_of_the_json_schema() -> None:
+    sections = read_sections("reference/messages.md")
+    for name, definition in build_schema()["definitions"].items():
+        defaults = dict(re.findall(r"^\| `(\w+)` \|[^|]+\| ([^|]+) \|", sections[name], re.MULTILINE))
+        tags = {"op", "type"} - defaults.keys()
+        assert defaults.keys() == definition["properties"].keys() - tags
+        assert {field for field in defaults if defaults[field] == "always"} == set(definition["required"]) - tags
 
 
 def test_reference_lists_every_topic_and_parameter() -> None:

@@ -73,7 +73,7 @@ class Container:
 
     def sign_in(self) -> SignedInUser:
         """Open a new login link, and wait until the bridge has loaded the tree."""
-        user = SignedInUser(json.loads(self.execute("zooscope", "links").stdout.splitlines()[0])["operator"])
+        user = SignedInUser(json.loads(self.execute("zooscope", "links").stdout.splitlines()[0])["admin"])
         wait_for("the bridge has loaded the tree", lambda: user.send("GET", "/api/find?path=/")[0] == 200)
         return user
 

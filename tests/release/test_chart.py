@@ -19,7 +19,7 @@ from tests.release.containers import IMAGE_UID, ROOT, Container, build_image, cr
 from tests.support.ensemble import RunningEnsemble, wait_for
 from zkbridge.launcher.readiness import free_ports
 
-CHART = ROOT / "docs/deploy/chart"
+CHART = ROOT / "deploy/chart"
 SECRETS = {"digest": "zooscope:secret", "metrics-token": "0123456789abcdef" * 2}
 
 # The Prometheus Operator is not available here, so this definition accepts any fields.

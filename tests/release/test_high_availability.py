@@ -202,7 +202,7 @@ def test_example_survives_the_loss_of_a_host(tmp_path: Path, stack: ExitStack) -
         Host(root / name, replacements, stack) for name in ("workstation", *ADDRESSES.values())
     )
     (workstation.directory / "zooscope-1-py3-none-any.whl").touch()
-    for unit in (ROOT / "docs/deploy").glob("*.service"):
+    for unit in (ROOT / "deploy").glob("*.service"):
         shutil.copy(unit, workstation.directory)
     for heading in ("Create the certificates", "Create the secrets", "Write the configuration", "Copy the files"):
         workstation.run(heading, is_local=False)

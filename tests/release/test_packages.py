@@ -24,6 +24,7 @@ from playwright.sync_api import expect, sync_playwright
 
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.browser.page import Page
+from tests.browser.test_first_run import check_first_run
 from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble
 from zkbridge.lab import java
@@ -112,7 +113,7 @@ def test_installed_dashboard_shows_a_live_change(user: User, tmp_path: Path, mon
         serve = user.start("serve", "--zookeeper", ensemble.hosts)
         try:
             serve.wait_until_ready()
-            link = serve.link("Operator")
+            link = serve.link("Admin")
             browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
             page = Page(browser.new_context(), link.partition("/login/")[0])
             page.tab.goto(link)
@@ -125,6 +126,14 @@ def test_installed_dashboard_shows_a_live_change(user: User, tmp_path: Path, mon
             assert page.errors == []
         finally:
             serve.destroy()
+
+
+def test_newcomer_needs_no_file_and_no_restart(user: User, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(user.home)
+    shutil.rmtree(user.home / ".local/share/zooscope", ignore_errors=True)
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+        check_first_run(lambda: user.start("serve"), browser, tmp_path)
 
 
 def test_installed_demo_runs_inside_another_django_project(user: User, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -165,7 +174,7 @@ def test_extras_install_as_documented(user: User) -> None:
 
 def test_documentation_is_installed(user: User) -> None:
     assert "tls" in user.run("zooscope docs clusters tls").lower()
-    assert user.run("zooscope docs nginx.conf").strip() == (ROOT / "docs/deploy/nginx.conf").read_text().strip()
+    assert user.run("zooscope docs nginx.conf").strip() == (ROOT / "deploy/nginx.conf").read_text().strip()
 
 
 def test_version_names_the_commit_unless_it_is_tagged(user: User, wheel: Path) -> None:

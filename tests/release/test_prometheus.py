@@ -24,7 +24,7 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.stack import ROOT, Stack
 from zkbridge.launcher.readiness import free_ports
 
-RULES = ROOT / "docs/deploy/prometheus-rules.yaml"
+RULES = ROOT / "deploy/prometheus-rules.yaml"
 
 # A timeline has one sample per minute. These change after the second minute.
 UP = "1x10"
@@ -175,7 +175,7 @@ def test_prometheus_reports_a_lost_quorum_without_the_database_and_then_a_killed
             stack.launch_bridge()
             stack.launch_web()
             prometheus.wait_for('zooscope_health{status="healthy"} == 1 and on () zooscope_database_up == 1')
-            for panel in json.loads((ROOT / "docs/deploy/grafana.json").read_text())["panels"]:
+            for panel in json.loads((ROOT / "deploy/grafana.json").read_text())["panels"]:
                 for target in panel["targets"]:
                     expression = target["expr"].replace("$cluster", ".*")
                     if "zooscope_application_state" in expression:  # This cluster has no applications.

@@ -19,7 +19,7 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
-UNITS = {name: ROOT / f"docs/deploy/zooscope-{name}@.service" for name in ("web", "bridge")}
+UNITS = {name: ROOT / f"deploy/zooscope-{name}@.service" for name in ("web", "bridge")}
 ZOOSCOPE = Path(sys.executable).with_name("zooscope")
 
 
@@ -82,7 +82,7 @@ def test_processes_use_only_the_allowed_system_calls_and_address_families(
 
         wait_for("the dashboard is ready", lambda: is_ready(port))
         links = subprocess.run([ZOOSCOPE, "links"], env=environment, check=True, stdout=subprocess.PIPE).stdout
-        user = SignedInUser(json.loads(links.splitlines()[0])["operator"])
+        user = SignedInUser(json.loads(links.splitlines()[0])["admin"])
         # These requests need the history process and a decoder process.
         wait_for("the history is available", lambda: user.send("GET", "/api/history?path=/")[0] == 200)
         assert user.post("/api/decode", {"data": {"encoding": "text", "value": "x" * 2 * SMALL_VALUE_BYTES}})[0] == 200

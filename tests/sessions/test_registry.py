@@ -159,7 +159,7 @@ def test_cause_is_unknown_if_the_session_may_have_been_closed_just_before_its_se
 
 def test_own_session_is_connected_while_only_the_servers_are_monitored() -> None:
     harness = RegistryHarness()
-    harness.registry.set_own_session(SessionStatus("servers-only", START_MS, session=B))
+    harness.registry.set_own_session(SessionStatus("on-demand", START_MS, session=B))
     assert harness.registry.sessions[B].connected
 
 

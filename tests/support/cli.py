@@ -19,7 +19,11 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
+from click.testing import CliRunner, Result
+
+from dashboard.cli.main import zooscope
 from tests.support.ensemble import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher import readiness, run_dir
@@ -27,6 +31,7 @@ from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, signal_p
 
 MANAGE = Path(__file__).parents[2] / "manage.py"
 CHECKOUT = (sys.executable, str(MANAGE))
+ZOOSCOPE = (sys.executable, "-m", "dashboard")  # Unlike manage.py, it has Zooscope's `migrate` and `help`.
 
 MAX_PORTS_PER_COMMAND = 100  # Enough for a seven-server ensemble, plus a few servers that a test may add.
 
@@ -48,11 +53,21 @@ def allocate_port_range() -> str:
     return f"{first}-{first + MAX_PORTS_PER_COMMAND - 1}"
 
 
+def invoke(*arguments: str, stdin: str = "") -> Result:
+    """Run a command in this process, with the test's Django settings. A failure raises `click.ClickException`."""
+    # Keep the command from finding an instance on this machine, and from replacing pytest's log handlers.
+    environment = {"ZOOSCOPE_STATE_DIR": os.environ.get("ZOOSCOPE_STATE_DIR", "/nowhere")}
+    with mock.patch("dashboard.cli.startup._configure_logging"):
+        return CliRunner().invoke(
+            zooscope, arguments, stdin, environment, catch_exceptions=False, standalone_mode=False
+        )
+
+
 def manage(home: Path, *arguments: str, stdin: str = "") -> str:
-    """Run a management command with ``home`` as ZOOSCOPE_HOME, and return its output."""
+    """Run a command with ``home`` as ZOOSCOPE_HOME, and return its output."""
     environment = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
     return subprocess.run(
-        [sys.executable, str(MANAGE), *arguments],
+        [*ZOOSCOPE, *arguments],
         input=stdin,
         capture_output=True,
         text=True,
@@ -155,9 +170,13 @@ class Command:
         """Return the URL that the command printed on the line that starts with ``label``."""
         return next(line.split()[-1] for line in self.output.splitlines() if line.strip().startswith(label))
 
+    def create_link(self, role: str) -> str:
+        """Return a link from ``zooscope links``."""
+        return str(json.loads(manage(self.home, "links", "--role", role))[role])
+
     def http_status(self, path: str = "/") -> int:
         """Return the HTTP status of a page, or 0 if the server does not respond."""
-        base = self.link("Operator").partition("/login/link/")[0]
+        base = self.link("Admin").partition("/login/link/")[0]
         try:
             with urllib.request.urlopen(base + path, timeout=TIMEOUT_SECONDS) as response:
                 return int(response.status)
@@ -211,7 +230,7 @@ class Client:
         self.environment = inherited | {"ZOOSCOPE_HOME": str(home)} | environment
 
     def run(self, line: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        command = [*CHECKOUT, *shlex.split(line)]
+        command = [*ZOOSCOPE, *shlex.split(line)]
         return subprocess.run(command, input=stdin, capture_output=True, env=self.environment, timeout=300)
 
     def text(self, line: str, status: int = 0) -> str:

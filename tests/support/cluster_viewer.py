@@ -1,4 +1,4 @@
-"""An HTTP and WebSocket client that signs in to a running ``zooscope serve`` process with the viewer role."""
+"""An HTTP and WebSocket client that signs in to a running ``zooscope serve`` process."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 
 
 class Viewer:
-    """A viewer who signs in with the invite link and records every response and frame."""
+    """A user who can view all clusters that are not private, and records every response and frame."""
 
     def __init__(self, serve: Command) -> None:
-        link = serve.link("Viewers")
-        self.origin = link.partition("/invite/")[0]
+        link = serve.create_link("operator")
+        self.origin = link.partition("/login/link/")[0]
         self.jar = CookieJar()
         self.received_text = ""
         self.get(link.removeprefix(self.origin))

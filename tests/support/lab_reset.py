@@ -67,7 +67,7 @@ class LabReset:
         topics = self._read_topics()
         scenario_state = topics["scenario"].get("current", {}).get("state")
         if scenario_state in ACTIVE_STATES:
-            self._call("scenario.reset" if scenario_state == "holding" else "scenario.cancel")
+            self._call("scenario.reset")
             return f"a scenario is {scenario_state}"
         roles = {server["role"] for server in topics["ensemble"].get("servers", {}).values()}
         if topics["lab"].get("faults") or roles != {"leading", "following"} or topics["status"]["state"] != "live":

@@ -132,7 +132,7 @@ class OpenedDirectory:
 
     def __init__(self, command: Command) -> None:
         self.command = command
-        self.links = {"operator": command.link("Operator")}
+        self.links = {"operator": command.link("Admin")}
         self.origin = self.links["operator"].partition("/login/link/")[0]
 
 

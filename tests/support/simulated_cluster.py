@@ -16,7 +16,6 @@ from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.lab.node_names import get_node_name
 from zkbridge.lab.records import ProcessRecord
-from zkbridge.lab.scenarios.script import compile_result
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
@@ -26,7 +25,6 @@ from zkbridge.notifications.notifier import NotificationConfig
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.narrative import Summary, SummaryEntry, Timeline
-from zkbridge.protocol.scenarios import RunState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.runtime.context import ClusterProfile, Context
 
@@ -61,7 +59,6 @@ class SimulatedCluster:
         self.features = Features(context, notifications)
         if lab:
             self.lab = LabFeature(self.features, lab_info)
-        self.scenarios = Scenarios({}, [])
         self.connection_count = 0
         self.sessions: dict[str, int] = {}
         self.candidates: dict[str, str] = {}
@@ -217,21 +214,6 @@ class SimulatedCluster:
             ),
             self.now,
         )
-
-    def set_scenario_state(self, state: RunState, *results: str, group: str = "") -> None:
-        """Report the state of a running lab scenario and the results of its steps.
-
-        ``group`` is the path of the group, such as an election or a lock, that the scenario acts on.
-        """
-        scenario = Scenario("shown", "Shown", "", "")
-        started_ms = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
-        steps = []
-        for result in results:
-            text, spans = compile_result(result)
-            steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
-        run = ScenarioRun("run", "shown", "Shown", state, "ada", started_ms, steps, group=group)
-        self.scenarios = Scenarios({"shown": scenario}, ["shown"], run)
-        self.lab.scenarios_reported.send(self.scenarios, self.now)
 
     def value(self, topic: str) -> Any:
         return self.topics.value(parse_topic(topic), self.now)

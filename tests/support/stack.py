@@ -63,6 +63,8 @@ class Stack(ManagedService):
         template, links = _state_template()
         shutil.copytree(template, self.directory / "web")
         self.links = {role: self.origin + link for role, link in links.items()}
+        if "ZOOSCOPE_CONFIG" in self.environment:  # The template's invite link is for another connect string.
+            self.links |= json.loads(self.manage("links", "--role=viewer", "--base", self.origin))
         if bridge:
             self.launch_bridge()
         self.launch_web()
@@ -130,7 +132,7 @@ class Stack(ManagedService):
 
 @functools.cache
 def _state_template() -> tuple[Path, dict[str, str]]:
-    """Return a freshly migrated state directory and the paths of its invite links.
+    """Return a freshly migrated state directory and the paths of an operator's and a viewer's link.
 
     The result is cached, because migrating takes longer than the rest of the startup.
     """
@@ -139,9 +141,11 @@ def _state_template() -> tuple[Path, dict[str, str]]:
     state_dir = Path(directory) / "web"
     base = "http://127.0.0.1:8000"
     state_dir.mkdir(mode=0o700)
-    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(state_dir)}
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(state_dir), "ZOOSCOPE_NAME": "tested"}
     links: dict[str, str] = {}
-    for line in _manage(environment, "links", "--migrate", "--base", base).splitlines():
+    for line in _manage(
+        environment, "links", "--migrate", "--role=operator", "--role=viewer", "--base", base
+    ).splitlines():
         links |= json.loads(line)
     (state_dir / "origin").unlink()
     return state_dir, {role: link.removeprefix(base) for role, link in links.items()}

@@ -1,4 +1,4 @@
-"""Run `zooscope trace` and query its API."""
+"""Run `zooscope serve --trace` and query its API."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ from zkbridge.launcher.readiness import free_ports
 
 class TracingApi:
     def __init__(self, command: Command) -> None:
-        self.user = SignedInUser(command.link("Viewers"))
+        self.user = SignedInUser(command.create_link("viewer"))
+        wait_for("the proxy's address is published", lambda: self.fetch()["address"])
         self.address = str(self.fetch()["address"])
 
     def fetch(self) -> dict[str, Any]:
@@ -43,14 +44,10 @@ class TracingApi:
 @contextmanager
 def run_tracing(home: Path, hosts: str) -> Iterator[TracingApi]:
     (trace_port,) = free_ports(1)
-    command = Command(home, "trace", "--zookeeper", hosts, "--trace-port", str(trace_port))
+    command = Command(home, "serve", "--trace", "--zookeeper", hosts, "--trace-port", str(trace_port))
     try:
         command.wait_until_ready()
         assert "'ip:' ACLs and maxClientCnxns" in command.output
-        wait_for(
-            "the proxy's address is published",
-            lambda: SignedInUser(command.link("Viewers")).get("/api/tracing")["address"],
-        )
         yield TracingApi(command)
     finally:
         command.destroy()

@@ -104,8 +104,7 @@ def generate(directory: Path) -> None:
         try:
             serve.wait_until_ready()
             manage(home, "users", "add", support.USERNAME, "--role", "admin", stdin=f"{support.PASSWORD}\n")
-            manage(home, "links", "--permit", "alerts.change", "--permit", "audit.read", "--permit", "health.silence")
-            facts = fill_stores(ensemble, SignedInUser(serve.link("Operator")))
+            facts = fill_stores(ensemble, SignedInUser(serve.link("Admin")))
             assert serve.finish(signal.SIGTERM) == 0
             wait_for("the history process has exited", lambda: is_unlocked(directory / "history/saved"))
         finally:

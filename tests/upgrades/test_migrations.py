@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import io
 import signal
 import subprocess
 import sys
@@ -11,13 +10,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import click
 import pytest
-from django.core.management import CommandError, call_command
 from django.db import connection as django_connection
 from django.db.migrations.recorder import MigrationRecorder
 
 from dashboard.core import database as web_database
 from tests.storage.test_records import BridgeRun
+from tests.support.cli import invoke
 from tests.support.stack import ROOT
 from tests.support.stored_state import dump_cells
 from tests.upgrades import support
@@ -152,18 +152,18 @@ def test_bridge_migrates_its_own_files(directory: Path, monkeypatch: pytest.Monk
 @pytest.fixture
 def migrate(database: None, settings: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Return a function that runs the command with the state directory of ``serve``."""
+    monkeypatch.setenv("ZOOSCOPE_STATE_DIR", str(tmp_path / "web"))
     settings.STATE_DIR = tmp_path / "web"
     settings.SECRET_KEY_FILE = tmp_path / "web/secret-key"
     # The triggers would keep the `database` fixture from cleaning up.
     monkeypatch.setattr("dashboard.audit.triggers.install_triggers", lambda connection: None)
-    return lambda *options: call_command("migrate", *options, stdout=io.StringIO())
+    return lambda *options: invoke("migrate", *options)
 
 
 def test_command_migrates_every_file(directory: Path, migrate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     future = [add_two_versions(file) for file in FORMATS]
     monkeypatch.setattr(migration, "FORMATS", future)
-    with pytest.raises(CommandError, match="pending"):
-        migrate("--check")
+    assert migrate("--check").return_value == 1
     assert [file.check(directory) for file in FORMATS] == [file.version for file in FORMATS]
     migrate()
     assert [file.check(directory) for file in future] == [file.version for file in future]
@@ -172,14 +172,14 @@ def test_command_migrates_every_file(directory: Path, migrate: Any, monkeypatch:
 def test_command_notices_a_missing_column_in_another_data_dir(directory: Path, migrate: Any, tmp_path: Path) -> None:
     query(CHANGES_FORMAT, directory, "ALTER TABLE recent DROP COLUMN ttl_ms")
     data_dir = directory.parent.rename(tmp_path / "elsewhere")
-    with pytest.raises(CommandError, match="recent lacks the column ttl_ms"):
+    with pytest.raises(click.ClickException, match="recent lacks the column ttl_ms"):
         migrate("--data-dir", str(data_dir))
 
 
 def test_command_refuses_a_directory_that_a_bridge_uses(directory: Path, migrate: Any) -> None:
     store = ChangeStore(directory, 1 << 30, 30)
     store.open()
-    with pytest.raises(CommandError, match="locked by another"):
+    with pytest.raises(click.ClickException, match="locked by another"):
         migrate()
     migrate("--database-only")
     store.close()
@@ -189,7 +189,7 @@ def test_database_of_a_newer_release_is_refused(migrate: Any) -> None:
     recorder = MigrationRecorder(django_connection)
     recorder.record_applied("audit", "9999_future")
     try:
-        with pytest.raises(CommandError, match="newer Zooscope"):
+        with pytest.raises(click.ClickException, match="newer Zooscope"):
             migrate()
         with pytest.raises(web_database.UnusableDatabaseError, match="newer Zooscope"):
             web_database.check()
@@ -201,7 +201,7 @@ def test_command_notices_a_missing_column_in_the_database(migrate: Any) -> None:
     with django_connection.cursor() as cursor:
         cursor.execute("ALTER TABLE jobs_job RENAME COLUMN worker TO renamed")
         try:
-            with pytest.raises(CommandError, match="jobs_job.worker"):
+            with pytest.raises(click.ClickException, match="jobs_job.worker"):
                 migrate()
         finally:
             cursor.execute("ALTER TABLE jobs_job RENAME COLUMN renamed TO worker")

@@ -6,6 +6,7 @@ import asyncio
 import re
 from collections.abc import Sequence
 from typing import Any
+from unittest import mock
 
 import msgspec
 import pytest
@@ -136,6 +137,18 @@ class Browser(AsyncClient):
         return {**super()._base_scope(**request), **scope}
 
 
+@sync_to_async
+def create_link(role: access_links.Role) -> str:
+    """Return the token of a new link, without an audit log entry. An invite link is for the first cluster."""
+    if role != access_links.Role.VIEWER:
+        return access_links.create_login_link(role)
+    with (
+        mock.patch("dashboard.audit.audit_log.record"),
+        mock.patch.object(access_links, "find_invite_token", return_value=""),
+    ):
+        return access_links.get_or_create_invite_token(settings.CLUSTERS[0], "a test")
+
+
 class SignedInUser:
     """A signed-in browser that sends its CSRF token with each write."""
 
@@ -146,7 +159,7 @@ class SignedInUser:
     @classmethod
     async def from_link(cls, hub: FakeHub, role: access_links.Role) -> SignedInUser:
         browser = Browser(hub)
-        token = await sync_to_async(access_links.create_link)(role)
+        token = await create_link(role)
         response = await browser.get(f"/{access_links.URL_PREFIXES[role]}/{token}")
         user = cls(browser)
         user.csrf, _ = parse_sign_in(response)

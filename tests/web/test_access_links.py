@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from datetime import timedelta
+from pathlib import Path
+from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
@@ -15,13 +17,14 @@ from django.contrib.sessions.models import Session
 from django.core import signing
 from django.utils import timezone
 
-from dashboard.accounts import access_links, permissions
+from dashboard.accounts import access_links, api_tokens, permissions
 from dashboard.accounts.access_links import Role
 from dashboard.accounts.models import AccessLink, Grant
 from dashboard.accounts.viewers import VIEWERS
-from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in, problem
-
-create_link = sync_to_async(access_links.create_link)
+from dashboard.audit.models import AuditEntry
+from dashboard.core import state_dir
+from tests.web.support import Browser, FakeHub, SignedInUser, create_link, parse_sign_in, problem
+from zkbridge.protocol.clusters import Cluster
 
 
 def get_session_key(browser: Browser) -> str:
@@ -37,11 +40,11 @@ async def test_anonymous_user_gets_landing_page(anonymous: Browser) -> None:
 
 
 async def test_login_link_is_single_use(anonymous: Browser, hub: FakeHub) -> None:
-    token = await create_link(Role.OPERATOR)
+    token = await create_link(Role.ADMIN)
     response = await anonymous.get(f"/login/link/{token}")
     assert parse_sign_in(response)[1] == "/" and token not in response.content.decode()
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
-    assert (await anonymous.get("/api/me")).json()["role"] == "operator"
+    assert (await anonymous.get("/api/me")).json()["role"] == "admin"
     for browser in (Browser(hub), anonymous):
         reuse = await browser.get(f"/login/link/{token}")
         assert reuse.status_code == 410 and b"has already been used" in reuse.content
@@ -50,7 +53,7 @@ async def test_login_link_is_single_use(anonymous: Browser, hub: FakeHub) -> Non
 
 
 async def test_only_one_concurrent_request_redeems_login_link(database: None, hub: FakeHub) -> None:
-    token = await create_link(Role.OPERATOR)
+    token = await create_link(Role.ADMIN)
     responses = await asyncio.gather(*(Browser(hub).get(f"/login/link/{token}") for _ in range(5)))
     assert sorted(response.status_code for response in responses) == [200, 410, 410, 410, 410]
 
@@ -59,7 +62,7 @@ async def test_only_one_concurrent_request_redeems_login_link(database: None, hu
     "headers", [{"Sec-Purpose": "prefetch;prerender"}, {"Purpose": "prefetch"}, {"X-Moz": "prefetch"}]
 )
 async def test_prefetch_does_not_redeem_link(anonymous: Browser, headers: dict[str, str]) -> None:
-    token = await create_link(Role.OPERATOR)
+    token = await create_link(Role.ADMIN)
     assert (await anonymous.head(f"/login/link/{token}")).status_code == 200
     assert (await anonymous.get(f"/login/link/{token}", headers=headers)).status_code == 503
     assert not anonymous.cookies
@@ -73,7 +76,7 @@ async def test_invite_link_creates_distinct_viewers(database: None, hub: FakeHub
         browser = Browser(hub)
         assert (await browser.get(f"/invite/{token}")).status_code == 200
         me = (await browser.get("/api/me")).json()
-        assert (me["role"], me["permissions"], me["invite_url"]) == ("viewer", [], "")
+        assert (me["role"], me["permissions"]) == ("viewer", [])
         names.add(me["user"])
     assert len(names) == 3
 
@@ -102,16 +105,14 @@ async def test_invite_link_keeps_existing_session(viewer: SignedInUser, operator
         assert (await client.browser.get("/api/me")).json() == before
 
 
-async def test_login_link_upgrades_viewer_to_operator(viewer: SignedInUser) -> None:
+async def test_login_link_upgrades_viewer_to_admin(viewer: SignedInUser) -> None:
     before = {name: morsel.value for name, morsel in viewer.browser.cookies.items()}
-    assert (await viewer.browser.get(f"/login/link/{await create_link(Role.OPERATOR)}")).status_code == 200
-    assert (await viewer.browser.get("/api/me")).json()["role"] == "operator"
+    assert (await viewer.browser.get(f"/login/link/{await create_link(Role.ADMIN)}")).status_code == 200
+    assert (await viewer.browser.get("/api/me")).json()["role"] == "admin"
     assert all(viewer.browser.cookies[name].value != value for name, value in before.items())
 
 
-@pytest.mark.parametrize(
-    ("role", "lifetime"), [(Role.OPERATOR, timedelta(hours=24)), (Role.VIEWER, timedelta(days=30))]
-)
+@pytest.mark.parametrize(("role", "lifetime"), [(Role.ADMIN, timedelta(hours=24)), (Role.VIEWER, timedelta(days=30))])
 async def test_links_expire(anonymous: Browser, role: Role, lifetime: timedelta) -> None:
     token = await create_link(role)
     row = await AccessLink.objects.aget()
@@ -131,7 +132,7 @@ async def test_unknown_link_returns_404(anonymous: Browser, token: str) -> None:
 
 async def test_link_works_only_for_its_role(anonymous: Browser) -> None:
     assert (await anonymous.get(f"/login/link/{await create_link(Role.VIEWER)}")).status_code == 404
-    login_token = await create_link(Role.OPERATOR)
+    login_token = await create_link(Role.ADMIN)
     assert (await anonymous.get(f"/invite/{login_token}")).status_code == 404
     assert (await anonymous.get(f"/login/link/{login_token}")).status_code == 200
 
@@ -147,8 +148,8 @@ async def test_pasted_link_signs_in(anonymous: Browser, hub: FakeHub) -> None:
         assert await paste(Browser(hub), text) == 200
     for text in ("", "hello", "http://evil.example/", "x" * 300, f"{token}x", "\0"):
         assert await paste(Browser(hub), text) == 400
-    assert await paste(anonymous, f"http://x/login/link/{await create_link(Role.OPERATOR)}") == 200
-    assert (await anonymous.get("/api/me")).json()["role"] == "operator"
+    assert await paste(anonymous, f"http://x/login/link/{await create_link(Role.ADMIN)}") == 200
+    assert (await anonymous.get("/api/me")).json()["role"] == "admin"
     assert (await Browser(hub).post("/invite", {"link": token})).status_code == 403
 
 
@@ -181,7 +182,7 @@ async def test_revoke_all_invalidates_links_and_sessions(
     viewer: SignedInUser, operator: SignedInUser, anonymous: Browser
 ) -> None:
     keys = [get_session_key(client.browser) for client in (viewer, operator)]
-    links = [f"/login/link/{await create_link(Role.OPERATOR)}", f"/invite/{await create_link(Role.VIEWER)}"]
+    links = [f"/login/link/{await create_link(Role.ADMIN)}", f"/invite/{await create_link(Role.VIEWER)}"]
     await sync_to_async(access_links.revoke_all)()
     for key in keys:
         assert not (await permissions.get_session_user(key)).is_authenticated
@@ -190,7 +191,7 @@ async def test_revoke_all_invalidates_links_and_sessions(
         assert response.status_code == 410 and b"has been revoked" in response.content
     for client in (viewer, operator):
         assert (await client.browser.get("/")).status_code == 401
-    assert (await anonymous.get(f"/login/link/{await create_link(Role.OPERATOR)}")).status_code == 200
+    assert (await anonymous.get(f"/login/link/{await create_link(Role.ADMIN)}")).status_code == 200
 
 
 async def test_invite_link_creates_no_database_rows(viewer: SignedInUser, hub: FakeHub) -> None:
@@ -250,18 +251,95 @@ async def test_viewers_get_only_the_grants_of_the_viewers_group(viewer: SignedIn
     assert (await viewer.browser.get("/api/me")).json()["grants"] == [{"permission": "znode.set", "prefix": "/all"}]
 
 
-async def test_operator_gets_invite_url(operator: SignedInUser, hub: FakeHub) -> None:
-    link = (await operator.browser.get("/api/me")).json()["invite_url"]
-    assert (await operator.browser.get("/api/me")).json()["invite_url"] == link
-    assert link.startswith("http://testserver/invite/")
-    assert (await Browser(hub).get(link.removeprefix("http://testserver"))).status_code == 200
+async def test_only_the_admin_link_can_manage_users(
+    operator: SignedInUser, anonymous: Browser, hub: FakeHub, settings: Any, tmp_path: Path
+) -> None:
+    settings.STATE_DIR = tmp_path
+    secret = await sync_to_async(api_tokens.replace_local_token)()
+    state_dir.save_connection(tmp_path, "http://testserver", secret)
+    admin = await SignedInUser.from_link(hub, Role.ADMIN)
+    assert (await admin.browser.get("/users")).status_code == 200
+    assert problem(await operator.browser.get("/api/users")) == "not-permitted"
+    headers = {"Authorization": f"Bearer {secret}"}
+    assert (await anonymous.get("/api/me", headers=headers)).json()["role"] == "operator"
+    for url in ("/api/users", "/api/invite"):
+        assert problem(await anonymous.get(url, headers=headers)) == "not-permitted"
+
+
+async def invite(operator: SignedInUser, cluster: Cluster | None = None) -> str:
+    operator.browser.cluster = cluster
+    return str((await operator.post("/api/invite")).json()["url"]).removeprefix("http://testserver")
+
+
+async def list_visible(browser: Browser) -> list[str]:
+    names = []
+    for cluster in settings.CLUSTERS:
+        browser.cluster = cluster
+        if (await browser.get("/api/me")).status_code == 200:
+            names.append(cluster.name)
+    browser.cluster = None
+    return names
+
+
+async def test_invite_link_is_created_once_on_request_and_audited(operator: SignedInUser) -> None:
+    for url in ("/", "/api/me", "/api/invite"):
+        assert (await operator.browser.get(url)).status_code == 200
+    assert not await AccessLink.objects.filter(role=Role.VIEWER).aexists()
+    link = await invite(operator)
+    assert await invite(operator) == link
+    shown = (await operator.browser.get("/api/invite")).json()
+    assert shown["url"].endswith(link)
+    assert shown["skip_reason"], "without a report, the absence of credentials is not known"
+    entry = await AuditEntry.objects.aget()
+    assert (entry.user, entry.action, entry.cluster) == ("operator", "access_link.create", settings.CLUSTERS[0].name)
+
+
+async def test_viewer_cannot_invite(viewer: SignedInUser) -> None:
+    assert (
+        problem(await viewer.post("/api/invite")) == problem(await viewer.browser.get("/api/invite")) == "not-permitted"
+    )
+
+
+async def test_invite_link_opens_only_its_cluster(operator: SignedInUser, anonymous: Browser, settings: Any) -> None:
+    prod, later, private = Cluster("prod", "a:1"), Cluster("later", "b:1"), Cluster("private", "c:1", private=True)
+    settings.CLUSTERS = (prod,)
+    link = await invite(operator)
+    settings.CLUSTERS = (later, prod, private)
+    await Grant.objects.acreate(
+        permission="cluster.view", cluster="later", group=await Group.objects.aget(name=VIEWERS)
+    )
+    assert parse_sign_in(await anonymous.get(link))[1] == "/c/prod/"
+    assert await list_visible(anonymous) == ["prod"]
+    assert (await operator.browser.get(link))["Location"] == "/c/prod/"
+
+    await anonymous.get(await invite(operator, later))
+    assert await list_visible(anonymous) == ["later"]
+
+    await Grant.objects.acreate(
+        permission="cluster.view", cluster="private", user=await get_user_model().objects.aget()
+    )
+    operator.browser.cluster = private
+    assert problem(await operator.post("/api/invite")) == "not-permitted"
+
+
+@pytest.mark.parametrize("successor", [Cluster("prod", "b:1/app"), Cluster("prod", "a:1"), Cluster("new", "a:1/app")])
+async def test_invite_link_does_not_pass_to_another_cluster(
+    operator: SignedInUser, anonymous: Browser, settings: Any, successor: Cluster
+) -> None:
+    settings.CLUSTERS = (Cluster("prod", "a:1/app"),)
+    link = await invite(operator)
+    assert (await anonymous.get(link)).status_code == 200
+    settings.CLUSTERS = (successor,)
+    assert await list_visible(anonymous) == []
+    assert (await anonymous.get(link)).status_code == 410
+    assert await invite(operator) != link
 
 
 async def test_link_tokens_are_not_stored_or_logged(
     anonymous: Browser, caplog: pytest.LogCaptureFixture, capfd: pytest.CaptureFixture[str]
 ) -> None:
     caplog.set_level(logging.DEBUG, "django")
-    tokens = [await create_link(Role.OPERATOR), await sync_to_async(access_links.get_invite_token)()]
+    tokens = [await create_link(Role.ADMIN), await create_link(Role.VIEWER)]
     stored = str([row async for row in AccessLink.objects.values()])
     for token in tokens:
         assert token not in stored

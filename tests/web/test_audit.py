@@ -9,16 +9,17 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+import click
 import pytest
 from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group, Permission
-from django.core.management import CommandError, call_command
 from django.db import DatabaseError, connection, models, transaction
 
 from dashboard.audit import export
 from dashboard.audit import triggers as audit_triggers
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
 from dashboard.jobs.models import Job
+from tests.support.cli import invoke
 from tests.web.support import SignedInUser, problem
 
 DAY = datetime(2026, 3, 1, 12, tzinfo=UTC)
@@ -323,9 +324,7 @@ def test_prune_command_deletes_old_entries_and_is_audited(triggers: None, monkey
         audit_entry=old_entry,
         target_audit_entry=create_entry(2),
     )
-    out = io.StringIO()
-    call_command("audit", "--prune-before", "2026-03-02", stdout=out)
-    assert "Deleted 2 audit log entries" in out.getvalue()
+    assert "Deleted 2 audit log entries" in invoke("audit", "--prune-before", "2026-03-02").stdout
     assert list(Job.objects.values_list("audit_entry", "target_audit_entry")) == [(None, None)]
     prune_entry, remaining = AuditEntry.objects.all()
     assert remaining.at == DAY + timedelta(days=2)
@@ -334,11 +333,11 @@ def test_prune_command_deletes_old_entries_and_is_audited(triggers: None, monkey
     assert prune_entry.parameters == {"before": "2026-03-02T00:00:00+00:00", "deleted": 2}
     with pytest.raises(DatabaseError), transaction.atomic():
         get_unchecked_queryset().filter(pk=remaining.pk).update(user="eve")
-    with pytest.raises(CommandError):
-        call_command("audit", "--prune-before", "long ago")
+    with pytest.raises(click.ClickException):
+        invoke("audit", "--prune-before", "long ago")
 
 
 def test_audit_command_escapes_control_characters(database: None) -> None:
     AuditEntry.objects.create(user="eve\x1b[2J", action="znode.set", target="/a\nforged\u202e", parameters={})
-    call_command("audit", stdout=(out := io.StringIO()))
-    assert "forged" in out.getvalue() and out.getvalue().removesuffix("\n").isprintable()
+    output = invoke("audit").stdout
+    assert "forged" in output and output.removesuffix("\n").isprintable()

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import errno
+import json
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
+import click
 import pytest
-from django.core.management import CommandError, call_command
+from msgspec.structs import replace
 
-from dashboard.core import clusters
-from dashboard.management import start
-from dashboard.management.commands import demo
-from zkbridge.model.connect_string import ConnectStringError
-from zkbridge.protocol.clusters import Cluster, ConfigError
-
-NO_OPTIONS: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
+from tests.support.cli import invoke
+from zkbridge.protocol.clusters import Cluster
 
 
 @pytest.fixture(autouse=True)
@@ -25,11 +23,15 @@ def isolate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 def load_clusters(**options: Any) -> tuple[Cluster, ...]:
-    return start.select_clusters(**NO_OPTIONS | options)
+    """Return the clusters that ``serve`` would monitor."""
+    flags = [f"--{key.replace('_', '-')}{'' if value is True else f'={value}'}" for key, value in options.items()]
+    with mock.patch("dashboard.cli.site.run_site") as run_site:
+        invoke("serve", *flags)
+    return tuple(replace(cluster, socket="") for cluster in run_site.call_args.args[0].clusters)
 
 
 def get_config_error(**options: Any) -> str:
-    with pytest.raises(ConfigError) as caught:
+    with pytest.raises(click.ClickException) as caught:
         load_clusters(**options)
     return str(caught.value)
 
@@ -70,7 +72,8 @@ def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.Monke
         "learner",
         "allow_changes",
     ):
-        assert f"--{option.replace('_', '-')} cannot" in get_config_error(config=str(file), **{option: "x"})
+        message = get_config_error(config=str(file), **{option: option == "allow_changes" or "plain"})
+        assert message.startswith(f"--{option.replace('_', '-')} would have no effect")
 
 
 # TOML for a cluster with an unfinished inline ``bridges`` table. Each test case appends a key and the closing brace.
@@ -113,8 +116,8 @@ def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp
     monkeypatch.setenv("ZOOSCOPE_TLS_CA", "ca.pem")
     assert get_config_error(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
     monkeypatch.delenv("ZOOSCOPE_TLS_CA")
-    assert get_config_error().startswith("No cluster specified")
-    with pytest.raises(ConnectStringError):
+    assert get_config_error(allow_changes=True).startswith("--allow-changes would have no effect")
+    with pytest.raises(click.ClickException):
         load_clusters(zookeeper="zk:no")
 
 
@@ -127,16 +130,16 @@ def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp
     ],
 )
 def test_bridge_reports_invalid_options(options: list[str], message: str) -> None:
-    with pytest.raises(CommandError) as caught:
-        call_command("bridge", *options)
+    with pytest.raises(click.ClickException) as caught:
+        invoke("bridge", *options)
     assert message in str(caught.value)
 
 
-def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
+def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "zooscope.toml")
-    settings.CLUSTERS = [Cluster("prod", "zk1"), Cluster("test", "zk2")]
-    with pytest.raises(CommandError, match="--cluster .*prod, test"):
-        call_command("bridge")
+    Path("zooscope.toml").write_text("[clusters.prod]\nzookeeper='zk1'\n[clusters.test]\nzookeeper='zk2'")
+    with pytest.raises(click.ClickException, match="--cluster .*prod, test"):
+        invoke("bridge")
 
 
 @pytest.mark.parametrize("directory", ["/proc/nope", "{tmp_path}/file"])
@@ -146,13 +149,13 @@ def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path
     reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
     accepted_reasons = (reason, "not a directory")
     error_message = get_config_error(zookeeper="zk", history_dir=directory)
-    assert error_message.startswith("ZOOSCOPE_HISTORY_DIR: ") and f"{directory}: " in error_message
+    assert error_message.startswith("--history-dir: ") and f"{directory}: " in error_message
     assert any(message in error_message for message in accepted_reasons)
     file = tmp_path / "z.toml"
     file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{directory}'")
     assert "[clusters.a], history_dir: cannot write" in get_config_error(config=str(file))
-    with pytest.raises(CommandError, match=f"history_dir: .*{directory}"):
-        call_command("bridge", zookeeper="zk", history_dir=directory, socket=tmp_path / "b.sock")
+    with pytest.raises(click.ClickException, match=f"--history-dir: .*{directory}"):
+        invoke("bridge", "--zookeeper=zk", f"--history-dir={directory}", "--socket=b.sock")
 
 
 def test_full_disk_does_not_prevent_startup(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -181,18 +184,70 @@ def test_environment_variable_is_rejected_if_it_would_have_no_effect(
     Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
     monkeypatch.setenv(name, value)
     assert get_config_error(config="z.toml").startswith(f"{name} would have no effect")
-    with pytest.raises(ConfigError, match=name):
-        clusters.load_clusters({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
-    with pytest.raises(ConfigError, match=f"{name} .* demo"):
-        demo.Command().prepare()
+    with pytest.raises(click.ClickException, match=name):
+        invoke("bridge", "--config=z.toml")
+    with pytest.raises(click.ClickException, match=f"{name} .* demo"):
+        invoke("demo")
 
 
 def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "z.toml")
-    with pytest.raises(ConfigError, match="ZOOSCOPE_CONFIG"):
-        demo.Command().prepare()
+    with pytest.raises(click.ClickException, match="ZOOSCOPE_CONFIG"):
+        invoke("demo")
 
 
 def test_bridge_rejects_cluster_options_with_a_named_cluster() -> None:
-    with pytest.raises(CommandError, match="--history-size-mb .* --cluster"):
-        call_command("bridge", "--cluster", "prod", "--history-size-mb", "0")
+    with pytest.raises(click.ClickException, match="--history-size-mb would have no effect"):
+        invoke("bridge", "--config=z.toml", "--cluster", "prod", "--history-size-mb", "0")
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("learner", "tls"),
+        ("zookeeper", "zk:no"),
+        ("name", "a\tb"),
+        ("name", "x" * 61),
+        ("preview_bytes", 63),
+        ("preview_bytes", "1,024"),
+        ("jute_maxbuffer", -1),
+        ("history_size_mb", 99),
+        ("history_retention_days", 0),
+    ],
+)
+def test_flag_variable_and_file_are_rejected_for_the_same_reason(
+    key: str, value: object, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    table = {"zookeeper": "zk", "title" if key == "name" else key: value}
+    Path("z.json").write_text(json.dumps({"clusters": {"a": table}}))
+    reason = get_config_error(config="z.json").partition(": ")[2]
+    monkeypatch.setenv("ZOOSCOPE_ZOOKEEPER", "zk")
+    assert get_config_error(**{key: value}) == f"--{key.replace('_', '-')}: {reason}"
+    monkeypatch.setenv(f"ZOOSCOPE_{key.upper()}", str(value))
+    assert get_config_error() == f"ZOOSCOPE_{key.upper()}: {reason}"
+
+
+def test_flags_override_invalid_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_PORT", "tcp://10.0.0.1:80")
+    monkeypatch.setenv("ZOOSCOPE_PREVIEW_BYTES", "all")
+    monkeypatch.setenv("ZOOSCOPE_CONFIG", "missing.toml")
+    assert "enableServiceLinks" in get_config_error(zookeeper="zk")
+    assert load_clusters(zookeeper="zk", port=80, preview_bytes=64)[0].preview_bytes == 64
+
+
+def test_commands_reject_misspelled_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_HIDEN", "/secrets")
+    with pytest.raises(click.ClickException, match="ZOOSCOPE_HIDEN"):
+        invoke("bridge", "--zookeeper=zk")
+
+
+def test_unknown_variable_is_accepted_if_the_configuration_file_refers_to_it(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    file = tmp_path / "zooscope.toml"
+    file.write_text("[clusters.a]\nzookeeper = 'zk'\ndigest_env = 'ZOOSCOPE_DIGEST_A'")
+    monkeypatch.setenv("ZOOSCOPE_DIGEST_A", "user:password")
+    assert load_clusters(config=str(file))
+    monkeypatch.setenv("ZOOSCOPE_DIGEST_B", "user:password")
+    with pytest.raises(click.ClickException, match="ZOOSCOPE_DIGEST_B"):
+        load_clusters(config=str(file))

@@ -8,6 +8,7 @@ import pytest
 from django.conf import settings
 from django.test import RequestFactory
 
+from dashboard import configuration
 from dashboard.core import clusters
 from zkbridge.protocol.clusters import Cluster, ConfigError
 
@@ -15,15 +16,17 @@ from zkbridge.protocol.clusters import Cluster, ConfigError
 def test_config_file_defines_clusters_and_sockets(tmp_path: Path) -> None:
     file = tmp_path / "z.toml"
     file.write_text("[clusters.a]\nzookeeper='zk'\n[clusters.b]\nzookeeper='zk'\nsocket='b.socket'")
-    loaded = clusters.load_clusters({"ZOOSCOPE_CONFIG": str(file)}, "", Path("/no"), Path("/run"))
+    loaded = configuration.load_clusters({"ZOOSCOPE_CONFIG": str(file), "ZOOSCOPE_STATE_DIR": "/run"})
     assert [cluster.socket for cluster in loaded] == ["/run/a.sock", f"{tmp_path}/b.socket"]
     as_json = tmp_path / "z.json"
     as_json.write_text('{"clusters": {"a": {"zookeeper": "zk"}}}')
-    assert clusters.read_config_file(as_json) == (Cluster("a", "zk", "a"),)
+    assert configuration.read_config_file(as_json) == (Cluster("a", "zk", "a"),)
 
 
 def test_environment_defines_one_cluster_if_there_is_no_config_file() -> None:
-    (cluster,) = clusters.load_clusters({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
+    (cluster,) = configuration.load_clusters(
+        {"ZOOSCOPE_PROTECTED": "/a", "ZOOSCOPE_NAME": "my zoo", "ZOOSCOPE_BRIDGE_SOCKET": "/run/b.sock"}
+    )
     assert cluster == Cluster("my-zoo", "", "my zoo", socket="/run/b.sock", protected=("/a",))
 
 
@@ -36,7 +39,7 @@ def test_environment_defines_one_cluster_if_there_is_no_config_file() -> None:
         ("z.json", b"{", "is not valid JSON."),
         ("z.json", b"[" * 200_000, "is not valid JSON."),
         ("z.json", b"[]", "must contain a JSON object."),
-        ("z.toml", b"#" * (clusters.MAX_CONFIG_FILE_BYTES + 1), "bytes, but the limit is 1048576."),
+        ("z.toml", b"#" * (configuration.MAX_CONFIG_FILE_BYTES + 1), "bytes, but the limit is 1048576."),
     ],
 )
 def test_error_for_unreadable_config_file_includes_its_path(
@@ -45,7 +48,7 @@ def test_error_for_unreadable_config_file_includes_its_path(
     if content is not None:
         (tmp_path / name).write_bytes(content)
     with pytest.raises(ConfigError) as caught:
-        clusters.read_config_file(tmp_path / name)
+        configuration.read_config_file(tmp_path / name)
     assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(message)
 
 

@@ -6,9 +6,11 @@ import json
 from typing import Any
 
 import pytest
+from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth.models import Group, User
 
+from dashboard.accounts import users
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
@@ -73,8 +75,10 @@ async def test_copy_is_audited_on_both_clusters(
 
 
 async def test_each_cluster_checks_its_own_permissions(
-    viewer: SignedInUser, hub: FakeTree, destination_hub: FakeTree
+    operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree
 ) -> None:
+    await sync_to_async(users.set_role)("operator", "viewer", "a test")
+    viewer = operator  # An invited viewer could not see the second cluster.
     assert problem(await viewer.post("/api/jobs/copy", COPY)) == "not-permitted"
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")

@@ -9,7 +9,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from asgiref.sync import sync_to_async
 from django.conf import settings
 
 from dashboard.accounts import access_links
@@ -20,7 +19,7 @@ from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path
 from tests.live.sockets import ORIGIN, LiveSocket
 from tests.live.support import FakeBridge, until
-from tests.web.support import Browser
+from tests.web.support import Browser, create_link
 from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.frames import Result, Snapshot
 from zkbridge.protocol.znodes import Stat
@@ -68,7 +67,7 @@ async def test_300_students_are_served_despite_greedy_user(
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
     await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
-    link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
+    link = f"/invite/{await create_link(access_links.Role.VIEWER)}"
 
     greedy = Student(hub, app, decoders)
     await greedy.open(link, *(f"children?path=%2Fwide&offset={n}" for n in range(500)))

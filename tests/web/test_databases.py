@@ -9,10 +9,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.environment import configure_database
 from tests.support import postgres
+from zkbridge.protocol.clusters import ConfigError
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -57,7 +57,7 @@ def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_url_is_rejected_without_echoing_it(url: str, message: str) -> None:
-    with pytest.raises(ImproperlyConfigured) as caught:
+    with pytest.raises(ConfigError) as caught:
         configure_database(url, "", STATE_DIR)
     assert message in str(caught.value) and "s3cret" not in str(caught.value)
 
@@ -67,13 +67,13 @@ def test_unreadable_password_file_is_rejected(content: bytes | None, message: st
     file = tmp_path / "password"
     if content is not None:
         file.write_bytes(content)
-    with pytest.raises(ImproperlyConfigured, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{message}"):
+    with pytest.raises(ConfigError, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{message}"):
         configure_database("postgres://a@b/c", str(file), STATE_DIR)
 
 
 def test_missing_driver_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
-    with pytest.raises(ImproperlyConfigured, match=r"-m pip install 'psycopg\[binary,pool\]~="):
+    with pytest.raises(ConfigError, match=r"-m pip install 'psycopg\[binary,pool\]~="):
         configure_database("postgres://a@b/c", "", STATE_DIR)
 
 

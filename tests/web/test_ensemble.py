@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import io
 from pathlib import Path
 from typing import Any
 
+import click
 import pytest
 from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group, User
-from django.core.management import CommandError, call_command
 
 from dashboard.audit.models import AuditEntry
 from tests.live.support import FakeBridge
+from tests.support.cli import invoke
 from tests.web.support import FakeHub, SignedInUser, complete_result, configure_cluster, problem
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.protocol.base import ErrorInfo
@@ -126,15 +126,14 @@ async def test_accept_command_calls_bridge_and_reports_errors(
     write_config(tmp_path, plan_bridges(settings.CLUSTERS, Path()))
     await bridge.start()
     try:
-        out = io.StringIO()
-        await asyncio.to_thread(call_command, "accept", stdout=out)
+        result = await asyncio.to_thread(invoke, "accept")
         assert [call.method for call in bridge.calls] == [ENSEMBLE_ACCEPT.name]
-        assert "Accepted the current state" in out.getvalue()
+        assert "Accepted the current state" in result.stdout
         bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("invalid-state", "Nothing is lost."))
-        with pytest.raises(CommandError, match="Nothing is lost"):
-            await asyncio.to_thread(call_command, "accept")
-        with pytest.raises(CommandError, match="Specify a cluster"):
-            await asyncio.to_thread(call_command, "accept", "other")
+        with pytest.raises(click.ClickException, match="Nothing is lost"):
+            await asyncio.to_thread(invoke, "accept")
+        with pytest.raises(click.ClickException, match="Specify a cluster"):
+            await asyncio.to_thread(invoke, "accept", "other")
     finally:
         await bridge.stop()
     assert [(entry.action, entry.result, entry.code) for entry in await audit_entries()] == [

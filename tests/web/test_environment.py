@@ -5,11 +5,10 @@ from ipaddress import ip_network
 from pathlib import Path
 
 import pytest
-from django.core.exceptions import ImproperlyConfigured
-from django.core.management import call_command
 
 from dashboard import environment
-from dashboard.management import config_reference, start
+from dashboard.cli import config_reference
+from zkbridge.protocol.clusters import ConfigError
 
 REFERENCE = Path(__file__).parents[2] / "docs/reference/configuration.md"
 
@@ -43,7 +42,7 @@ def test_values_are_converted_to_their_declared_types() -> None:
     ],
 )
 def test_validation_error_includes_the_variable_name_and_the_requirement(name: str, value: str, message: str) -> None:
-    with pytest.raises(ImproperlyConfigured) as caught:
+    with pytest.raises(ConfigError) as caught:
         environment.load({name: value})
     assert str(caught.value).startswith(f"{name} {message}")
 
@@ -61,7 +60,7 @@ def test_validation_error_includes_the_variable_name_and_the_requirement(name: s
     ],
 )
 def test_misspelled_variable_is_rejected_with_a_suggestion(name: str, suggestion: str) -> None:
-    with pytest.raises(ImproperlyConfigured, match=f"{name}\\b.* ZOOSCOPE_{suggestion}\\b"):
+    with pytest.raises(ConfigError, match=f"{name}\\b.* ZOOSCOPE_{suggestion}\\b"):
         environment.check_variable_names({name: "/secrets"}, [])
 
 
@@ -83,26 +82,8 @@ def test_kubernetes_service_links_are_ignored() -> None:
     assert environment.check_variable_names(environ, []) == []
 
 
-def test_commands_reject_misspelled_variables(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("ZOOSCOPE_HIDEN", "/secrets")
-    with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_HIDEN"):
-        call_command("bridge")
-
-
-def test_unknown_variable_is_accepted_if_the_configuration_file_refers_to_it(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    file = tmp_path / "zooscope.toml"
-    file.write_text("[clusters.a]\nzookeeper = 'zk'\ndigest_env = 'ZOOSCOPE_DIGEST_A'")
-    monkeypatch.setenv("ZOOSCOPE_DIGEST_A", "user:password")
-    assert start.select_clusters(config=str(file), zookeeper="")
-    monkeypatch.setenv("ZOOSCOPE_DIGEST_B", "user:password")
-    with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_DIGEST_B"):
-        start.select_clusters(config=str(file), zookeeper="")
-
-
 def test_configuration_reference_is_up_to_date() -> None:
-    command = "python -m dashboard.management.config_reference > docs/reference/configuration.md"
+    command = "python -m dashboard.cli.config_reference > docs/reference/configuration.md"
     assert REFERENCE.read_text() == config_reference.render(), f"Run: {command}"
 
 

@@ -1,49 +1,40 @@
-"""The help and version output of `zooscope`, and how commands find a running instance."""
+"""manage.py, and how commands find a running instance."""
 
 from __future__ import annotations
 
 import os
-import re
+import signal
 import subprocess
-from importlib.metadata import version
 from pathlib import Path
 
 import pytest
-from django.core.management import load_command_class
 
-from dashboard.cli.main import zooscope
-from tests.support.stack import MANAGE, ROOT
-
-COMMANDS = sorted(file.stem for file in (ROOT / "dashboard/management/commands").glob("[a-z]*.py"))
+from tests.support.cli import Client, Command
+from tests.support.stack import MANAGE
+from zkbridge.launcher.readiness import free_ports
 
 
-def run_with_invalid_settings(*arguments: str) -> str:
-    return subprocess.check_output([*MANAGE, *arguments], env={**os.environ, "ZOOSCOPE_URL": "?"}, text=True)
+@pytest.mark.thorough
+def test_django_commands_prepare_the_database_that_runserver_uses(tmp_path: Path) -> None:
+    home = tmp_path / "new"
+    environment = Client(home, DATABASE_URL="", DJANGO_SUPERUSER_PASSWORD="a long sentence").environment  # noqa: S106
 
+    def manage(*arguments: str) -> str:
+        return subprocess.check_output([*MANAGE, *arguments], env=environment, text=True)
 
-@pytest.mark.parametrize("argument", ["--help", "-h", "help"])
-def test_help_lists_all_zooscope_commands_and_no_others(argument: str) -> None:
-    assert sorted(re.findall(r"^  ([a-z]+)  ", run_with_invalid_settings(argument), re.MULTILINE)) == sorted(
-        [*COMMANDS, "backup", *zooscope.commands]
-    )
-
-
-def test_version_option_prints_the_zooscope_version() -> None:
-    assert run_with_invalid_settings("--version") == f"{version('zooscope')}\n"
-
-
-@pytest.mark.parametrize("name", COMMANDS)
-def test_command_help_has_valid_examples_and_no_django_options(name: str) -> None:
-    command = load_command_class("dashboard", name)
-    parser = command.create_parser("manage.py", name)
-    help_text = parser.format_help()
-    assert not re.search("--(settings|pythonpath|traceback|verbosity|no-color|force-color|skip-checks)", help_text)
-    assert not re.search("--(fake|run-syncdb|noinput)|app_label", help_text)
-    assert command.get_version() == version("zooscope")
-    assert command.examples
-    for example in command.examples:
-        assert f"\n  {example}\n" in help_text
-        parser.parse_args(example.split(f"zooscope {name}")[1].split())
+    manage("check")
+    manage("migrate", "--no-input")
+    manage("createsuperuser", "--no-input", "--username=ann", "--email=ann@example.org")
+    assert (home / "state").stat().st_mode & 0o777 == 0o700
+    (port,) = free_ports(1)
+    server = Command(home, "runserver", f"127.0.0.1:{port}", "--noreload", "--zookeeper=127.0.0.1:1", DATABASE_URL="")
+    try:
+        server.wait_until_ready()
+        assert f"127.0.0.1:{port}/" in server.output
+        assert manage("shell", "-v0", "-c", "print(User.objects.get(is_superuser=True))") == "ann\n"
+        assert server.finish(signal.SIGTERM) == 0
+    finally:
+        server.destroy()
 
 
 def test_persistent_state_directories_are_not_reported_as_running(tmp_path: Path) -> None:

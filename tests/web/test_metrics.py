@@ -11,10 +11,12 @@ from typing import Any
 import msgspec
 import pytest
 import yaml
+from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group
 from django.http import HttpResponse
 from prometheus_client.parser import text_string_to_metric_families
 
+from dashboard.accounts import users
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.pages import cluster_metrics
@@ -182,7 +184,7 @@ async def test_web_process_metrics_are_reported(operator: SignedInUser, hub: Fak
     assert samples["zooscope_audit_entries_total", (("action", "token.create"),)] >= 1
 
 
-DEPLOY = Path(__file__).parents[2] / "docs/deploy"
+DEPLOY = Path(__file__).parents[2] / "deploy"
 # Matches a metric in a PromQL expression. The groups are the "by (...)" labels, the metric name and the label selector.
 METRIC_PATTERN = re.compile(r"(?:by \(([^)]*)\) \()?\b(zooscope_\w+)(?:{([^}]*)})?")
 
@@ -299,7 +301,8 @@ def bearer(created: HttpResponse) -> dict[str, str]:
     return {"Authorization": f"Bearer {created.json()['token']}"}
 
 
-async def test_metrics_include_only_permitted_clusters(viewer: SignedInUser, hub: FakeHub) -> None:
+async def test_metrics_include_only_permitted_clusters(operator: SignedInUser, hub: FakeHub) -> None:
+    await sync_to_async(users.set_role)("operator", "viewer", "a test")
     first = Cluster("one", title="one")
     second = Cluster("two", title="two")
 
@@ -308,7 +311,7 @@ async def test_metrics_include_only_permitted_clusters(viewer: SignedInUser, hub
             return {**super()._base_scope(**request), "hubs": ((first, hub), (second, hub))}
 
     browser = TwoClusterBrowser(hub)
-    browser.cookies = viewer.browser.cookies
+    browser.cookies = operator.browser.cookies
     assert (await browser.get("/metrics")).status_code == 403
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, cluster="two", permission="metrics.read", prefix="/")

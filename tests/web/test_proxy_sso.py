@@ -29,6 +29,7 @@ from dashboard.decoding.service import DecodingService
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
 from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.web.support import create_link
 from zkbridge.protocol.clusters import Cluster
 
 PROXY = "10.0.0.5"
@@ -221,8 +222,8 @@ async def test_manually_assigned_role_is_retained(browser: ProxiedBrowser) -> No
 
 
 async def test_reserved_or_invalid_usernames_are_rejected(browser: ProxiedBrowser) -> None:
-    await sync_to_async(access_links.get_operator_user)()
-    for name in ("operator", "viewer-0123456789ab", "a\tb", "a" * 151):
+    await sync_to_async(access_links.get_link_user)(access_links.Role.OPERATOR)
+    for name in ("operator", "local-admin", "viewer-0123456789ab", "a\tb", "a" * 151):
         browser.set_identity(name, ADMINS)
         assert (await browser.get())[0] == 403
 
@@ -235,7 +236,7 @@ async def test_non_utf8_usernames_are_rejected(browser: ProxiedBrowser) -> None:
 
 
 async def test_invitation_links_work_behind_proxy(browser: ProxiedBrowser) -> None:
-    link = await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)
+    link = await create_link(access_links.Role.VIEWER)
     assert (await browser.get(f"/invite/{link}"))[0] == 200
     assert (await browser.get_identity()).startswith("viewer-")
     browser.set_identity("ann", ADMINS)

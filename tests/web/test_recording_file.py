@@ -20,7 +20,7 @@ from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member,
 from zkbridge.protocol.narrative import SentencePart, Summary, SummaryEntry
 from zkbridge.protocol.problems import Health, Silence
 from zkbridge.protocol.recording import EncodedSegment, RecordedMarker, RecordingOverview
-from zkbridge.protocol.recording_export import FIELDS, TopicExporter
+from zkbridge.protocol.recording_export import TopicExporter
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
 SCOPE = ExportScope(
@@ -161,41 +161,9 @@ def test_problems_are_exported_only_if_their_sources_are_public() -> None:
     assert export("security", health) is None
 
 
-def test_every_protocol_field_is_exported_or_deliberately_omitted() -> None:
-    """New protocol fields are omitted from recording files by default.
-
-    If a new field is safe to export, add it to `FIELDS`. Otherwise, add it to the set below.
-    """
-    omitted = {
-        f"{record_type.__name__}.{field.encode_name}"
-        for record_type, allowed in FIELDS.items()
-        for field in msgspec.structs.fields(record_type)
-        if field.encode_name not in allowed.split()
-    }
-    assert omitted == {
-        "Status.chroot",
-        "Status.problem",
-        "DataDirectory.path",
-        "DataDirectory.loading",
-        "DataDirectory.percent",
-        "DataDirectory.problems",
-        "Servers.configurations",
-        "Group.has_tables",
-        "Group.write_warnings",
-        "EndedSession.events",
-        "Event.detail",
-        "Event.problem",
-        "Event.incident",
-        "Health.counts",
-        "Problem.incident",
-        "Health.scans",
-        "Health.silences",
-        "Problem.members",
-        "Problem.is_dismissible",
-        "LastSeen.mode",
-        *(f"Silence.{name}" for name in ("reason", "id", "starts_at", "check", "subject", "problem", "members")),
-        "SkippedChecks.reason",
-        "SkippedChecks.scan",
-        "Node.problem",
-        "Classroom.follow_url",
-    }
+def test_fields_and_topics_are_omitted_unless_declared_as_exported() -> None:
+    exporter = TopicExporter(SCOPE)
+    public = {"state": "live", "data_directory": {"zxid": "0x1"}}
+    status = {**public, "chroot": "/secret", "data_directory": {"zxid": "0x1", "path": "/secret"}}
+    assert exporter.export("status", status) == public
+    assert exporter.export("tracing", {"address": "secret"}) is None

@@ -10,38 +10,30 @@ from dashboard.audit.search import ACTIONS
 from dashboard.jobs.models import Job
 from tests.web.support import DEFAULT_CLUSTER, FakeHub, SignedInUser, problem
 
+BODIES = {"run": {}, "step": {"number": 2}, "reset": {}}
+
 
 async def audit_entries() -> list[AuditEntry]:
     return [entry async for entry in AuditEntry.objects.order_by("id")]
 
 
-async def test_operator_runs_resets_and_cancels_scenario(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_operator_runs_advances_and_resets_scenario(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"run": "abc"}
-    for verb in ("run", "continue", "reset", "cancel"):
-        response = await operator.post(f"/api/scenarios/kill-leader/{verb}")
+    for verb, body in BODIES.items():
+        response = await operator.post(f"/api/scenarios/kill-leader/{verb}", body)
         assert (response.status_code, response.json()) == (202, {"result": "ok", "run": "abc"})
     called = [(method, params) for method, params, _ in hub.calls]
-    methods = ("scenario.run", "scenario.continue", "scenario.reset", "scenario.cancel")
-    assert called == [(method, {"name": "kill-leader"}) for method in methods]
+    methods = [f"scenario.{verb}" for verb in BODIES]
+    assert called == [(f"scenario.{verb}", {"name": "kill-leader", **body}) for verb, body in BODIES.items()]
     assert [(entry.action, entry.target, entry.result) for entry in await audit_entries()] == [
         (method, "kill-leader", "ok") for method in methods
     ]
     assert set(methods) <= {*ACTIONS}, "each action must be available as a filter in the audit log"
 
 
-async def test_run_options_are_forwarded(operator: SignedInUser, hub: FakeHub) -> None:
-    hub.outcome = {"run": "abc"}
-    for body in ({"hold": True, "slow": True}, {"hold": False}):
-        assert (await operator.post("/api/scenarios/kinds/run", body)).status_code == 202
-    assert [params for _, params, _ in hub.calls] == [{"name": "kinds", "hold": True, "slow": True}, {"name": "kinds"}]
-    for invalid in ({"hold": "yes"}, {"wait": True}):
-        assert (await operator.post("/api/scenarios/kinds/run", invalid)).status_code == 400
-    assert len(hub.calls) == 2
-
-
-@pytest.mark.parametrize("verb", ["run", "cancel", "reset"])
+@pytest.mark.parametrize("verb", BODIES)
 async def test_viewer_cannot_control_scenarios(viewer: SignedInUser, hub: FakeHub, verb: str) -> None:
-    response = await viewer.post(f"/api/scenarios/kill-leader/{verb}")
+    response = await viewer.post(f"/api/scenarios/kill-leader/{verb}", BODIES[verb])
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await audit_entries() == []
 

@@ -15,8 +15,9 @@ from pathlib import Path
 from unittest import mock
 
 import pytest
-from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
+
+from zkbridge.protocol.clusters import ConfigError
 
 ROOT = Path(__file__).resolve().parents[2]
 PRINT_SETTINGS_SCRIPT = (
@@ -69,7 +70,7 @@ def load_settings(**variables: str) -> subprocess.CompletedProcess[str]:
     ],
 )
 def test_invalid_value_error_names_the_variable(name: str, value: str) -> None:
-    with mock.patch.dict(os.environ, {name: value}, clear=True), pytest.raises(ImproperlyConfigured, match=name):
+    with mock.patch.dict(os.environ, {name: value}, clear=True), pytest.raises(ConfigError, match=name):
         runpy.run_path(str(ROOT / "dashboard/settings.py"))
 
 
@@ -128,15 +129,11 @@ def manage(state_dir: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 RUN_COMMANDS_SCRIPT = """
 import contextlib, io, json, os, sys
-from django.core.management import execute_from_command_line
-os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
+from dashboard.cli.main import run, zooscope
 for command in json.loads(sys.argv[1]):
     stdout, stderr, code = io.StringIO(), io.StringIO(), 0
     with contextlib.redirect_stdout(stdout), contextlib.redirect_stderr(stderr):
-        try:
-            execute_from_command_line(["manage.py", *command])
-        except SystemExit as error:
-            code = int(error.code or 0)
+        code = run(zooscope, command)
     print(json.dumps([code, stdout.getvalue(), stderr.getvalue()]))
 """
 
@@ -164,41 +161,34 @@ def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     assert stat.S_IMODE(run.stat().st_mode) == 0o700
     assert stat.S_IMODE((run / "secret-key").stat().st_mode) == 0o600
     base = "http://127.0.0.1:8123"
-    issue = f"links --base {base}"
+    issue = f"links --role admin --role viewer --base {base}"
     invalid_commands = [f"links --base {origin}" for origin in ("127.0.0.1", "http://a/b", "javascript:1")]
-    permit = "links --permit ensemble.reconfig --on demo"
+    invalid_commands += ["links --cluster zookeeper", "links --role viewer --cluster other"]
     first, second, revoked, *rest = run_commands(
         run,
         issue,
         issue,
-        "links --revoke",
+        f"{issue} --revoke",
         *invalid_commands,
         "audit --last 5",
-        "links --permit all",
-        permit,
-        permit,
-        "users list",
     )
     links = [json.loads(a) | json.loads(b) for a, b in (result.stdout.split("\n")[:2] for result in (first, second))]
-    assert all(link["operator"].startswith(f"{base}/login/link/") for link in links)
-    assert links[0]["operator"] != links[1]["operator"] and links[0]["viewer"] == links[1]["viewer"]
+    assert all(link["admin"].startswith(f"{base}/login/link/") for link in links)
+    assert links[0]["admin"] != links[1]["admin"] and links[0]["viewer"] == links[1]["viewer"]
     assert json.loads(revoked.stdout.split("\n")[1])["viewer"] != links[0]["viewer"]
     assert (run / "secret-key").read_text() == key
     assert json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(run)).stdout)["SECRET_KEY"] == key.strip()
-    *invalid_results, audit, permit_all, once, twice, user_list = rest
+    *invalid_results, audit = rest
     assert all(result.returncode and result.stderr for result in invalid_results)
     assert len(invalid_results) == len(invalid_commands)
-    assert (audit.returncode, audit.stdout) == (0, "")
-    assert permit_all.returncode and "Unknown permission 'all'" in permit_all.stderr
-    assert once.returncode == twice.returncode == 0
-    assert user_list.stdout.count("ensemble.reconfig") >= 1
+    assert audit.stdout.count("access_link.create") == 2
     (run / "secret-key").write_text("short")
     assert "too short" in manage(run, "links").stderr
 
 
 def test_commands_do_not_import_the_api(tmp_path: Path) -> None:
     """Importing the API takes a second. A demo runs two management commands at startup, so the delay would add up."""
-    script = "import sys, runpy; sys.argv[0] = 'manage.py'; runpy.run_path('manage.py', run_name='__main__')"
+    script = "import sys; from dashboard.cli.main import run, zooscope; assert run(zooscope, sys.argv[1:]) == 0"
     script += "; print('loaded' if 'dashboard.api' in sys.modules else 'lean', file=sys.stderr)"
     for command in (["migrate"], ["links"], ["users", "list"], ["audit"]):
         result = subprocess.run(
@@ -228,7 +218,7 @@ def test_commands_find_the_state_directory_if_there_is_only_one(tmp_path: Path) 
     assert manage(first, "migrate").returncode == 0
     assert manage(first, "links", "--base", "http://127.0.0.1:8123").returncode == 0
     links = json.loads(manage_without_state_dir("links").stdout.split("\n")[0])
-    assert links["operator"].startswith("http://127.0.0.1:8123/")
+    assert links["admin"].startswith("http://127.0.0.1:8123/")
     assert manage_without_state_dir("audit").returncode == 0
 
     second = tmp_path / "demo-2" / "web"

@@ -22,8 +22,8 @@ from dashboard.accounts.permissions import ClusterPermissions
 from dashboard.accounts.viewers import SessionStore
 from dashboard.audit.models import AuditEntry
 from dashboard.core import state_dir
+from dashboard.logs import MaskTokens
 from dashboard.pages.tokens import _group_permissions
-from dashboard.settings import MaskTokens
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
@@ -67,7 +67,7 @@ class TokenClient(Browser):
 async def test_token_needs_no_cookies_or_csrf_token(ann: Any, hub: FakeHub) -> None:
     script = TokenClient(hub, await create_token(ann, "node.kill"))
     me = (await script.call("get", "/api/me")).json()
-    assert (me["user"], me["permissions"], me["invite_url"]) == ("ann", ["node.kill"], "")
+    assert (me["user"], me["permissions"]) == ("ann", ["node.kill"])
     assert (await script.call("post", "/api/nodes/ceres/kill")).status_code == 200
     assert hub.calls == [("node.kill", {"id": "ceres"}, "ann")]
     entry = await AuditEntry.objects.aget(action="node.kill")
@@ -349,7 +349,7 @@ def test_path_with_the_token_prefix_is_not_masked() -> None:
 
 
 def test_tokens_are_long_and_unique(database: None) -> None:
-    user = get_user_model().objects.create(username=access_links.OPERATOR_USERNAME)
+    user = get_user_model().objects.create(username="operator")
     created = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
     assert len(created) == 20 and all(len(secret) == 46 for secret in created)
 

@@ -118,6 +118,19 @@ async def test_invalid_change_is_rejected_with_reason(
     assert await AuditEntry.objects.acount() == before
 
 
+async def test_write_access_to_a_path_is_one_grant(hub: FakeHub, ann: SignedInUser) -> None:
+    bob = await create_and_sign_in(hub, "bob", "viewer")
+    fields = {"name": "bob", "permission": "write", "prefix": "/app"}
+    assert (await submit(ann, action="grant", **fields)).status_code == 303
+    assert len((await ann.browser.get("/api/users")).json()["users"][1]["grants"]) == 1
+    assert (await bob.browser.get("/api/me")).json()["grants"] == [
+        {"permission": name, "prefix": "/app"}
+        for name in ("znode.create", "znode.set", "znode.delete", "subtree.delete")
+    ]
+    assert (await submit(ann, action="revoke", **fields)).status_code == 303
+    assert (await bob.browser.get("/api/me")).json()["grants"] == []
+
+
 async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, ann: SignedInUser) -> None:
     """A user who has only users.manage must not be able to become an admin, or to sign in as one."""
     clerk = await create_and_sign_in(hub, "clerk", "viewer")
@@ -130,6 +143,7 @@ async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, an
         ("role", {"name": "clerk", "role": "operator"}),
         ("add", {"name": "eve", "password": PASSWORD, "role": "admin"}),
         ("grant", {"name": "bob", "permission": "znode.set", "prefix": "/"}),
+        ("grant", {"name": "bob", "permission": "write", "prefix": "/app"}),
         ("grant", {"name": "viewers", "group": True, "permission": "znode.set", "prefix": "/apple"}),
         ("password", {"name": "ann", "password": f"{PASSWORD} two"}),
     ):

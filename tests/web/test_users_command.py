@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import io
 from pathlib import Path
 from typing import Any
 
+import click
 import pytest
 from django.contrib.auth import get_user_model
 from django.contrib.sessions.models import Session
-from django.core.management import CommandError, call_command
 from django.test import Client
 
 from dashboard.accounts import access_links, api_tokens
 from dashboard.accounts.models import Grant
 from dashboard.audit.models import AuditEntry
-from dashboard.management.find_run import RunCommand
+from tests.support.cli import invoke
 
 pytestmark = pytest.mark.usefixtures("database")
 
@@ -23,36 +22,21 @@ PASSWORD = "correct horse battery"  # noqa: S105
 
 
 @pytest.fixture(autouse=True)
-def isolate(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
-    """Use a fast password hasher, and keep the command from finding a Zooscope instance that runs on this machine."""
-    monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
+def use_fast_hasher(settings: Any) -> None:
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
 
 
 def run_users(*args: str, stdin: str = "") -> str:
     """Run the command and return its output."""
-    out = io.StringIO()
-    patch = pytest.MonkeyPatch()
-    patch.setattr("sys.stdin", io.StringIO(stdin))
-    try:
-        call_command("users", *args, stdout=out)
-    finally:
-        patch.undo()
-    return out.getvalue()
+    return invoke("users", *args, stdin=stdin).stdout
 
 
 def run_users_expecting_error(*args: str, stdin: str = "") -> str:
     entry_count = AuditEntry.objects.count()
-    with pytest.raises(CommandError) as error:
+    with pytest.raises(click.ClickException) as error:
         run_users(*args, stdin=stdin)
     assert AuditEntry.objects.count() == entry_count
     return str(error.value)
-
-
-def test_command_locates_the_running_instance() -> None:
-    from dashboard.management.commands.users import Command
-
-    assert issubclass(Command, RunCommand)
 
 
 def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
@@ -100,9 +84,9 @@ def test_duplicate_username_is_rejected() -> None:
 
 
 def test_password_cannot_be_an_argument() -> None:
-    with pytest.raises(CommandError):
+    with pytest.raises(click.ClickException):
         run_users("add", "ann", PASSWORD)
-    with pytest.raises(CommandError):
+    with pytest.raises(click.ClickException):
         run_users("add", "ann", "--password", PASSWORD)
 
 
@@ -112,7 +96,7 @@ def test_role_subcommand_replaces_the_users_group() -> None:
         assert f"role of ann to {role}" in run_users("role", "ann", role)
         assert [group.name for group in get_user_model().objects.get().groups.all()] == [f"{role}s"]
     assert "Unknown user 'bob'" in run_users_expecting_error("role", "bob", "admin")
-    with pytest.raises(CommandError):
+    with pytest.raises(click.ClickException):
         run_users("role", "ann", "king")
 
 
@@ -169,7 +153,7 @@ def test_token_is_created_and_listed() -> None:
 
 
 def test_shared_operator_account_is_listed_once_it_has_a_token() -> None:
-    access_links.get_operator_user()
+    access_links.get_link_user(access_links.Role.OPERATOR)
     assert run_users("list") == ""
     text = run_users("token", "operator")
     assert run_users("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
@@ -189,14 +173,10 @@ def test_deactivation_and_password_reset_revoke_tokens(command: tuple[str, ...])
 
 def test_token_without_scopes_prints_warning() -> None:
     run_users("add", "ann", stdin=PASSWORD)
-    out = io.StringIO()
-    err = io.StringIO()
-    call_command("users", "token", "ann", stdout=out, stderr=err)
-    assert api_tokens.authenticate(out.getvalue().strip()) is not None, "stdout must contain only the token"
-    assert "because no --scope" in err.getvalue()
-    err = io.StringIO()
-    call_command("users", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
-    assert err.getvalue() == ""
+    result = invoke("users", "token", "ann")
+    assert api_tokens.authenticate(result.stdout.strip()) is not None, "stdout must contain only the token"
+    assert "because no --scope" in result.stderr
+    assert invoke("users", "token", "ann", "--scope", "znode.set").stderr == ""
 
 
 def test_password_can_be_removed_for_sso() -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.znodes import Znode
-from zkbridge.znodes.acl_recheck import RECHECK_INTERVAL_MS, AclRecheck
+from zkbridge.znodes.acl_recheck import MAX_PREVIEWED_ZNODES, RECHECK_INTERVAL_MS, AclRecheck
 
 
 class FakeSource:
@@ -74,3 +74,10 @@ def test_failed_check_withholds_data_only_from_new_topics() -> None:
     revision = recheck.revision(new)
     recheck.finish_check(recheck.due_paths(2 * RECHECK_INTERVAL_MS), succeeded=True)
     assert recheck.revision(new) > revision and published_data(recheck, new) == "eA=="
+
+
+def test_previews_cause_a_bounded_number_of_reads() -> None:
+    recheck = AclRecheck(FakeSource())
+    for viewer in range(30):
+        recheck.ready(parse_topic(format_topic("previews", paths="\n".join(f"/{viewer}/{row}" for row in range(100)))))
+    assert len(recheck.due_paths(0)) == MAX_PREVIEWED_ZNODES

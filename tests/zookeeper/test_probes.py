@@ -34,8 +34,6 @@ def test_srvr_response_is_parsed() -> None:
         received=1,
     )
     assert parse_srvr(b"This ZooKeeper instance is not currently serving requests\n").mode == "looking"
-    assert parse_srvr(SRVR % (b"3.5.9", b"leader")).is_too_old
-    assert not parse_srvr(SRVR % (b"3.10.1", b"leader")).is_too_old
 
 
 # Hypothesis also generates string constants that it finds in the source code. These include ZooKeeper's real rejection

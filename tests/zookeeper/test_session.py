@@ -66,9 +66,7 @@ async def test_unresolvable_host_is_reported() -> None:
         (stream_forever, "not-zookeeper"),
         (never_respond, "no-answer"),
         (respond_with(b"This ZooKeeper instance is not currently serving requests\n"), "no-quorum"),
-        (respond_with(SRVR % (b"3.4.14", b"follower")), "too-old"),
         (respond_with(SRVR % (b"3.8.0", b"follower")), "session-refused"),
-        (old_server(), "too-old"),
     ],
 )
 async def test_unexpected_peer_is_diagnosed(handler: Handler, code: str) -> None:

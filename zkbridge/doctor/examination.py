@@ -27,7 +27,7 @@ from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.services import Services
-from zkbridge.zookeeper.diagnosis import PRECISE_CODES
+from zkbridge.zookeeper.diagnosis import PRECISE_CODES, to_final_error
 
 POLL_INTERVAL_SECONDS = 0.02
 
@@ -61,7 +61,14 @@ class Doctor:
     def __init__(self, cluster: Cluster, config: ConnectionConfig, on_progress: ProgressCallback) -> None:
         hidden = PathFilter(cluster.hidden, cluster.redacted)
         limits = ServerLimits.from_cluster(cluster)
-        self.context = Context("", read_system_clock(), hidden=hidden, chroot=config.hosts.chroot, limits=limits)
+        self.context = Context(
+            "",
+            read_system_clock(),
+            hidden=hidden,
+            chroot=config.hosts.chroot,
+            limits=limits,
+            has_credentials=config.credentials.are_configured,
+        )
         self._on_progress = on_progress
         self._features = Features(self.context, NotificationConfig(rules=cluster.alerts), is_one_shot=True)
         self._health = self._features.health
@@ -106,7 +113,7 @@ class Doctor:
         health = self._health.report.with_security(self._health.security_report)
         # If the ensemble is not at fault, nothing was checked, and a mere warning would let the command succeed.
         if connection_error is not None and health.status != "critical":
-            raise _to_error(connection_error)
+            raise to_final_error(connection_error)
         return _skip_data_loss_check(_list_unchecked_applications(health, detector.groups()))
 
     async def _wait_for_tree(self) -> ErrorInfo | None:
@@ -115,14 +122,14 @@ class Doctor:
         znodes_read = 0
         advanced_at = read_system_clock()
         while not self.context.session.is_serving:
-            if self.context.session.state == "servers-only":  # A check reports the reason.
+            if self.context.session.is_connected:  # The checks report on-demand mode.
                 return None
             if self.context.session.znodes_read > znodes_read:
                 znodes_read = self.context.session.znodes_read
                 advanced_at = read_system_clock()
                 self._on_progress("Reading the tree", znodes_read, 0)
             if session.problem is not None and session.problem.code in PRECISE_CODES and not session.connected:
-                raise _to_error(session.problem)
+                raise to_final_error(session.problem)
             is_unreachable = session.failed_round_started_at - advanced_at > RETRY_MS
             if is_unreachable or read_system_clock() - advanced_at > STALL_TIMEOUT_MS:
                 return session.problem or ErrorInfo("failed", "The servers stopped sending the tree.")
@@ -164,12 +171,3 @@ def _list_unchecked_applications(health: Health, groups: Iterable[Group]) -> Hea
     skipped = SkippedChecks(reason, [CheckName(APPLICATION.id, APPLICATION.title)])
     passed = [name for name in health.passed if name.check != APPLICATION.id]
     return replace(health, passed=passed, skipped=[*health.skipped, skipped])
-
-
-def _to_error(problem: ErrorInfo) -> CommandError:
-    """Convert a connection problem to a `CommandError`.
-
-    The problem's hint may say that Zooscope keeps retrying. That sentence is removed, because this command exits.
-    """
-    hint = problem.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
-    return CommandError(problem.code, problem.message, hint.strip())

@@ -225,7 +225,7 @@ class EnsembleFeature:
             self.state.has_responded = True
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
-        is_writable = status.state in ("live", "catching-up")
+        is_writable = status.state in ("live", "catching-up", "on-demand")
         if self.state.has_writable_session != is_writable:
             self.state.has_writable_session = is_writable
             self._report(self.state.update_roles(now_ms), now_ms)

@@ -78,18 +78,18 @@ def build_status(
         # Keep a more specific problem. For example, an expired certificate also makes the servers seem to be down.
         if problem is None or problem.code not in PRECISE_CODES:
             problem = ErrorInfo("no-quorum", message, hint)
-    recent_counts = rates.recent_counts(now)
+    recent_counts = [] if session_status.on_demand else rates.recent_counts(now)
     return Status(
         state="no-quorum" if is_quorum_lost else session_status.state,
         since=since,
         cluster=cluster,
         epoch=session_status.epoch,
         lab=is_managed,
-        zxid=format_hex(session_status.zxid) if session_status.zxid else "",
+        zxid=format_hex(session_status.zxid) if session_status.zxid and not session_status.on_demand else "",
         server=session_status.server if session_status.state != "stale" and not is_quorum_lost else "",
         session=format_hex(session_status.session) if session_status.session else "",
         timeout_ms=session_status.timeout_ms,
-        znodes=znodes,
+        znodes=0 if session_status.on_demand else znodes,
         change_rate=float(recent_counts[-1]) if recent_counts else 0.0,
         change_rates=recent_counts,
         znodes_read=session_status.znodes_read,
@@ -97,6 +97,7 @@ def build_status(
         overhead=overhead,
         problem=problem,
         data_directory=session_status.data_directory,
+        on_demand=session_status.on_demand,
     )
 
 
@@ -106,11 +107,13 @@ def mark_stale(status: Status, session: SessionStatus, history_end: tuple[int, M
     Args:
         history_end: The zxid and the time at which the history that earlier runs of Zooscope recorded ends.
     """
+    if session.on_demand is not None:
+        return status
     problem = session.problem
     # Rejected credentials are not an outage. Zooscope has lost read access, so it must not show the last known data.
     if status.state in SERVED_STATES or (problem is not None and problem.code in REJECTED_CREDENTIALS_CODES):
         return status
-    if session.state != "connecting" and (session.state != "servers-only" or status.znodes):
+    if session.state != "connecting":
         return msgspec.structs.replace(status, stale_since=session.since if session.state == "stale" else status.since)
     if problem is None or history_end is None:
         return status

@@ -78,6 +78,13 @@ class CredentialStore:
     data_pattern: re.Pattern[bytes] | None = None
     sibling: str = ""
 
+    def has_credentials(self, data: bytes) -> bool:
+        return bool(data and (self.data_pattern is None or self.data_pattern.search(data)))
+
+    def get_root(self, path: Path) -> Path:
+        """Return the path of the store that the znode at ``path`` belongs to."""
+        return parent_of(path) if self.is_directory else path
+
 
 _KAFKA_ADVICE = "Set `zookeeper.set.acl=true` on the brokers, and run `zookeeper-security-migration.sh`."
 _YARN_ADVICE = "Set `hadoop.zk.acl` and `hadoop.zk.auth` for the ResourceManager."
@@ -170,8 +177,8 @@ class AclSummary:
 
         ``data`` is None if it is redacted. The znode is then assumed to contain credentials.
         """
-        if data is None or (data and (store.data_pattern is None or store.data_pattern.search(data))):
-            self._credential_counts[parent_of(path) if store.is_directory else path, store] += 1
+        if data is None or store.has_credentials(data):
+            self._credential_counts[store.get_root(path), store] += 1
 
     def build_results(self, scope_reasons: Sequence[str]) -> list[CheckResult]:
         """Return the results of both ACL checks.

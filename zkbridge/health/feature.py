@@ -143,7 +143,7 @@ class HealthFeature:
         self._application_monitor = ApplicationMonitor(context, applications, sessions.ended, self.tracker)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         monitors: list[Monitor] = [
-            ZooscopeMonitor(context),
+            ZooscopeMonitor(context, self.tree_monitor),
             QuorumMonitor(context, ensemble),
             *servers.monitors,
             self._application_monitor,

@@ -10,6 +10,7 @@ from zkbridge.ensemble.feature import EnsembleFeature
 from zkbridge.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.health.server_names import name_server
 from zkbridge.health.server_reports import NO_SERVERS, format_servers
+from zkbridge.health.tree_monitor import ON_DEMAND_REASON
 from zkbridge.model.observations import format_address
 from zkbridge.model.text import capitalize_name, format_count, format_list
 from zkbridge.protocol.base import Ms
@@ -226,10 +227,14 @@ class QuorumMonitor:
         reason = f"The lag of {format_servers(unchecked)} is unknown." if unchecked else ""
         return CheckResult(REPLICA_LAG, problems, reason, is_partial=True, unchecked_subjects=unchecked)
 
+    def _explain_missing_tree(self) -> str:
+        session = self._context.session
+        return "" if session.is_serving else ON_DEMAND_REASON if session.on_demand else _NO_TREE
+
     def _check_data_loss(self) -> CheckResult:
         loss = self._ensemble.data_loss.current
         if loss is None:
-            return CheckResult(DATA_LOSS, skip_reason="" if self._context.session.is_serving else _NO_TREE)
+            return CheckResult(DATA_LOSS, skip_reason=self._explain_missing_tree())
         message = "The ensemble has lost committed data, for example in a restore from a backup."
         problem = DATA_LOSS.build_problem("critical", ENSEMBLE, message, evidence=loss.evidence, since=loss.detected_at)
         if copies := self._ensemble.data_loss.list_possible_copies():
@@ -247,7 +252,7 @@ class QuorumMonitor:
             )
             problem = SEPARATE_INSTALLATIONS.build_problem("critical", ENSEMBLE, message)
             return CheckResult(SEPARATE_INSTALLATIONS, [problem])
-        return CheckResult(SEPARATE_INSTALLATIONS, skip_reason="" if self._context.session.is_serving else _NO_TREE)
+        return CheckResult(SEPARATE_INSTALLATIONS, skip_reason=self._explain_missing_tree())
 
     def _check_configuration(self) -> Iterator[CheckResult]:
         rule = self._state.rule

@@ -11,7 +11,9 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
+from zkbridge.health.credentials import CredentialIndex
 from zkbridge.mirror.tree import Difference, TreeReader
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.znode import (
     QUOTA_ROOT,
     PackedZnode,
@@ -41,6 +43,7 @@ BRANCH_DEPTH = 2
 # One step of a scan takes a few milliseconds. Visiting a parent or a session costs as much as `VISIT_COST` znodes.
 ZNODES_PER_STEP = 20_000
 VISIT_COST = 20
+CREDENTIAL_SEARCH_COST = 100
 
 # Applying more differences than this at once would block the event loop, so the tree is rescanned in steps instead.
 MAX_INLINE_DIFFERENCES = 10_000
@@ -90,7 +93,7 @@ class ListSizes(Generic[Key]):
 
 
 class TreeIndex:
-    """An index of the parts of a tree that may be approaching a limit.
+    """An index of the parts of a tree that may be approaching a limit, or that hold credentials.
 
     To build the index, call `run_step` until it returns False. Pass every change in the tree to `apply`, even while the
     index is still being built.
@@ -106,7 +109,10 @@ class TreeIndex:
         deep_branches: For each branch, maps the parents of very deep znodes to the depth of their children.
     """
 
-    def __init__(self, tree: TreeReader, min_bytes: int, chroot: Path = "") -> None:
+    def __init__(
+        self, tree: TreeReader, min_bytes: int, chroot: Path = "", path_filter: PathFilter = NO_FILTER
+    ) -> None:
+        self.credentials = CredentialIndex(tree, chroot, path_filter)
         self.data_lengths: dict[Path, int] = {}
         self.sequence_numbers: dict[Path, int] = {}
         self.child_lists = ListSizes[Path](tree.names, min_bytes)
@@ -171,6 +177,7 @@ class TreeIndex:
                 added_path_bytes[new.owner] += self.ephemeral_lists.get_entry_bytes(path)
             if path == "/":
                 continue
+            self.credentials.update(path)
             parent = parent_of(path)
             added_count = (new is not None) - (old is not None)
             if added_count:
@@ -203,6 +210,9 @@ class TreeIndex:
                 chunk = znodes[start : start + ZNODES_PER_STEP]
                 self._scan_children(parent, names[start : start + ZNODES_PER_STEP], chunk)
                 yield VISIT_COST + len(chunk)
+            for path in self.credentials.list_candidates(parent):
+                self.credentials.update(path)
+                yield CREDENTIAL_SEARCH_COST
 
     def _scan_children(self, parent: Path, names: list[str], znodes: list[PackedZnode]) -> None:
         for position in find_large_or_overflowed(znodes, self._min_bytes):

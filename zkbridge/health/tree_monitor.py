@@ -10,6 +10,7 @@ from heapq import nlargest
 from typing import TypeVar
 
 from zkbridge.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path
+from zkbridge.health.credentials import UNREDACTED
 from zkbridge.health.growth import MIN_DURATION_MS, GrowthTracker
 from zkbridge.health.quotas import QuotaCheck, get_limits_path
 from zkbridge.health.report import INTERNAL_ERROR_REASON
@@ -60,10 +61,11 @@ ENSEMBLE_WIDE_CHECKS = (SESSION_CLOSE_SIZE, TREE_DEPTH, QUOTA)
 
 LOADING_REASON = "Zooscope is still reading the tree."
 DISCONNECTED_REASON = "Zooscope is not connected, so it cannot read the tree."
-SERVERS_ONLY_REASON = "Zooscope monitors only the servers, not the tree."
+ON_DEMAND_REASON = "In on-demand mode, the servers are checked, but the tree and the applications are not."
 READ_ONLY_REASON = "The server is in read-only mode, so its tree may be out of date."
 NO_ROOT_REASON = "The chroot does not exist."
 UNREADABLE_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Give it credentials (`digest_file` or `sasl`)."
+DENIED_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Its credentials may be wrong."
 HIDDEN_REASON = "Znodes under the `hidden` paths are not checked. Add a private cluster entry that hides none."
 UNREADABLE_REASON = (
     "Some znodes are unreadable. Give Zooscope credentials (`digest_file` or `sasl`) that can read them."
@@ -78,15 +80,17 @@ logger = logging.getLogger(__name__)
 def explain_unusable_tree(context: Context) -> str:
     """Return why Zooscope's copy of the tree says nothing about the present, or '' if it does."""
     session = context.session
-    if session.state == "servers-only":
-        return SERVERS_ONLY_REASON
+    if session.on_demand is not None:
+        return ON_DEMAND_REASON
     if not session.is_serving:
         return LOADING_REASON if session.state == "connecting" and session.problem is None else DISCONNECTED_REASON
     if session.state == "read-only":
         return READ_ONLY_REASON
     if "/" not in context.tree:
         return NO_ROOT_REASON
-    return UNREADABLE_ROOT_REASON if "/" in context.tree.unreadable else ""
+    if "/" in context.tree.unreadable:
+        return DENIED_ROOT_REASON if context.has_credentials else UNREADABLE_ROOT_REASON
+    return ""
 
 
 class TreeMonitor:
@@ -141,6 +145,11 @@ class TreeMonitor:
             return [CheckResult(check, skip_reason=skip_reason) for check in CHECKS]
         return [self._run_check(check, now_ms) for check in CHECKS]
 
+    def check_credentials(self) -> CheckResult:
+        """Report unredacted credentials. Hidden and unreadable znodes leave no gap, because users cannot read them."""
+        reason = self.explain_skip()
+        return CheckResult(UNREDACTED, skip_reason=reason) if reason else self._index.credentials.evaluate()
+
     def _run_check(self, check: Check, now_ms: Ms) -> CheckResult:
         """Run one check. These checks read untrusted data, so a failure must not affect the others."""
         try:
@@ -153,7 +162,7 @@ class TreeMonitor:
 
     def _create_index(self) -> TreeIndex:
         min_bytes = max(1, int(self._context.limits.packet_bytes.value * TRACKED_FRACTION))
-        return TreeIndex(self._tree, min_bytes, self._context.chroot)
+        return TreeIndex(self._tree, min_bytes, self._context.chroot, self._context.hidden)
 
     def _on_tree_changed(self, differences: Sequence[Difference] | None) -> None:
         if differences is not None and self._index.can_apply(differences):

@@ -58,10 +58,11 @@ class ChartSampler:
 
     def _on_second(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
         samples = self._sample_servers(ensemble, now_ms) if ensemble is not None else {}
-        if self._context.session.state in CURRENT_STATES:
+        session = self._context.session
+        if session.state in CURRENT_STATES and session.on_demand is None:
             samples["change_rate", ""] = float(self._ensemble.change_rates.last_second(now_ms))
-            if self._sessions.topics.coverage:
-                samples["session_count", ""] = float(len(self._sessions.registry.sessions))
+        if session.state in (*CURRENT_STATES, "on-demand") and self._sessions.topics.coverage:
+            samples["session_count", ""] = float(len(self._sessions.registry.sessions))
         churn = self._sessions.churn.value
         if churn is not None and churn.complete:
             samples["ended_sessions", ""] = float(churn.ended)

@@ -74,10 +74,7 @@ class Demo(Site):
         The processes start concurrently where possible, but their progress is printed in a fixed order.
         """
         await self.launch_processes()
-        # The ensemble belongs to the demo, so operators are allowed to reconfigure it.
-        permissions = ("--permit", "ensemble.reconfig", "--permit", "alerts.change")
-        permission_options = (*permissions, "--on", self.bridges[0].cluster.name)
-        web = asyncio.create_task(self.start_web(*permission_options))
+        web = asyncio.create_task(self.start_web(invites_viewers=True))
         try:
             await self.wait_until_ready()
             await web

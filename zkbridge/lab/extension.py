@@ -17,6 +17,8 @@ from zkbridge.lab.client import BridgeLab, LabClient
 from zkbridge.lab.description import LabDescription, LabInfo
 from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.frame_recorder import LabFrameRecorder
+from zkbridge.lab.messages.source import MessageSource
+from zkbridge.lab.network import CONTROL_SOCKET
 from zkbridge.lab.process_log import watch_process_log
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.rolling_restart import ServerRestarter
@@ -29,7 +31,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, format_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.calls import COMMANDS
+from zkbridge.protocol.calls import COMMANDS, LAB_MESSAGES
 from zkbridge.protocol.ensemble import ServerSpec
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
@@ -169,7 +171,22 @@ class LabExtension:
             partial(self._follow_node_traces, features, feature),
         ]
         self._attach_commands(features, services, feature)
-        self._attach_scenarios(features, services, feature)
+        self._attach_scenarios(features, services, feature, self._attach_messages(services, feature))
+
+    def _attach_messages(self, services: Services, feature: LabFeature) -> MessageSource:
+        connection = self._connection
+        trace_socket = connection.lab.trace_socket
+        messages = MessageSource(
+            trace_socket.with_name(CONTROL_SOCKET) if trace_socket else None,
+            services.clock,
+            connection.get_members,
+            connection.visibility.shows_observed,
+        )
+        feature.record_read.connect(
+            lambda record, now_ms: messages.on_process(feature.correlator.processes.get(record.process_id))
+        )
+        services.dispatcher.register(LAB_MESSAGES, messages.read_recent)
+        return messages
 
     def _attach_commands(self, features: Features, services: Services, feature: LabFeature) -> None:
         connection = self._connection
@@ -195,7 +212,9 @@ class LabExtension:
         workload.register(services.dispatcher)
         services.tasks.append(workload.run)
 
-    def _attach_scenarios(self, features: Features, services: Services, feature: LabFeature) -> None:
+    def _attach_scenarios(
+        self, features: Features, services: Services, feature: LabFeature, messages: MessageSource
+    ) -> None:
         connection = self._connection
         context = features.context
         config = connection.config
@@ -214,10 +233,11 @@ class LabExtension:
             connection.write_record,
             lock=self._lock_scenarios,
             drop_connection=features.tracing.drop_connection,
+            messages=messages,
         )
         engine = build_engine(
             scenario_context,
-            lambda scenarios: feature.scenarios_reported.send(scenarios, services.clock()),
+            feature.scenarios_reported.send,
             hidden=bool(context.hidden),
         )
         engine.register(services.dispatcher)

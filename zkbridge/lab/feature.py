@@ -47,7 +47,7 @@ class LabFeature:
         self._scenarios = Scenarios({}, [])
         self._classroom = Classroom()
         self.usage_measured: Signal[[ResourceUsage]] = Signal()
-        self.scenarios_reported: Signal[[Scenarios, Ms]] = Signal()
+        self.scenarios_reported: Signal[[Scenarios]] = Signal()
         self.classroom_reported: Signal[[Classroom]] = Signal()
         self._faults_changed: Signal[[]] = Signal()
         self._workload_changed: Signal[[]] = Signal()
@@ -94,17 +94,8 @@ class LabFeature:
         for report in self.workload.drain_reports():
             self.correlator.on_workload(report, self.narrative.diagram.main_leader, self.workload.worker_count)
 
-    def _on_scenarios(self, scenarios: Scenarios, now_ms: Ms) -> None:
-        previous = self._scenarios.current
-        run = scenarios.current
+    def _on_scenarios(self, scenarios: Scenarios) -> None:
         self._scenarios = scenarios
-        narrative = self.narrative
-        narrative.summary.on_scenario(run, now_ms)
-        if run is None:
-            return
-        if previous is None or (previous.run, previous.state, previous.group) != (run.run, run.state, run.group):
-            narrative.diagram.on_scenario(run.group if run.state in ("running", "holding") else "", run.started_at)
-            narrative.changed.send()
 
     def _on_classroom(self, classroom: Classroom) -> None:
         participant = classroom.participants.get(classroom.leader)

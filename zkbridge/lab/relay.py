@@ -7,6 +7,7 @@ the plan at startup, so a restarted relay resumes with the same faults, although
 request on the control socket makes the relay reload the plan. The response is sent once the plan has been applied.
 
 The relay also traces the nodes' requests and publishes them on a second Unix socket (`zkbridge.tracing.feed`).
+It keeps the latest messages between servers (`zkbridge.lab.messages.capture`), and returns them on request.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ import asyncio
 import contextlib
 import logging
 import random
-import struct
 import time
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -27,8 +27,10 @@ import msgspec
 from zkbridge import ipc
 from zkbridge.lab import rpc
 from zkbridge.lab.links import HEALTHY_LINK, HOST, LinkState, RelayPlan, Route, link_key
+from zkbridge.lab.messages.capture import ELECTION_HEADER, ELECTION_PROTOCOL_VERSIONS, Packet, PacketRecorder, Tap
+from zkbridge.lab.records import server_id_of
 from zkbridge.tracing.feed import ClientFeed
-from zkbridge.tracing.forwarding import ClientProtocol, Link, ProxiedConnection, ServerProtocol
+from zkbridge.tracing.forwarding import ClientProtocol, Link, ProxiedConnection, ServerProtocol, StreamEnd
 
 # On a rate-limited link, data is forwarded in segments of this size.
 SEGMENT_BYTES = 1_400
@@ -43,10 +45,6 @@ MAX_RETRANSMITS = 6
 CONNECT_RETRY_WINDOW_SECONDS = {"client": 0.0, "quorum": 0.8, "election": 0.0}
 
 _CONNECT_RETRY_DELAY_SECONDS = 0.02
-# The first message of an election connection starts with the protocol version, the sender's ID and the address length.
-_ELECTION_HEADER = struct.Struct(">qqi")
-# PROTOCOL_VERSION_V1 and PROTOCOL_VERSION_V2 in ZooKeeper's QuorumCnxManager.
-_ELECTION_PROTOCOL_VERSIONS = (-65536, -65535)
 # The longest address list that ZooKeeper accepts in the first message of an election connection.
 _MAX_ELECTION_ADDRESS_BYTES = 2_048
 
@@ -91,6 +89,27 @@ class FaultyLink(Link):
         return now + (state.latency + state.jitter) / 1000
 
 
+class TappedLink(FaultyLink):
+    """A link between two servers, whose messages are captured."""
+
+    reads_during_partition = True  # Otherwise, a message would seem to have been sent when the link was healed.
+
+    def __init__(self, get_state: Callable[[], LinkState], tap: Tap) -> None:
+        super().__init__(get_state)
+        self.tap = tap
+
+    def on_sent(self, data: bytes) -> None:
+        self.tap.on_sent(data)
+
+    def on_delivered(self, size_bytes: int) -> None:
+        self.tap.on_delivered(size_bytes)
+
+
+def _report_receiver_closed(link: Link) -> None:
+    if isinstance(link, TappedLink):
+        link.tap.on_receiver_closed()
+
+
 class RelayedConnection(ProxiedConnection):
     """A connection on one of the relay's routes."""
 
@@ -103,8 +122,17 @@ class RelayedConnection(ProxiedConnection):
         self._get_downstream_state = partial(relay.get_link_state, link_key(route.target, route.origin))
         self._handshake_buffer = bytearray() if route.purpose == "election" else None
         self._link_changed = asyncio.Event()
-        feed = relay.clients if route.purpose == "client" else None
-        super().__init__(FaultyLink(self._get_upstream_state), FaultyLink(self._get_downstream_state), feed)
+        if route.purpose == "client":
+            super().__init__(
+                FaultyLink(self._get_upstream_state), FaultyLink(self._get_downstream_state), relay.clients
+            )
+            return
+        origin, target = _get_server_ids(route)
+        super().__init__(
+            TappedLink(self._get_upstream_state, Tap(relay.packets, origin, target, route.purpose)),
+            TappedLink(self._get_downstream_state, Tap(relay.packets, target, origin, route.purpose)),
+            None,
+        )
 
     async def connect_to_server(self) -> None:
         await self._simulate_tcp_handshake()
@@ -118,6 +146,9 @@ class RelayedConnection(ProxiedConnection):
                 )
                 return
             if loop.time() >= deadline:
+                if route.purpose == "election":
+                    packets = self._relay.packets
+                    packets.add(Packet("UNREACHABLE", *_get_server_ids(route), packets.clock()))
                 self.close()
                 return
             await asyncio.sleep(_CONNECT_RETRY_DELAY_SECONDS)
@@ -138,7 +169,17 @@ class RelayedConnection(ProxiedConnection):
         self.upstream.on_link_changed()
         self.downstream.on_link_changed()
 
+    def on_client_eof(self, end: StreamEnd) -> None:
+        _report_receiver_closed(self.downstream.link)
+        super().on_client_eof(end)
+
+    def on_server_eof(self, end: StreamEnd) -> None:
+        _report_receiver_closed(self.upstream.link)
+        super().on_server_eof(end)
+
     def on_closed(self) -> None:
+        _report_receiver_closed(self.upstream.link)
+        _report_receiver_closed(self.downstream.link)
         self._relay.connections.discard(self)
 
     async def _simulate_tcp_handshake(self) -> None:
@@ -163,6 +204,10 @@ class RelayedConnection(ProxiedConnection):
                     await self._link_changed.wait()
 
 
+def _get_server_ids(route: Route) -> tuple[str, str]:
+    return server_id_of(route.origin), server_id_of(route.target)
+
+
 def rewrite_election_address(data: bytes, address: str) -> bytes | None:
     """Replace the sender's address in the first message of an election connection.
 
@@ -172,18 +217,18 @@ def rewrite_election_address(data: bytes, address: str) -> bytes | None:
     Returns:
         The rewritten data, the original data if it is not such a message, or None if the message is incomplete.
     """
-    if len(data) < _ELECTION_HEADER.size:
+    if len(data) < ELECTION_HEADER.size:
         return None
-    version, sender, length = _ELECTION_HEADER.unpack_from(data)
-    if version not in _ELECTION_PROTOCOL_VERSIONS or not 0 < length <= _MAX_ELECTION_ADDRESS_BYTES:
+    version, sender, length = ELECTION_HEADER.unpack_from(data)
+    if version not in ELECTION_PROTOCOL_VERSIONS or not 0 < length <= _MAX_ELECTION_ADDRESS_BYTES:
         return data
-    end = _ELECTION_HEADER.size + length
+    end = ELECTION_HEADER.size + length
     if len(data) < end:
         return None
     with contextlib.suppress(UnicodeDecodeError):
-        port = data[_ELECTION_HEADER.size : end].decode("ascii").rpartition(":")[2]
+        port = data[ELECTION_HEADER.size : end].decode("ascii").rpartition(":")[2]
         new_address = f"{address}:{port}".encode()
-        return _ELECTION_HEADER.pack(version, sender, len(new_address)) + new_address + data[end:]
+        return ELECTION_HEADER.pack(version, sender, len(new_address)) + new_address + data[end:]
     return data
 
 
@@ -195,6 +240,7 @@ class Relay:
         self._control_socket = socket
         self._trace_socket = trace_socket
         self.clients = ClientFeed(lambda: time.time() * 1000, publishes_pings=False)
+        self.packets = PacketRecorder(self.clients.clock)
         self._plan = RelayPlan()
         self._servers: dict[Route, asyncio.Server] = {}
         self.connections: set[RelayedConnection] = set()
@@ -202,7 +248,7 @@ class Relay:
 
     async def serve(self) -> None:
         await self.load()
-        async with await ipc.listen(self._control_socket, self._handle_reload):
+        async with await ipc.listen(self._control_socket, self._handle_request):
             await self.clients.serve(self._trace_socket)
 
     async def load(self) -> list[str]:
@@ -210,6 +256,13 @@ class Relay:
         async with self._loading:
             plan = msgspec.json.decode(self._plan_path.read_bytes(), type=RelayPlan)
             self._plan = plan
+            self.packets.set_cuts(
+                [
+                    _get_server_ids(route)
+                    for route in plan.routes
+                    if route.purpose == "quorum" and self.get_link_state(link_key(route.origin, route.target)).cut
+                ]
+            )
             for connection in list(self.connections):
                 connection.on_link_changed()
             routes = set(plan.routes)
@@ -235,8 +288,11 @@ class Relay:
         self.connections.add(connection)
         return ClientProtocol(connection)
 
-    async def _handle_reload(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        await ipc.receive(reader, rpc.request_decoder)
+    async def _handle_request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        request = await ipc.receive(reader, rpc.request_decoder)
+        if request.method == "capture":
+            await ipc.send(writer, self.packets.read())
+            return
         try:
             failures = await self.load()
         except (OSError, msgspec.DecodeError) as error:

@@ -16,7 +16,7 @@ from zkbridge.lab.demo import Demo
 from zkbridge.lab.java import Java
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.site import Address, StartupError
-from zkbridge.launcher.terminal import Terminal, wait_for_enter
+from zkbridge.launcher.terminal import Terminal
 from zkbridge.protocol import patch
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
@@ -24,7 +24,7 @@ from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, 
 from zkbridge.protocol.scenarios import ScenarioCheck, ScenarioRun, Scenarios, ScenarioTable, Step
 
 TOPIC = "scenario"
-ACTIVE_STATES = ("running", "holding", "resetting")
+ACTIVE_STATES = ("running", "resetting")
 
 _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
 
@@ -71,22 +71,20 @@ class ScenarioClient:
                 return value
         raise _bridge_stopped_error()
 
-    async def run_scenario(
-        self, name: str, on_update: Callable[[ScenarioRun], None], *, hold: bool = False, slow: bool = False
-    ) -> ScenarioRun:
-        """Start a scenario, follow it, and return the finished run.
+    async def run_scenario(self, name: str, on_update: Callable[[ScenarioRun], None], session: str = "") -> ScenarioRun:
+        """Start a scenario, advance through all of its steps, and return the finished run.
 
         Args:
             name: The name of the scenario.
             on_update: Called with the run after each change.
-            hold: Keep the final state until `reset` is called.
-            slow: Pause between steps, so that an audience can follow along.
+            session: The traced client to test.
 
         Raises:
             ScenarioUnavailableError: The scenario was refused, or the bridge stopped.
         """
-        call_id = await self._send_call("scenario.run", {"name": name, "hold": hold, "slow": slow})
+        call_id = await self._send_call("scenario.run", {"name": name, "session": session})
         run_id = ""
+        handled_number = 0
         async for value, result in self._receive():
             if result is not None and result.id == call_id:
                 if result.problem is not None:
@@ -98,14 +96,16 @@ class ScenarioClient:
             on_update(current)
             if current.state not in ACTIVE_STATES:
                 return current
+            if current.step is not None and current.step.number != handled_number:
+                handled_number = current.step.number
+                if current.step.is_last:
+                    await self.reset()
+                else:
+                    await self._send_call("scenario.step", {"number": handled_number + 1})
         raise _bridge_stopped_error()
 
-    async def cancel(self) -> None:
-        """Cancel the current run. `run_scenario` returns once the lab has been reset."""
-        await self._send_call("scenario.cancel", {})
-
     async def reset(self) -> None:
-        """Reset the lab after a scenario that was run with ``hold=True``."""
+        """End the current run. `run_scenario` returns once the lab has been reset."""
         await self._send_call("scenario.reset", {})
 
     async def _send_call(self, method: str, params: dict[str, Any]) -> int:
@@ -148,68 +148,37 @@ def _bridge_stopped_error() -> ScenarioUnavailableError:
     )
 
 
-_FINAL_STATE_LABELS = {"passed": "PASSED", "failed": "FAILED", "canceled": "CANCELED"}
-
-
 class RunPrinter:
     """Print a scenario's steps and checks as they complete. Call the instance whenever the run changes."""
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
         self._printed_steps = 0
-        self._printed_checks = 0
-        self._printed_tables = 0
         self._has_printed_title = False
-        self._has_printed_hold = False
-        self._has_printed_result = False
 
     def __call__(self, run: ScenarioRun) -> None:
         print_line = self._terminal.print_line
         if not self._has_printed_title:
             self._has_printed_title = True
             print_line(f"\n{run.title}")
-        while self._print_next(run):
-            pass
-        if run.state == "holding" and not self._has_printed_hold:
-            self._has_printed_hold = True
-            print_line(f"  {run.message}")
-            print_line("  Holding the final state for up to ten minutes. Press Enter to reset the lab.")
-        if run.state in _FINAL_STATE_LABELS and not self._has_printed_result:
-            self._has_printed_result = True
-            print_line(f"  {_FINAL_STATE_LABELS[run.state]}  {run.message}")
-
-    def _print_next(self, run: ScenarioRun) -> bool:
-        """Print the next check, table or finished step, and return whether there was one.
-
-        A step's checks and tables are printed after that step and before the next one.
-        """
-        # Each counter is also the index of the next item to print.
-        step_index = self._printed_steps
-        check_index = self._printed_checks
-        table_index = self._printed_tables
-        if check_index < len(run.checks) and run.checks[check_index].step < step_index:
-            self._terminal.print_line(_format_check(run.checks[check_index]))
-            self._printed_checks += 1
-        elif table_index < len(run.tables) and run.tables[table_index].step < step_index:
-            self._print_lines(_format_table(run.tables[table_index]))
-            self._printed_tables += 1
-        elif step_index < len(run.steps) and run.steps[step_index].state != "running":
-            self._printed_steps += 1
-            self._print_lines(_format_step(self._printed_steps, run.steps[step_index]))
-        else:
-            return False
-        return True
-
-    def _print_lines(self, lines: list[str]) -> None:
-        for line in lines:
-            self._terminal.print_line(line)
+        if run.step is not None and run.step.number > self._printed_steps:
+            self._printed_steps = run.step.number
+            for line in _format_step(run.step):
+                print_line(line)
+        if run.state not in ACTIVE_STATES:
+            print_line(f"  {run.state.upper()}  {run.message}")
 
 
-def _format_step(number: int, step: Step) -> list[str]:
-    duration = "" if step.duration_ms is None else f"  [{step.duration_ms / 1000:.2f} s]"
-    failure = "  (failed)" if step.state == "failed" else ""
-    lines = [f"  {number:>2}. {step.description}{failure}{duration}"]
-    return [*lines, f"      {step.result}"] if step.result else lines
+def _format_step(step: Step) -> list[str]:
+    question = step.question
+    if question is not None and question.correct is None:
+        return [f"  {step.number:>2}. " + f"{step.text} {question.text}".lstrip()]
+    lines = [f"  {step.number:>2}. {step.text}"]
+    if question is not None and question.correct is not None:
+        lines.append(f"      Answer: {question.options[question.correct]}. {question.explanation}")
+    if step.picture.table is not None and not step.is_last:
+        lines += _format_table(step.picture.table)
+    return [*lines, *map(_format_check, step.checks)]
 
 
 def _format_check(check: ScenarioCheck) -> str:
@@ -250,72 +219,49 @@ class ScenarioDemo(Demo):
         nodes: int,
         terminal: Terminal,
         names: Sequence[str],
-        *,
-        hold: bool = False,
     ) -> None:
         super().__init__(run, address, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
         self.names = names
-        self.hold = hold
         self.outcomes: list[ScenarioOutcome] = []
 
     async def start_and_serve(self) -> None:
         await self.launch_processes()
         await self.wait_until_ready()
-        self.outcomes = await run_scenarios(self.bridges[0].cluster.socket, self.names, self.terminal, hold=self.hold)
+        self.outcomes = await run_scenarios(self.bridges[0].cluster.socket, self.names, self.terminal)
         failed = [outcome.name for outcome in self.outcomes if outcome.state == "failed"]
         if failed:
             raise StartupError(f"Failed: {', '.join(failed)}.")
 
 
-async def run_scenarios(
-    socket: str, names: Sequence[str], terminal: Terminal, *, hold: bool = False
-) -> list[ScenarioOutcome]:
+async def run_scenarios(socket: str, names: Sequence[str], terminal: Terminal) -> list[ScenarioOutcome]:
     """Run scenarios in order on the bridge at ``socket``.
 
-    Canceling this coroutine cancels the current scenario and waits for the lab to reset. If ``hold`` is true, the lab
-    stays in the final state of each scenario until the user presses Enter.
+    Canceling this coroutine cancels the current scenario and waits for the lab to reset.
     """
     outcomes = []
     for name in names:
-        outcome = await _run_one(socket, name, terminal, hold)
+        outcome = await _run_one(socket, name, terminal)
         outcomes.append(outcome)
         if outcome.state == "canceled":
             break
     return outcomes
 
 
-async def _run_one(socket: str, name: str, terminal: Terminal, hold: bool) -> ScenarioOutcome:
-    reset_tasks: list[asyncio.Task[None]] = []
-    printer = RunPrinter(terminal)
-
-    def on_update(run: ScenarioRun) -> None:
-        printer(run)
-        if run.state == "holding" and not reset_tasks:
-            reset_tasks.append(asyncio.create_task(_reset_on_enter(client)))
-
+async def _run_one(socket: str, name: str, terminal: Terminal) -> ScenarioOutcome:
     try:
         async with ScenarioClient(socket) as client:
             await _wait_until_runnable(client, name)
-            run_task = asyncio.create_task(client.run_scenario(name, on_update, hold=hold))
+            run_task = asyncio.create_task(client.run_scenario(name, RunPrinter(terminal)))
             try:
                 final_run: ScenarioRun = await asyncio.shield(run_task)
             except asyncio.CancelledError:
                 terminal.print_line("  Canceling and resetting the lab …")
-                await client.cancel()
+                await client.reset()
                 final_run = await run_task
             return ScenarioOutcome(name, final_run.state, final_run.message)
     except ScenarioUnavailableError as error:
         terminal.print_line(f"\n{name}\n  REFUSED  {error}")
         return ScenarioOutcome(name, "refused", str(error))
-    finally:
-        for task in reset_tasks:
-            task.cancel()
-        await asyncio.gather(*reset_tasks, return_exceptions=True)
-
-
-async def _reset_on_enter(client: ScenarioClient) -> None:
-    await wait_for_enter()
-    await client.reset()
 
 
 async def _wait_until_runnable(client: ScenarioClient, name: str) -> None:

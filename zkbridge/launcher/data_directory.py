@@ -46,14 +46,14 @@ class DataDirectorySite(Site):
 
     async def start_and_serve(self) -> None:
         await self.start_bridges(*self._bridge_options)
-        web_started = asyncio.create_task(self.start_web())
+        web_started = asyncio.create_task(self.start_web(invites_viewers=self._prints_viewer_link))
         try:
             await self._follow_until_tree_is_loaded()
             await web_started
         finally:
             web_started.cancel()
         self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
-        self.print_links(include_viewer=self._prints_viewer_link)
+        self.print_links()
         self.terminal.print_line("\n  The files bypass ACLs: everyone who signs in can read all znodes.")
         self.terminal.print_line("  Press Ctrl-C to stop.\n")
         async for status in follow_status(self.bridges[0].cluster.socket):

@@ -18,8 +18,8 @@ import msgspec
 import websockets
 from websockets.asyncio.client import unix_connect
 
-from zkbridge.launcher.options import OptionError
 from zkbridge.protocol import patch
+from zkbridge.protocol.clusters import ConfigError
 from zkbridge.protocol.frames import Delta, ErrorFrame, Heartbeat, Hello, Result, Snapshot, Subscribe
 from zkbridge.protocol.status import Status
 
@@ -90,14 +90,14 @@ def is_free(host: str, port: int) -> bool:
 
 
 def read_port_range(environ: Mapping[str, str]) -> range:
-    """Return the port range for servers. Raise `OptionError` if `PORT_RANGE_VARIABLE` has an invalid value."""
+    """Return the port range for servers. Raise `ConfigError` if `PORT_RANGE_VARIABLE` has an invalid value."""
     text = environ.get(PORT_RANGE_VARIABLE, "").strip()
     if not text:
         return DEFAULT_PORT_RANGE
     match = re.fullmatch(r"(\d{1,5})-(\d{1,5})", text)
     ports = range(int(match[1]), int(match[2]) + 1) if match else range(0)
     if not ports or ports[0] < 1024 or ports[-1] > 65_535:
-        raise OptionError(
+        raise ConfigError(
             f"{PORT_RANGE_VARIABLE} must be a range of two ports from 1024 to 65535, such as 20000-31999, "
             f"not {text[:40]!r}."
         )

@@ -1,4 +1,4 @@
-"""``zooscope serve`` and ``zooscope trace``: run the bridges and the web process for existing clusters."""
+"""``zooscope serve``: run the bridges and the web process for existing clusters."""
 
 from __future__ import annotations
 
@@ -23,34 +23,38 @@ class Serve(Site):
 
     async def start_and_serve(self) -> None:
         await self.start_bridges(*self.start_helpers())
-        reporters = [asyncio.create_task(self._report_status(bridge)) for bridge in self.bridges]
+        reporters = [asyncio.create_task(self.report_status(bridge)) for bridge in self.bridges]
         try:
-            await self.start_web()
-            self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
-            self.print_links()
             read_only = [bridge.cluster.title for bridge in self.bridges if not bridge.cluster.allow_changes]
-            if len(self.bridges) == 1 and read_only:
-                self.terminal.print_line("\n  Read-only mode. To enable writes, restart with --allow-changes.")
-            elif read_only:
-                self.terminal.print_line(
-                    f"\n  Read-only clusters: {', '.join(read_only)}. To enable writes, set allow_changes for them."
-                )
-            if DATABASE_VARIABLE not in os.environ:
-                self.terminal.print_line(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
-            self.terminal.print_line("\n  Press Ctrl-C to stop.\n")
+            if len(self.bridges) == 1:
+                note = "Read-only mode. To enable writes, restart with --allow-changes."
+            else:
+                note = f"Read-only clusters: {', '.join(read_only)}. To enable writes, set allow_changes for them."
+            await self.start_dashboard(note if read_only else "")
             await asyncio.gather(*reporters)
         finally:
             for reporter in reporters:
                 reporter.cancel()
 
+    async def start_dashboard(self, note: str) -> None:
+        """Start the web process, and print how to open it. ``note`` is about the clusters, and can be empty."""
+        await self.start_web()
+        self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
+        self.print_links()
+        if note:
+            self.terminal.print_line(f"\n  {note}")
+        if DATABASE_VARIABLE not in os.environ:
+            self.terminal.print_line(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
+        self.terminal.print_line("\n  Press Ctrl-C to stop.\n")
+
     def start_helpers(self) -> list[str]:
         """Start the processes that the bridge depends on, and return the arguments that tell it how to use them."""
         return []
 
-    async def _report_status(self, bridge: BridgeSpec) -> None:
+    async def report_status(self, bridge: BridgeSpec) -> None:
         """Print a message whenever a bridge's connection state changes."""
         status_filter = StatusFilter()
-        label = "bridge" if len(self.bridges) == 1 else bridge.cluster.name
+        label = bridge.program.removeprefix("bridge-")
         latest: Status | None = None
 
         def report() -> None:
@@ -131,7 +135,8 @@ def format_status(status: Status) -> str:
     """Format the state of the bridge's connection as one line."""
     if status.state == "no-quorum" and status.problem is not None:
         return f"{status.problem.message} {status.problem.hint}".rstrip()
-    problem = f": {status.problem.message} {status.problem.hint}".rstrip() if status.problem is not None else ""
+    reason = status.problem or status.on_demand
+    problem = f": {reason.message} {reason.hint}".rstrip() if reason is not None else ""
     summary = {
         "connecting": "connecting",
         "live": f"live, connected to {status.server}",
@@ -139,7 +144,7 @@ def format_status(status: Status) -> str:
         "stale": "connection lost, showing stale data",
         "read-only": f"read-only, connected to {status.server}",
         "no-quorum": "the ensemble has no quorum",
-        "servers-only": "monitoring only the servers",
+        "on-demand": f"on-demand mode, connected to {status.server}",
         "data-directory": "serving a data directory",
     }[status.state]
     return summary + _format_health(status) + problem

@@ -11,15 +11,15 @@ import re
 import signal
 import socket
 import sys
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
+from enum import Enum, auto
 from pathlib import Path
 
 import msgspec
 import psutil
 
-from zkbridge.launcher import readiness
+from zkbridge.launcher import browser, readiness
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
@@ -79,9 +79,8 @@ logger = logging.getLogger(__name__)
 # The timeout for each startup step. On a fast machine, all steps together take a few seconds.
 STEP_TIMEOUT_SECONDS = 60.0
 
-# A process that exits this many times within CRASH_WINDOW_SECONDS is in a crash loop.
+# A process that exits this many times in a row is in a crash loop.
 MAX_CRASHES = 3
-CRASH_WINDOW_SECONDS = 15
 
 # The working directory of child processes: the checkout, or site-packages. "python -m" searches the working directory
 # first, so children import the same code as this process, even if the user's directory has a package of the same name.
@@ -108,6 +107,15 @@ DATABASE_VARIABLE = "DATABASE_URL"
 
 class StartupError(Exception):
     """Raised if a startup step fails. The message names the step and the cause, and points to further details."""
+
+
+class LinkDelivery(Enum):
+    """How the user who starts a site gets a login link."""
+
+    PRINT = auto()
+    PRINT_AND_OPEN = auto()
+    # The output goes to a log that others can read, so it names the command that prints a link.
+    COMMAND = auto()
 
 
 class Address(msgspec.Struct, frozen=True):
@@ -171,12 +179,14 @@ class Site(ABC):
         self.address = address
         self.terminal = terminal
         self.bridges = plan_bridges(clusters, self.run_dir.sockets)
+        self.web_environment: dict[str, str] = {}
         self._quit = asyncio.Event()
         # Resolved with an error message if a process keeps crashing during startup.
         self._crash_loop: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._is_ready = False
-        self._links: dict[str, str] = {}
-        self._crash_times: dict[str, list[float]] = {}
+        self.link_delivery = LinkDelivery.PRINT
+        # The URLs of the links, by role.
+        self._links: dict[str, list[str]] = {}
         # The client address of the tracing proxy, or '' if there is no proxy.
         self.trace_address = ""
         self._trace_port = trace_port
@@ -198,7 +208,7 @@ class Site(ABC):
             self._watch_terminal(),
             self._watch_crashes(),
             self._print_warnings("web", _SETTING_WARNING),
-            *(self._print_warnings(bridge.program, _ERASURE_WARNING) for bridge in self.bridges),
+            *map(self.report_erasures, self.bridges),
         )
         failure = ""
         try:
@@ -234,12 +244,16 @@ class Site(ABC):
                 self._quit.set()
             await asyncio.sleep(1)
 
+    async def report_erasures(self, bridge: BridgeSpec) -> None:
+        await self._print_warnings(bridge.program, _ERASURE_WARNING)
+
     async def _print_warnings(self, program: str, pattern: re.Pattern[str]) -> None:
         """Copy the matching warnings from a process's log to the terminal, where users notice them. Skip duplicates."""
         log = self.run_dir.logs / f"{program}.log"
         printed: set[str] = set()
         log.touch()
         with log.open(errors="replace") as lines:
+            lines.seek(0, os.SEEK_END)  # Skip what an earlier process of this name has logged.
             while len(printed) < MAX_SETTING_WARNINGS:
                 for match in filter(None, map(pattern.search, lines.readlines())):
                     warning = match[2]
@@ -251,24 +265,27 @@ class Site(ABC):
     async def start_bridges(self, *options: str) -> None:
         """Launch a bridge for each cluster. Do not wait for the bridges to become ready."""
         write_config(self.run_dir.web, self.bridges)
-        data_options = ("--data-dir", str(self.run_dir.history))
         for bridge in self.bridges:
-            command = self._manage_command("bridge", "--cluster", bridge.cluster.name, *data_options, *options)
-            self.supervisor.launch(
-                self._build_helper(bridge.program, command, respawn=True, needed_secrets=bridge.secrets)
-            )
+            self.launch_bridge(bridge, *options)
 
-    async def start_web(self, *options: str) -> None:
-        """Migrate the database, create the login links, start daphne, and wait until it responds.
+    def launch_bridge(self, bridge: BridgeSpec, *options: str) -> None:
+        data_options = ("--data-dir", str(self.run_dir.history))
+        command = self._manage_command("bridge", "--cluster", bridge.cluster.name, *data_options, *options)
+        self.supervisor.launch(self._build_helper(bridge.program, command, respawn=True, needed_secrets=bridge.secrets))
 
-        ``options`` are passed to the ``links`` command.
-        """
-        self._links = await self._create_links("--migrate", "--connect", self.address.local_origin, *options)
+    async def start_web(self, *, invites_viewers: bool = False) -> None:
+        """Migrate the database, create the login links, start daphne, and wait until it responds."""
+        roles = []
+        if self.link_delivery is not LinkDelivery.COMMAND:
+            roles += ["admin", "viewer"] if invites_viewers else ["admin"]
+        if self.link_delivery is LinkDelivery.PRINT_AND_OPEN:
+            roles.append("admin")  # The browser gets a link of its own, so that the printed one still works.
+        self._links = await self._create_links(roles)
         host = self.address.host
         port = self.address.port
         listener = self.address.listener.fileno()
         web = self._build_helper("web", build_web_command("--fd", str(listener)), respawn=True)
-        program = msgspec.structs.replace(web, listener=listener)
+        program = msgspec.structs.replace(web, listener=listener, env=web.env | self.web_environment)
         self.supervisor.launch(program)
         local_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
         await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/"))
@@ -293,14 +310,32 @@ class Site(ABC):
         self.supervisor.launch(msgspec.structs.replace(program, listener=self._trace_listener.fileno()))
         return ["--trace", self.trace_address, feed_socket]
 
-    def print_links(self, *, include_viewer: bool = True) -> None:
-        """Print the login links. They are secrets, so they go only to the terminal and never to a log."""
+    def print_links(self) -> None:
+        """Deliver the links as `link_delivery` says. They are secrets, so they never go to a log."""
         self._is_ready = True
-        self.terminal.print_line(f"\n  Operator (single use):  {self._links['operator']}")
-        if include_viewer:
-            self.terminal.print_line(f"  Viewers (read-only):    {self._links['viewer']}")
+        if self.link_delivery is LinkDelivery.COMMAND:
+            self.terminal.print_line("\n  To get a login link, run:  zooscope links")
+            self.terminal.print_line("  For a container:           docker exec CONTAINER zooscope links")
+            return
+        self.terminal.print_line(f"\n  Admin (single use):     {self._links['admin'][0]}")
+        for url in self._links.get("viewer", ()):
+            self.terminal.print_line(f"  Viewers (read-only):    {url}")
+        if self.link_delivery is LinkDelivery.PRINT_AND_OPEN:
+            self._open_browser(self._links["admin"][1])
 
-    async def _create_links(self, *options: str) -> dict[str, str]:
+    def _open_browser(self, url: str) -> None:
+        secrets = {
+            DATABASE_VARIABLE,
+            *(name for bridge in self.bridges for name in bridge.cluster.referenced_variables),
+        }
+        environment = {name: value for name, value in os.environ.items() if name not in secrets}
+        try:
+            browser.open_link(url, self.run_dir.path / "open.html", environment)
+        except OSError as error:
+            self.terminal.print_line(f"  Cannot open the browser: {error}. Open the link yourself.")
+
+    async def _create_links(self, roles: Sequence[str]) -> dict[str, list[str]]:
+        options = ("--migrate", "--connect", self.address.local_origin, *(f"--role={role}" for role in roles))
         command = self._manage_command("links", "--base", self.address.public_origin, *options)
         program = self._build_helper("links", command)
         program = msgspec.structs.replace(program, log=self.run_dir.web / "links")
@@ -313,11 +348,12 @@ class Site(ABC):
             raise StartupError(f"Creating the login links timed out after {STEP_TIMEOUT_SECONDS:g} s.") from None
         text = program.log.read_text(errors="replace")
         program.log.unlink()
-        links: dict[str, str] = {}
+        links: dict[str, list[str]] = {}
         for line in text.splitlines():
             if line.startswith("{"):
-                links |= json.loads(line)
-        if exit_status.code != 0 or links.keys() < {"operator", "viewer"}:
+                for role, url in json.loads(line).items():
+                    links.setdefault(role, []).append(url)
+        if exit_status.code != 0 or not links.keys() >= set(roles):
             raise StartupError(
                 f"Creating the login links failed with {_format_exit(exit_status)}: {text.strip()[-300:]}"
             )
@@ -373,19 +409,15 @@ class Site(ABC):
         while True:
             self._report_crash(*await self.supervisor.crashes.get())
 
-    def _report_crash(self, program: Program, exit_status: ExitStatus) -> None:
+    def _report_crash(self, program: Program, exit_status: ExitStatus, exit_count: int) -> None:
         """Report the exit of a process that restarts automatically. A crash loop is reported only once."""
-        now = time.monotonic()
-        crash_times = self._crash_times.get(program.name, [])
-        earlier_crashes = [crash_time for crash_time in crash_times if crash_time > now - CRASH_WINDOW_SECONDS]
-        self._crash_times[program.name] = [*earlier_crashes, now]
-        if not self._is_ready and len(earlier_crashes) + 1 >= MAX_CRASHES and not self._crash_loop.done():
+        if not self._is_ready and exit_count >= MAX_CRASHES and not self._crash_loop.done():
             reason = f"exited {MAX_CRASHES} times, most recently with {_format_exit(exit_status)}"
             self._crash_loop.set_result(self._format_failure(program.name, reason))
-        elif len(earlier_crashes) < MAX_CRASHES:
+        elif exit_count <= MAX_CRASHES:
             self.terminal.print_line(f"  {program.name:<8} exited with {_format_exit(exit_status)}; restarting")
-        elif len(earlier_crashes) == MAX_CRASHES:
-            self.terminal.print_line(f"  {program.name:<8} keeps crashing; see {program.log}")
+        elif exit_count == MAX_CRASHES + 1:
+            self.terminal.print_line(f"  {program.name:<8} keeps crashing, and restarts less often; see {program.log}")
 
 
 def build_web_command(*listen_options: str) -> list[str]:

@@ -18,13 +18,18 @@ from typing import Literal
 import msgspec
 
 from zkbridge.launcher.run_dir import RunDirectory, signal_processes
+from zkbridge.protocol.backoff import Backoff
 from zkbridge.protocol.base import CommandError
 
 logger = logging.getLogger(__name__)
 
 SERVER_GRACE_SECONDS = 1.0
 
-RESPAWN_DELAY_SECONDS = 0.5
+# The delay doubles with each consecutive crash, because every start of a bridge reads the whole tree from ZooKeeper.
+MIN_RESPAWN_DELAY_SECONDS = 0.5
+MAX_RESPAWN_DELAY_SECONDS = 30.0
+# Earlier crashes are forgotten once a process has run for this long.
+STABLE_UPTIME_SECONDS = 60.0
 
 # These kinds of processes are stopped last, because clients need the servers and the network to close their sessions.
 STOPPED_LAST = ("server", "network")
@@ -65,6 +70,23 @@ class ExitStatus(msgspec.Struct, frozen=True):
     signal: int | None = None
 
 
+class Restarts:
+    """A program's consecutive exits. Times are in monotonic seconds."""
+
+    def __init__(self) -> None:
+        self.started_at = 0.0
+        self.exit_count = 0
+        self._backoff = Backoff(MIN_RESPAWN_DELAY_SECONDS, MAX_RESPAWN_DELAY_SECONDS)
+
+    def record_exit(self, now: float, *, was_requested: bool = False) -> float:
+        """Return the number of seconds to wait before the restart."""
+        if was_requested or now - self.started_at >= STABLE_UPTIME_SECONDS:
+            self.exit_count = 0
+            self._backoff.reset()
+        self.exit_count += 1
+        return self._backoff.fail()
+
+
 class Supervisor:
     """Run child processes.
 
@@ -73,8 +95,9 @@ class Supervisor:
 
     def __init__(self, run_dir: RunDirectory) -> None:
         self.run_dir = run_dir
-        # The exits of the programs that restart automatically, for the site to report.
-        self.crashes: asyncio.Queue[tuple[Program, ExitStatus]] = asyncio.Queue()
+        # The exits of the programs that restart automatically, each with its number in a row, for the site to report.
+        self.crashes: asyncio.Queue[tuple[Program, ExitStatus, int]] = asyncio.Queue()
+        self._restarts: dict[str, Restarts] = {}
         # All programs by name, including those that have exited.
         self._programs: dict[str, Program] = {}
         self._running: dict[str, subprocess.Popen[bytes]] = {}
@@ -88,6 +111,7 @@ class Supervisor:
         """Start or restart a process. Raise `CommandError` on failure."""
         if self._stopping:
             raise CommandError("invalid-state", "Zooscope is shutting down.")
+        self._restarts.setdefault(program.name, Restarts()).started_at = asyncio.get_running_loop().time()
         inherited = {name: value for name, value in os.environ.items() if name not in program.excluded_env}
         try:
             with program.log.open("ab") as output:
@@ -158,9 +182,16 @@ class Supervisor:
                 os.killpg(pid, signal.SIGKILL)
             await self.wait_for_exit(name)
 
+    async def remove(self, name: str) -> None:
+        """Stop a process for good, even if it restarts automatically."""
+        self._programs[name] = msgspec.structs.replace(self._programs[name], respawn=False)
+        await self.terminate(name)
+        self.forget(name)
+
     def forget(self, name: str) -> None:
         """Forget an exited process, so that it cannot be restarted by name."""
         self._programs.pop(name, None)
+        self._restarts.pop(name, None)
 
     def reap(self) -> None:
         """Record the processes that have exited. This is the SIGCHLD handler."""
@@ -176,16 +207,22 @@ class Supervisor:
         self._exit_futures[name].set_result(exit_status)
         self.process_exited(exit_status, pid)
         if program.respawn and not self._stopping:
-            asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
-            self.crashes.put_nowait((program, exit_status))
+            # After SIGTERM, as `make dev` sends it, a process exits with one of these codes.
+            self._schedule_respawn(program, was_requested=code in (0, -signal.SIGTERM))
+            self.crashes.put_nowait((program, exit_status, self._restarts[name].exit_count))
 
     def _respawn(self, program: Program) -> None:
-        if self._stopping:
+        if self._stopping or self._programs.get(program.name) is not program:  # It was removed during the delay.
             return
         try:
             self.launch(program)
         except CommandError:
-            asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
+            self._schedule_respawn(program)
+
+    def _schedule_respawn(self, program: Program, *, was_requested: bool = False) -> None:
+        loop = asyncio.get_running_loop()
+        delay_seconds = self._restarts[program.name].record_exit(loop.time(), was_requested=was_requested)
+        loop.call_later(delay_seconds, self._respawn, program)
 
     def process_started(self, program: Program, pid: int) -> None:
         """Hook for subclasses."""

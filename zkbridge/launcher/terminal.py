@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import sys
 import time
@@ -39,21 +38,3 @@ class Terminal:
     def print_line(self, text: str = "") -> None:
         with contextlib.suppress(OSError, ValueError):
             print(text, file=self._out, flush=True)
-
-
-async def wait_for_enter() -> None:
-    """Wait until the user presses Enter, or return immediately if there is no interactive input.
-
-    The event loop watches standard input, because a thread blocked on a read would keep the process from exiting.
-    """
-    loop = asyncio.get_running_loop()
-    ready = asyncio.Event()
-    try:
-        loop.add_reader(sys.stdin, ready.set)
-    except (OSError, ValueError):  # Standard input is a regular file or closed.
-        return
-    try:
-        await ready.wait()
-        sys.stdin.readline()
-    finally:
-        loop.remove_reader(sys.stdin)

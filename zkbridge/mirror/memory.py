@@ -95,12 +95,15 @@ class MemoryLimit:
             return True
         message = (
             f"{subject} does not fit into Zooscope's memory limit of {self.limit_bytes / BYTES_PER_MB:,.0f} MB: it "
-            f"needs an estimated {estimated_bytes / BYTES_PER_MB:,.0f} MB or more. Only the servers are monitored."
+            f"needs an estimated {estimated_bytes / BYTES_PER_MB:,.0f} MB or more. Znodes are read on demand."
         )
+        self.refuse(message, znode_count)
+        return False
+
+    def refuse(self, message: str, znode_count: int) -> None:
         self.problem = ErrorInfo(TREE_TOO_LARGE, message, _HINT)
         self._refused_count = znode_count
         self._retry_count = None
-        return False
 
     def admit_count(self, znode_count: int) -> bool:
         """Return whether this many znodes would fit if they had no names or data."""

@@ -19,8 +19,9 @@ The mirror can switch to the stream without missing or repeating a change, becau
 order. Events that arrive before a reply belong to transactions up to the reply's zxid, and events that arrive after it
 belong to later transactions. Switching back to watch mode always requires a walk.
 
-**Memory limit.** If the tree does not fit (see `zkbridge.mirror.memory`), the mirror stops reading and ignores changes.
-It keeps the session, and the last complete tree if there is one.
+**On-demand mode.** If it is configured, if the tree does not fit (see `zkbridge.mirror.memory`), or if the server has
+no persistent watches, the mirror reads only the ensemble's configuration. It keeps the last complete tree, if there is
+one, as it does during an outage. The mode lasts until a later walk has succeeded, so a failed attempt disturbs nobody.
 """
 
 from __future__ import annotations
@@ -58,16 +59,16 @@ from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
-from zkbridge.zookeeper.diagnosis import HINTS
 from zkbridge.zookeeper.errors import (
     CONNECTION_LOSS,
     MARSHALLING_ERROR,
     NO_AUTH,
     NO_NODE,
+    REPLY_TOO_LARGE,
     UNIMPLEMENTED,
     format_error_code,
 )
-from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, GetConfigRequest, Sync
+from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, GetConfigRequest, RemoveWatches, Sync
 from zkbridge.zookeeper.session import Session, build_session_status
 from zkbridge.zookeeper.timers import aligned_delay
 
@@ -89,8 +90,12 @@ RECHECK_CHUNK_SIZE = 1_000
 # Limits concurrent reads of complete values, so that watch events do not queue behind many large replies.
 MAX_CONCURRENT_FETCHES = 8
 
-# How long to stay on a server that has no persistent watches before trying the next one.
-NO_WATCHES_RETRY_SECONDS = 30.0
+# A job counts as running for this long after its latest request.
+JOB_IDLE_MS: Ms = 10_000.0
+
+CONFIGURED_ON_DEMAND = ErrorInfo(
+    "configured", "This cluster is configured to read znodes on demand.", "Turn off 'on_demand' to mirror the tree."
+)
 
 
 class TreeState(Enum):
@@ -110,11 +115,15 @@ class Mirror:
         hidden_parents: The znodes that may have hidden children (`zkbridge.model.hidden`).
         stream: The transaction stream that feeds `on_transactions`, or None to use only watches.
         may_read: Returns whether an ACL definitely grants Zooscope read access.
+        on_demand: Never mirror the tree.
         requires_watch: If false, a server without persistent watches is read too, but its changes are missed.
         on_changes: Receives new changes. If changes were missed, it receives a change of kind 'gap', followed by the
             changes that were inferred by comparing the old and new trees.
         on_session: Receives the status whenever it changes.
         on_protected: Called when znodes have become unreadable.
+
+    Attributes:
+        on_demand: Why the tree is not mirrored, or None if it is.
     """
 
     def __init__(
@@ -129,6 +138,7 @@ class Mirror:
         hidden_parents: Container[str] = (),
         stream: TransactionStream | None = None,
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
+        on_demand: bool = False,
         requires_watch: bool = True,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionStatus], None] = lambda status: None,
@@ -137,6 +147,7 @@ class Mirror:
         self.on_changes = on_changes
         self.on_session = on_session
         self.config: str | None = None  # The text of /zookeeper/config, once it has been read.
+        self.on_demand = CONFIGURED_ON_DEMAND if on_demand else None
         self.self_check = SelfCheck(tree)
         self.memory = MemoryLimit(memory_limit_mb)
         self._session = session
@@ -146,6 +157,8 @@ class Mirror:
         self._preview_bytes = preview_bytes
         self._hidden_parents = hidden_parents
         self._requires_watch = requires_watch
+        self._job_step_at: Ms | None = None
+        self._attempted_epoch = 0  # The latest connection on which the watch was requested.
         self._watched_epoch = 0  # The latest connection on which the tree may be read, because its watch is set.
         self._reader = PipelinedReader(session, self._check_reply, preview_bytes, tree.get)
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
@@ -313,6 +326,9 @@ class Mirror:
                 self._choose_source()
                 self._report_status()
             self.run_self_check_step()
+            if self.on_demand is not None and self._session.connected:
+                self._read_config()  # No watch reports a reconfiguration.
+                self._request_watch()
 
     def run_self_check_step(self) -> None:
         self._is_self_check_due = True
@@ -325,19 +341,29 @@ class Mirror:
         self._stream.on_connected()
         if session.read_only:  # A read-only server is cut off from the leader, so the stream cannot be used.
             self._switch_to_watches()
-        if not self._uses_stream:
+        if self.on_demand is not None:
+            session.set_problem(self._data_loss)
+            self._read_config()
+        elif not self._uses_stream:
             self._prepare_walk()
         self._report_status()
-        # Nothing else is sent until the reply, because a server can reject the watch.
-        session.send(AddWatch(session.hosts.to_absolute("/")), self._on_watch_reply)
+        self._request_watch()
+
+    def _request_watch(self) -> None:
+        """Try to mirror the tree on this connection, unless that is ruled out or has already been tried."""
+        session = self._session
+        is_ruled_out = self.on_demand is CONFIGURED_ON_DEMAND or self.memory.problem is not None or self._is_job_running
+        if not is_ruled_out and self._attempted_epoch != session.epoch:
+            self._attempted_epoch = session.epoch
+            # Nothing else is sent until the reply, because a server can reject the watch.
+            session.send(AddWatch(session.hosts.to_absolute("/")), self._on_watch_reply)
 
     def _on_watch_reply(self, value: Any, error: int) -> None:
         session = self._session
-        if error == UNIMPLEMENTED and self._requires_watch:
-            text = f"{session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
-            session.drop_connection("it is too old", ErrorInfo("too-old", text, HINTS["too-old"]), 5.0)
-        elif error == MARSHALLING_ERROR and self._requires_watch:
-            self._wait_without_watch()
+        if self._attempted_epoch != session.epoch:
+            return  # The attempt was abandoned.
+        if error in (UNIMPLEMENTED, MARSHALLING_ERROR) and self._requires_watch:
+            self._stop_mirroring(_explain_rejected_watch(session.server, error))
         elif self._check_reply(error, MARSHALLING_ERROR, UNIMPLEMENTED):
             if session.hosts.chroot and not error:
                 watch = AddWatch(CONFIG_PATH, recursive=False)
@@ -356,27 +382,12 @@ class Mirror:
         if not self._uses_stream:
             self._start_walk()
 
-    def _wait_without_watch(self) -> None:
-        """Report the problem, but keep the session for a while, because it is needed to identify the servers."""
-        session = self._session
-        epoch = session.epoch
-        text = f"{session.server} rejected a persistent watch with {format_error_code(MARSHALLING_ERROR)}."
-        problem = ErrorInfo("no-persistent-watches", text, HINTS["no-persistent-watches"])
-
-        def try_next_server() -> None:
-            if session.connected and session.epoch == epoch:
-                session.drop_connection("it has no persistent watches", problem)
-
-        session.set_problem(problem)
-        self._read_config()
-        asyncio.get_running_loop().call_later(NO_WATCHES_RETRY_SECONDS, try_next_server)
-
     def event(self, event: WatchEvent) -> None:
         if event.path in ("", CONFIG_PATH):
             self._read_config()
         if event.path and self._uses_stream:
             self._stream.on_event(event)
-        elif event.path and self.memory.problem is None:
+        elif event.path and (self.on_demand is None or self._walk is not None):
             event = self._unlisted.mask(event)
             self._watches.add(event)
             if self._walk is not None:
@@ -419,7 +430,7 @@ class Mirror:
             self._stream.on_synced()
             self._choose_source()
 
-    # The memory limit
+    # On-demand mode
 
     def on_server_znode_count(self, count: int, *, is_all_mirrored: bool) -> None:
         """Refuse a tree that cannot fit without reading it, and retry one that has shrunk.
@@ -427,25 +438,51 @@ class Mirror:
         Args:
             is_all_mirrored: False if ``count`` includes znodes that are hidden or outside the chroot.
         """
-        was_refused = self.memory.problem is not None
-        if was_refused and not self.memory.reconsider(count):
+        if self._is_job_running or self.on_demand is CONFIGURED_ON_DEMAND:
             return
-        if is_all_mirrored and self._state is TreeState.EMPTY and not self.memory.admit_count(count):
-            self._stop_mirroring()
-        elif was_refused:
-            self._start_walk()
+        if self.memory.problem is not None and not self.memory.reconsider(count):
+            return
+        is_loading = self._state is TreeState.EMPTY or self.on_demand is not None
+        if is_all_mirrored and is_loading and not self.memory.admit_count(count):
+            self._abandon_attempt()
+
+    def note_job_step(self) -> None:
+        """Stay in on-demand mode for now, because a job is running."""
+        if self.on_demand is not None:
+            self._job_step_at = self._clock()
+            if self._walk is not None:
+                self._abandon_attempt()
+
+    @property
+    def _is_job_running(self) -> bool:
+        return self._job_step_at is not None and 0 <= self._clock() - self._job_step_at < JOB_IDLE_MS
 
     def _enforce_memory_limit(self) -> None:
         znode_count = len(self._tree) if self._walk is None else self._walk.read_count
         if not self.memory.admit((self._walk or self._tree).estimated_bytes, znode_count):
-            self._stop_mirroring()
+            self._abandon_attempt()
 
-    def _stop_mirroring(self) -> None:
+    def _abandon_attempt(self) -> None:
+        """Stop mirroring, in a way that allows another attempt on the same connection."""
+        session = self._session
+        if self._attempted_epoch == session.epoch:
+            for path in (session.hosts.to_absolute("/"), *([CONFIG_PATH] if session.hosts.chroot else [])):
+                session.send(RemoveWatches(path), lambda value, error: None)
+        self._attempted_epoch = 0
+        self._stop_mirroring(self.memory.problem or self.on_demand)
+
+    def _stop_mirroring(self, reason: ErrorInfo | None) -> None:
+        self.on_demand = reason
+        self._watched_epoch = 0
+        self._session.traffic.watches = 0
         if self._state is TreeState.LIVE:
             self._state = TreeState.STALE
         self._watches.gap_since = self._watches.gap_since or self.current_as_of
         self._switch_to_watches()
         self._cancel_work()
+        if self._session.connected:
+            self._session.set_problem(self._data_loss)
+            self._read_config()
         self._report_status()
 
     # Switching between the sources
@@ -591,8 +628,6 @@ class Mirror:
 
     def _prepare_walk(self) -> None:
         """Cancel the reads in progress, discard the queued events, and set up a new walk without starting it."""
-        if self.memory.problem is not None:
-            return
         if self._batch is not None:
             for callback in self._batch.callbacks:
                 self.self_check.request(self._batch.paths, callback)
@@ -656,6 +691,8 @@ class Mirror:
         else:
             entries = self._replace_tree(fresh_tree, zxid)
         self._state = TreeState.LIVE
+        self.on_demand = None
+        self._job_step_at = None
         self._is_data_loss_accepted = False
         self._watches.mark_applied()
         self._watches.gap_since = None
@@ -775,7 +812,10 @@ class Mirror:
         """Return whether a reply's error code is 0 or harmless. Drop the connection on an unexpected error."""
         if error == 0 or error in harmless_errors:
             return True
-        if error != CONNECTION_LOSS:
+        if error == REPLY_TOO_LARGE:  # Every new connection would get the same reply.
+            self.memory.refuse("Part of the tree is too large for one reply. Znodes are read on demand.", 0)
+            self._abandon_attempt()
+        elif error != CONNECTION_LOSS:
             self._session.drop_connection(f"it returned {format_error_code(error)}", retry_delay_seconds=1.0)
         return False
 
@@ -831,16 +871,24 @@ class Mirror:
             self._status,
             is_live=self.is_live,
             behind_since=current_as_of if is_behind else None,
-            tree_problem=self.memory.problem,
+            on_demand=self.on_demand,
             has_published=self._state is not TreeState.EMPTY,
             zxid=self._tree.zxid,
-            znodes_read=walk.read_count if walk is not None else 0,
+            znodes_read=walk.read_count if walk is not None and self.on_demand is None else 0,
             uses_transaction_stream=self._uses_stream,
             now=now,
         )
         if status != self._status:
             self._status = status
             _notify(self.on_session, status)
+
+
+def _explain_rejected_watch(server: str, error: int) -> ErrorInfo:
+    if error == UNIMPLEMENTED:
+        message = f"{server} is older than ZooKeeper 3.6, and has no persistent watches. Znodes are read on demand."
+        return ErrorInfo("too-old", message, "Upgrade to ZooKeeper 3.6 or newer to mirror the tree.")
+    message = f"{server} rejected a persistent watch, as WatchManagerOptimized does. Znodes are read on demand."
+    return ErrorInfo("no-persistent-watches", message, "Remove zookeeper.watchManagerName to mirror the tree.")
 
 
 def _became_readable_with_same_acl(difference: Difference) -> bool:

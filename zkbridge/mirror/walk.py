@@ -7,7 +7,6 @@ child. The size of later requests is based on the znodes that have been read so 
 
 from __future__ import annotations
 
-import struct
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -17,7 +16,7 @@ import msgspec
 
 from zkbridge.mirror.memory import DIRECTORY_BYTES, ZNODE_BYTES, estimate_name_bytes
 from zkbridge.mirror.tree import FreshTree
-from zkbridge.model.znode import PackedZnode, join, name_of, parent_of
+from zkbridge.model.znode import LENGTH_AND_CHILD_COUNT, PackedZnode, join, name_of, parent_of
 from zkbridge.zookeeper.errors import NO_AUTH
 
 TARGET_REPLY_BYTES = 1_000_000
@@ -42,10 +41,6 @@ DEPTH_AVERAGE_WEIGHT = 4
 ZNODE_OVERHEAD_BYTES = 85
 # The assumed size of one child name in a reply.
 ASSUMED_NAME_BYTES = 40
-
-# A packed znode ends with its data length, its child count and its pzxid.
-_LENGTH_AND_CHILD_COUNT = struct.Struct("!ii")
-_LENGTH_OFFSET_FROM_END = 16
 
 
 class ReadPlan(msgspec.Struct):
@@ -249,7 +244,8 @@ class Walk:
     ) -> int:
         """Store children of one parent, and return their total size. This is the hot loop of a walk."""
         directories = self.fresh_tree.directories
-        unpack_length_and_count = _LENGTH_AND_CHILD_COUNT.unpack_from
+        unpack_length_and_count = LENGTH_AND_CHILD_COUNT.unpack_from
+        offset = -LENGTH_AND_CHILD_COUNT.size
         children = directories.get(parent)
         old_children = self._get_old_children(parent)
         total_bytes = ZNODE_OVERHEAD_BYTES * len(names)
@@ -261,7 +257,7 @@ class Walk:
                     self._discard(join(parent, name))
                 continue
             self.read_count += 1
-            length, count = unpack_length_and_count(packed, len(packed) - _LENGTH_OFFSET_FROM_END)
+            length, count = unpack_length_and_count(packed, offset)
             total_bytes += length
             self._known_bytes += len(packed)
             if old_children and (old := old_children.get(name)) == packed:

@@ -16,7 +16,7 @@ import msgspec
 
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.ensemble import MissingMetrics
-from zkbridge.protocol.status import SERVED_STATES, DataDirectory
+from zkbridge.protocol.status import READABLE_STATES, SERVED_STATES, DataDirectory
 
 _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
@@ -53,13 +53,14 @@ class SessionStatus(msgspec.Struct, frozen=True):
             - 'catching-up': The session is connected, but the mirrored tree is behind.
             - 'stale': The session is disconnected.
             - 'read-only': The session is connected to a server in read-only mode.
-            - 'servers-only': The session is connected, but the tree is not mirrored. ``problem`` says why.
+            - 'on-demand': The session is connected, but the tree is not mirrored.
             - 'data-directory': The tree was read from files rather than from a server.
         epoch: Increases with each connection.
         uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
+        on_demand: Why the tree is not mirrored. Unlike the state, it stays set during an outage.
     """
 
-    state: Literal["connecting", "live", "catching-up", "stale", "read-only", "servers-only", "data-directory"]
+    state: Literal["connecting", "live", "catching-up", "stale", "read-only", "on-demand", "data-directory"]
     since: Ms
     epoch: int = 0
     zxid: int = 0
@@ -70,15 +71,16 @@ class SessionStatus(msgspec.Struct, frozen=True):
     problem: ErrorInfo | None = None
     uses_transaction_stream: bool = False
     data_directory: DataDirectory | None = None
+    on_demand: ErrorInfo | None = None
 
     @property
     def is_serving(self) -> bool:
         """Whether the tree is complete and reads are answered."""
-        return self.state in SERVED_STATES
+        return self.state in SERVED_STATES and self.on_demand is None
 
     @property
     def is_connected(self) -> bool:
-        return self.is_serving or self.state == "servers-only"
+        return self.state in READABLE_STATES
 
 
 class MirrorOverhead(msgspec.Struct, frozen=True):

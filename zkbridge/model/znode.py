@@ -27,6 +27,8 @@ PackedZnode = bytes
 # In ZooKeeper's order: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid.
 # In ZooKeeper's Stat, both null data and empty data have length 0. A packed znode uses length -1 for null data.
 STAT = struct.Struct("!qqqqiiiqiiq")
+# The last fields of a packed znode, without the pzxid.
+LENGTH_AND_CHILD_COUNT = struct.Struct("!ii8x")
 # The offsets of some of STAT's fields, counted from the end of a packed znode.
 _CVERSION_FROM_END = 32
 _LENGTH_FROM_END = 16

@@ -23,7 +23,7 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import ZnodeKind, get_sequence_number
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, INVALID_ACL, NODE_EXISTS, format_error_code
-from zkbridge.zookeeper.requests import CreateRequest
+from zkbridge.zookeeper.requests import CreateRequest, DeleteRequest
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.timers import aligned_delay
 
@@ -64,6 +64,7 @@ class SenderElection:
         self._mirror = mirror
         self._tree = tree
         self._known_at_ms = now_ms
+        self._withdrawn: set[Path] = set()
 
     @property
     def _is_current(self) -> bool:
@@ -89,6 +90,8 @@ class SenderElection:
             try:
                 if self._is_current and not self._is_candidate():
                     await self._join()
+                elif self._mirror.on_demand is not None:
+                    await self._withdraw()
             except ZooKeeperError as error:
                 if error.code not in (CONNECTION_LOSS, logged_code):
                     logged_code = error.code
@@ -117,6 +120,16 @@ class SenderElection:
         # Below an unreadable znode, the candidate would stay invisible and be created again every second.
         if self._path not in self._tree.unreadable and not self._is_candidate():
             await self._create(join(self._path, CANDIDATE_PREFIX), socket.gethostname().encode(), "ephemeral")
+
+    async def _withdraw(self) -> None:
+        """Leave the election, so that a bridge that still checks the tree does not defer to this one."""
+        for path in set(filter(self._is_own, self._list_candidates())) - self._withdrawn:
+            try:
+                await self._session.request(DeleteRequest(self._session.hosts.to_absolute(path), -1))
+            except ZooKeeperError as error:
+                if error.code == CONNECTION_LOSS:
+                    raise
+            self._withdrawn.add(path)
 
     async def _create(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
         absolute_path = self._session.hosts.to_absolute(path)

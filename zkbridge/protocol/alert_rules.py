@@ -33,6 +33,7 @@ BUILT_IN_CHECKS = frozenset(
     session-expiries settings-mismatch slow-fsync storage subtree-growth tree-depth unrecoverable-errors
     version-mismatch world-readable-credentials world-writable znode-data-size zxid-rollover
     known-defects request-rate response-rate throttled-requests tree-too-large watch-count
+    unreadable-top-level unredacted-credentials
     """.split()  # noqa: SIM905 - One line per ID would be harder to read.
 )
 

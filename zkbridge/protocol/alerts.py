@@ -27,6 +27,7 @@ class AlertRule(Message, frozen=True):
     """
 
     kind: RuleKind
+    """The kind of condition."""
     severity: Severity
     description: str
     receivers: list[str] = []
@@ -79,6 +80,10 @@ class Alerts(Message, frozen=True):
     receivers: dict[str, Delivery] = {}
     changed_at: Ms | None = None
     sender: Sender = ""
+    """Which bridge is elected to send notifications, if there is an election.
+
+    This bridge sends unless it is ``another``.
+    """
     heartbeat: Delivery | None = None
 
 

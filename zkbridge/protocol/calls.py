@@ -19,6 +19,7 @@ from zkbridge.protocol import (
     events,
     history,
     lab,
+    message_diagram,
     problems,
     recording,
     scenarios,
@@ -97,7 +98,7 @@ SEARCH_READ = _declare("search.read", search.ReadSearch, search.SearchResults, t
 
 # The steps of subtree jobs. The web process checks the job's permission before the first step.
 SUBTREE_COUNT = _declare("subtree.count", editing.CountSubtree, editing.SubtreeCount, timeout_seconds=60)
-SUBTREE_PAGE = _declare("subtree.page", editing.ReadSubtreePage, editing.SubtreePage)
+SUBTREE_PAGE = _declare("subtree.page", editing.ReadSubtreePage, editing.SubtreePage, timeout_seconds=60)
 SUBTREE_REVISIONS = _declare("subtree.revisions", editing.ReadRevisions, editing.Revisions)
 SUBTREE_CHECK = _declare("subtree.check", editing.ApplyBatch, editing.BatchResult)
 SUBTREE_APPLY = _declare("subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True)
@@ -181,10 +182,10 @@ SERVER_WIPE = _declare("server.wipe", lab.WipeServer, lab.WipedServer, "server.w
 LINK_CUT = _declare("link.cut", lab.PartitionLink, lab.InjectedFault, "link.cut")
 LINK_SLOW = _declare("link.slow", lab.SlowLink, lab.InjectedFault, "link.slow")
 LINK_HEAL = _declare("link.heal", lab.LinkTarget, Message, "link.heal")
+LAB_MESSAGES = _declare("lab.messages", message_diagram.ReadMessages, message_diagram.RecentMessages)
 LAB_HEAL = _declare("lab.heal", lab.HealAll, lab.HealedFaults, "lab.heal")
 SCENARIO_RUN = _declare("scenario.run", scenarios.RunScenario, scenarios.RunReference, "scenario.run")
-SCENARIO_CONTINUE = _declare("scenario.continue", scenarios.ScenarioTarget, scenarios.RunReference, "scenario.run")
-SCENARIO_CANCEL = _declare("scenario.cancel", scenarios.ScenarioTarget, scenarios.RunReference, "scenario.run")
+SCENARIO_STEP = _declare("scenario.step", scenarios.ShowStep, scenarios.RunReference, "scenario.run")
 SCENARIO_RESET = _declare("scenario.reset", scenarios.ScenarioTarget, scenarios.RunReference, "scenario.run")
 WORKLOAD_START = _declare("workload.start", workload.StartWorkload, workload.WorkloadStarted, "workload.run")
 WORKLOAD_STOP = _declare("workload.stop", workload.StopWorkload, workload.WorkloadStopped, "workload.run")
@@ -203,9 +204,19 @@ CLASSROOM_QUESTION = _declare("classroom.question", classroom.AskQuestion, class
 CLASSROOM_QUESTION_CLOSE = _declare("classroom.question.close", classroom.CloseVoting, Message, "scenario.run")
 CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, "scenario.run")
 
+# The commands that fail in on-demand mode, each with the name of its feature for the error message.
+NEEDS_MIRROR: dict[Command[Any, Any], str] = {
+    **dict.fromkeys((HISTORY_READ, HISTORY_SUBTREE, HISTORY_DIFF), "The history"),
+    **dict.fromkeys((SESSION_ACTIVITY_LIST, SESSION_ACTIVITY_READ), "The history"),
+    **dict.fromkeys((HISTORY_TOPIC, RECORDING_READ, RECORDING_OVERVIEW, RECORDING_TREE), "Time travel"),
+    **dict.fromkeys((SESSION_PREVIEW, SESSION_EXPIRE), "Expiring a session"),
+    APPLICATION_TABLE: "Application monitoring",
+    HEALTH_SCAN: "This scan",
+}
+
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-SCENARIO_CONTROL_METHODS = (SCENARIO_CONTINUE.name, SCENARIO_CANCEL.name, SCENARIO_RESET.name)
+SCENARIO_CONTROL_METHODS = (SCENARIO_STEP.name, SCENARIO_RESET.name)
 WORKLOAD_METHODS = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
 
 NODE_ACTIONS = ("stop", "kill", "pause", "resume", "start", "dismiss")
@@ -279,6 +290,8 @@ PROBLEM_STATUS: dict[str, int] = {
     "unsupported": 409,
     "invalid-state": 409,
     "too-many": 409,
+    "many-children": 409,
+    "on-demand": 409,
     "too-large": 413,
     "no-lab": 409,
     "would-lose-quorum": 409,

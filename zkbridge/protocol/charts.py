@@ -58,6 +58,25 @@ class ChartSeries(Message, frozen=True):
     """
 
     kind: SeriesKind
+    """The kind.
+
+    ``change_rate``: changes per second.
+    ``latency``: average latency of recent requests, in ms.
+    ``average``: average latency since the last role change, for servers that report nothing else.
+    ``lag``: transactions behind the leader.
+    ``connections``: client connections.
+    ``outstanding``: outstanding requests.
+    ``ended_sessions``: sessions closed or expired in the preceding minute.
+    ``session_count``: open sessions, unknown if the servers do not list their connections.
+    ``fsync``: average time of recent fsyncs, in ms, unknown while nothing is written.
+    ``request_rate``: requests per second, including pings and four-letter words.
+    ``response_rate``: bytes of responses per second.
+    ``client_requests``: requests per second of one of the busiest clients.
+    ``path_reads``, ``path_read_bytes`` and ``path_writes``: per second, for one of the busiest top-level znodes.
+    ``connection_rate``: connection requests per second.
+    ``watches`` and ``znodes``: counts.
+    ``data_size``: approximate bytes of paths and data.
+    """
     server: str = ""
     """The server ID. Empty for the whole ensemble."""
     subject: str = ""
@@ -71,11 +90,13 @@ class Charts(Message, frozen=True):
     """
 
     span: ChartSpan
+    """The requested span."""
     step_ms: int
     """The length of a bucket in ms."""
     duration_ms: int
     """The length of the whole span in ms."""
     series: list[ChartSeries] = []
+    """The series, in the order of each row's cells."""
     rows: dict[str, str] = {}
     """Maps bucket numbers to rows. Bucket N starts at Unix time N × ``step_ms`` ms.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from zkbridge.protocol.base import INTERNAL, Actor, Message, Ms, Request
+from zkbridge.protocol.base import INTERNAL, Actor, Exported, Message, Ms, Request
 
 # Each candidate is an ephemeral sequential znode, /class/c_N, whose data is the participant's nickname.
 CLASSROOM_PATH = "/class"
@@ -17,7 +17,7 @@ DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 class Participant(Message, frozen=True):
     """A participant in the classroom's election: one student, who takes part from a phone."""
 
-    state: Literal["active", "unresponsive", "gone"]
+    state: Exported[Literal["active", "unresponsive", "gone"]]
     """The participant's state in the election.
 
     Values:
@@ -25,11 +25,11 @@ class Participant(Message, frozen=True):
         unresponsive: The znode still exists, but the session sends no pings and will expire.
         gone: The znode was deleted.
     """
-    since: Ms
+    since: Exported[Ms]
     """When ``state`` began."""
-    sequence_number: int
+    sequence_number: Exported[int]
     """The sequence number of the participant's current or last znode, which determines the position in the election."""
-    reason: DepartureReason = ""
+    reason: Exported[DepartureReason] = ""
     """Why the participant is unresponsive or gone. For a participant who has rejoined, why the last znode was deleted.
 
     Values:
@@ -39,43 +39,46 @@ class Participant(Message, frozen=True):
         lost: The session ended or the znode was deleted unexpectedly, while the participant was active.
         dismissed: The lecturer ended all sessions.
     """
-    watches: str = ""
+    watches: Exported[str] = ""
     """The nickname of the watched predecessor. Empty if the participant is the leader or has no watch yet."""
-    fired_at: Ms | None = None
+    fired_at: Exported[Ms | None] = None
     """When the participant's watch last fired."""
-    fired_by: str = ""
+    fired_by: Exported[str] = ""
     """The nickname of the participant whose departure fired the watch."""
 
 
 class Departure(Message, frozen=True):
     """The deletion of a participant's znode, and the watches that it fired."""
 
-    name: str
-    sequence_number: int
-    at: Ms
+    name: Exported[str]
+    """Name of the phone."""
+    sequence_number: Exported[int]
+    at: Exported[Ms]
     """When the znode was deleted."""
-    reason: DepartureReason
-    was_leader: bool = False
+    reason: Exported[DepartureReason]
+    """As in `Participant`."""
+    was_leader: Exported[bool] = False
     """Whether the participant was the leader."""
-    silent_since: Ms | None = None
+    silent_since: Exported[Ms | None] = None
     """When the participant stopped responding. The session stayed alive from then until ``at``."""
-    notified: list[str] = []
+    notified: Exported[list[str]] = []
     """The participants whose watches fired."""
-    remaining_count: int = 0
+    remaining_count: Exported[int] = 0
     """The number of candidates that remained."""
 
 
 class DepartureWave(Message, frozen=True):
     """A group of departures that happened at about the same time."""
 
-    departed_count: int
-    notified_count: int
+    departed_count: Exported[int]
+    """Number of phones that left."""
+    notified_count: Exported[int]
     """The number of other participants whose watches fired."""
-    since: Ms
+    since: Exported[Ms]
     """When the first participant left."""
-    until: Ms
+    until: Exported[Ms]
     """When the last participant left."""
-    reason: DepartureReason = ""
+    reason: Exported[DepartureReason] = ""
     """Why the participants left. Empty if their reasons differ."""
 
 
@@ -85,48 +88,49 @@ class Question(Message, frozen=True):
     The topic does not contain the correct answer until the answer is revealed.
     """
 
-    id: str
-    text: str
-    options: dict[str, str]
+    id: Exported[str]
+    text: Exported[str]
+    options: Exported[dict[str, str]]
     """The options by letter: ``a``, ``b`` and so on."""
-    answers: dict[str, int] = {}
+    answers: Exported[dict[str, int]] = {}
     """The number of votes for each option."""
-    participant_count: int = 0
+    participant_count: Exported[int] = 0
     """The number of candidates in the election, plus any other users who have voted."""
-    open: bool = False
+    open: Exported[bool] = False
     """Whether users can vote and change their vote."""
-    correct: str = ""
+    correct: Exported[str] = ""
     """The letter of the correct option. Empty until it is revealed."""
-    explanation: str = ""
-    source: Literal["lecturer", "scenario"] = "lecturer"
+    explanation: Exported[str] = ""
+    """Why that answer is correct."""
+    source: Exported[Literal["lecturer", "scenario"]] = "lecturer"
     """Who asked the question. The same party reveals the correct answer."""
-    introduction: str = ""
+    introduction: Exported[str] = ""
     """Background text that is shown before ``text`` while voting is open. It no longer applies once voting ends."""
 
 
 class Classroom(Message, frozen=True):
     """The classroom's state. All users receive the same value, and each phone looks itself up by nickname."""
 
-    admission: Literal["", "open", "closed"] = ""
+    admission: Exported[Literal["", "open", "closed"]] = ""
     """Whether new participants can join. If it is ``closed``, only existing participants can rejoin.
 
     Empty if there is no lab or the state is unknown.
     """
-    timeout_ms: int = 0
+    timeout_ms: Exported[int] = 0
     """The participants' session timeout in ms."""
-    participants: dict[str, Participant] = {}
+    participants: Exported[dict[str, Participant]] = {}
     """The participants by nickname.
 
     A participant who has left is still listed for 10 seconds, or for as long as their page stays open.
     """
-    leader: str = ""
+    leader: Exported[str] = ""
     """The nickname of the leader. A participant stays the leader until its znode is deleted, even if unresponsive."""
-    last_departure: Departure | None = None
+    last_departure: Exported[Departure | None] = None
     """The latest departure."""
-    departure_wave: DepartureWave | None = None
+    departure_wave: Exported[DepartureWave | None] = None
     """The group of near-simultaneous departures that the latest departure belongs to, if any."""
-    question: Question | None = None
-    unreachable: bool = False
+    question: Exported[Question | None] = None
+    unreachable: Exported[bool] = False
     """True if every participant is disconnected from ZooKeeper. The other fields may then be stale."""
     follow_url: str = ""
     """The URL, including its query, of the page that the lecturer is presenting. Empty if there is none."""

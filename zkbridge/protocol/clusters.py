@@ -162,9 +162,12 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     """Restricts the cluster to users who were granted `cluster.view` on this specific cluster."""
     preview_bytes: Annotated[int, Meta(ge=PREVIEW_BYTES_RANGE[0], le=PREVIEW_BYTES_RANGE[-1])] = DEFAULT_PREVIEW_BYTES
     """How much of each znode's data the bridge caches in memory and searches."""
+    on_demand: bool = False
+    """Reads only the znodes that someone opens, instead of mirroring the tree. There is then no history, and neither
+    applications nor the tree are checked."""
     mirror_memory_mb: Annotated[int, Meta(ge=0, le=10_000_000)] = 0
-    """Memory limit of the bridge's copy of the tree, in millions of bytes. If the tree needs more, only the servers are
-    monitored. With 0, it is a fifth of the memory that is available to the bridge when it starts."""
+    """Memory limit of the bridge's copy of the tree, in millions of bytes. If the tree needs more, znodes are read
+    on demand. With 0, it is a fifth of the memory that is available to the bridge when it starts."""
     admin_port: Annotated[int, Meta(ge=0, le=65_535)] = 0
     """Port of the AdminServer on every server. With 0, the AdminServer is not used."""
     jute_maxbuffer: Annotated[int, Meta(ge=0, le=JUTE_MAXBUFFER_RANGE[-1])] = 0
@@ -303,12 +306,16 @@ def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cl
         if values := read_variables(struct, subtable):
             table[subtable] = values
     _refer_to_secret_variables(table, environ)
-    name = re.sub(r"[^A-Za-z0-9._-]+", "-", title).strip("-._")[:60] or "cluster"
+    name = derive_name(title)
     try:
         return _build_cluster(name, table, directory, from_text=True)
     except _InvalidKeyError as error:
         key = "name" if error.key == "title" else error.key
         raise ConfigError(f"{get_variable_name(key, error.subtable)}: {error.message}") from None
+
+
+def derive_name(title: str) -> str:
+    return re.sub(r"[^A-Za-z0-9._-]+", "-", title).strip("-._")[:60] or "cluster"
 
 
 def list_cluster_variables() -> list[str]:
@@ -471,7 +478,7 @@ def _check_cluster(cluster: Cluster) -> None:
     if cluster.digest_file and cluster.digest_env:
         raise _InvalidKeyError("cannot be combined with digest_file.", "digest_env")
     if cluster.learner == "tls" and cluster.tls is None:
-        raise _InvalidKeyError("'tls' requires the cluster's tls table.", "learner")
+        raise _InvalidKeyError("'tls' requires the cluster's tls table, or ZOOSCOPE_TLS_CA.", "learner")
     if cluster.tls is not None:
         _check_tls(cluster.tls)
     if cluster.sasl is not None:

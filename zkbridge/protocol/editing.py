@@ -180,7 +180,7 @@ class IdentityReadResult(Message, frozen=True):
 
 
 class CountSubtree(Request, frozen=True):
-    """``subtree.count``: count a znode and its descendants in the mirror."""
+    """``subtree.count``: count a znode and its descendants."""
 
     path: ZnodePath
     allow_stale: AllowStale = False
@@ -210,6 +210,8 @@ class SubtreeCount(Message, frozen=True):
     zxid: Hex = ""
     stale_since: Ms | None = None
     """When the data was last current. Set only if the answer comes from the last known state."""
+    is_lower_bound: bool = False
+    """Whether the figures are incomplete. In on-demand mode, counting stops beyond 100,000 znodes."""
 
 
 class ReadSubtreePage(Request, frozen=True):
@@ -235,6 +237,8 @@ class ReadSubtreePage(Request, frozen=True):
     """Read at most this many levels below ``path``. Does not apply to ``children_first``."""
     stat: bool = False
     """Read the Stats from the server, even without ``data`` and ``acl``."""
+    list_all: bool = False
+    """In on-demand mode, list more than 100,000 children of one znode instead of failing with ``many-children``."""
 
 
 class SubtreeEntry(Message, frozen=True):
@@ -284,6 +288,8 @@ class SubtreePage(Message, frozen=True):
 
     In that case, any ACL that was not recorded is replaced with `UNKNOWN_ACL`.
     """
+    is_on_demand: bool = False
+    """Whether the page was read in on-demand mode, in which no history is recorded."""
 
 
 class ReadRevisions(Request, frozen=True):

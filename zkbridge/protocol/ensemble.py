@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, ErrorInfo, Hex, Message, Ms, OptionalHex, Request, full_match
+from zkbridge.protocol.base import Actor, ErrorInfo, Exported, Hex, Message, Ms, OptionalHex, Request, full_match
 
 Role = Literal["leading", "following", "observing", "standalone", "looking", "read-only", "down", "unknown"]
 
@@ -34,8 +34,10 @@ class LastSeen(Message, frozen=True):
         mode: The last mode in which the server was part of a quorum, such as "leader", or '' if none is known.
     """
 
-    zxid: Hex
-    at: Ms
+    zxid: Exported[Hex]
+    """The last zxid that the server reported. It may have logged later transactions."""
+    at: Exported[Ms]
+    """When it was polled."""
     mode: str = ""
 
 
@@ -46,53 +48,65 @@ class Server(Message, frozen=True):
     ``down`` when there is evidence of a failure, and ``unknown`` when there is none.
     """
 
-    id: str
+    id: Exported[str]
     """The server ID from the configuration, or host:port if that is unknown."""
-    address: str
+    address: Exported[str]
     """The client address as host:port. Empty if it is unknown."""
-    role: Role
-    since: Ms
+    role: Exported[Role]
+    """See ``zooscope docs servers server-states``.
+
+    ``looking``: responds but has no leader. ``down``: there is evidence of a failure. ``unknown``: there is no evidence
+    either way.
+    """
+    since: Exported[Ms]
     """When the server was first seen in this role."""
-    voter: bool = True
-    quorum_critical: bool = False
+    voter: Exported[bool] = True
+    """False for an observer."""
+    quorum_critical: Exported[bool] = False
     """Whether the failure of this one server would cause the loss of the quorum."""
-    group: str = ""
+    group: Exported[str] = ""
     """The ID of the server's group in a hierarchical quorum."""
-    weight: int = 1
+    weight: Exported[int] = 1
     """The weight of the server's vote within its group."""
-    version: str = ""
-    zxid: Hex = ""
-    lag: int | None = None
+    version: Exported[str] = ""
+    """The ZooKeeper version."""
+    zxid: Exported[Hex] = ""
+    """The last zxid."""
+    lag: Exported[int | None] = None
     """The number of transactions by which the server is behind the leader.
 
     If the server's zxid is from an earlier epoch, the lag is known only if another server confirms that this zxid was
     the last one of that epoch.
     """
-    latency_ms: float | None = None
+    latency_ms: Exported[float | None] = None
     """The average request latency in ms since the server took its role, as the server reports it."""
-    connections: int | None = None
-    outstanding: int | None = None
-    znodes: int | None = None
-    process: Literal["", "running", "stopped", "killed", "exited", "paused"] = ""
+    connections: Exported[int | None] = None
+    """Client connections."""
+    outstanding: Exported[int | None] = None
+    """Outstanding requests."""
+    znodes: Exported[int | None] = None
+    """Znode count."""
+    process: Exported[Literal["", "running", "stopped", "killed", "exited", "paused"]] = ""
     """The state of the server's process. Known only in a lab."""
-    pid: int | None = None
-    reason: str = ""
+    pid: Exported[int | None] = None
+    """Lab only: the process ID."""
+    reason: Exported[str] = ""
     """Why the server is down or unknown, or why a running server does not respond to Zooscope's probes."""
-    is_address_guessed: bool = False
+    is_address_guessed: Exported[bool] = False
     """Whether ``address`` is only a guess. If so, a lack of response does not show that the server has failed."""
-    recent_latency_ms: float | None = None
+    recent_latency_ms: Exported[float | None] = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
-    recent_requests: int | None = None
+    recent_requests: Exported[int | None] = None
     """The number of requests between the last two ``mntr`` or ``monitor`` responses."""
-    link_fault: LinkFault = ""
+    link_fault: Exported[LinkFault] = ""
     """The fault that a lab has injected into this server's links to other servers, if any."""
-    actions: list[str] = []
+    actions: Exported[list[str]] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
-    since_or_earlier: bool = False
+    since_or_earlier: Exported[bool] = False
     """Whether the server may have had this role before ``since``, because Zooscope did not see the role change."""
-    contact: Contact = "responding"
+    contact: Exported[Contact] = "responding"
     """Whether the server is responding, has stopped responding, or has never responded at its current address."""
-    last_seen: LastSeen | None = None
+    last_seen: Exported[LastSeen | None] = None
     """The last zxid that the server reported. Set only while ``zxid`` is empty."""
 
 
@@ -106,43 +120,45 @@ class Quorum(Message, frozen=True):
     weighted votes of a hierarchical quorum with a single group.
     """
 
-    size: int
-    required: int
-    up: int
-    fault_tolerance: int
+    size: Exported[int]
+    required: Exported[int]
+    up: Exported[int]
+    fault_tolerance: Exported[int]
     """How many more servers can fail in the worst case."""
-    has_quorum: bool
-    message: str
+    has_quorum: Exported[bool]
+    message: Exported[str]
     """A description, such as "needs 2 of 3, can lose 1"."""
-    unit: Literal["servers", "groups", "votes"] = "servers"
-    uncertain: bool = False
+    unit: Exported[Literal["servers", "groups", "votes"]] = "servers"
+    uncertain: Exported[bool] = False
     """Whether the existence of a quorum is unknown. ``has_quorum`` is then false."""
-    unknown: int = 0
+    unknown: Exported[int] = 0
     """The number of voters whose role is ``unknown``."""
-    is_lower_bound: bool = False
+    is_lower_bound: Exported[bool] = False
     """Whether ``up`` and ``fault_tolerance`` may be too low, because Zooscope cannot see every voter."""
-    membership_known: bool = True
+    membership_known: Exported[bool] = True
     """Whether the voters are known. If not, ``size`` and ``required`` describe only the known addresses."""
 
 
 class Ensemble(Message, frozen=True):
-    servers: dict[str, Server]
-    quorum: Quorum
-    leader: str = ""
+    servers: Exported[dict[str, Server]]
+    """The servers, by ID."""
+    quorum: Exported[Quorum]
+    """The state of the quorum."""
+    leader: Exported[str] = ""
     """The leader's server ID."""
-    epoch: int | None = None
+    epoch: Exported[int | None] = None
     """The leader's epoch, which is the upper 32 bits of its zxid. It is unrelated to a frame's ``epoch``."""
-    tick_time_ms: int = 0
+    tick_time_ms: Exported[int] = 0
     """tickTime in ms; 0 if it is not known."""
-    limitations: str = ""
+    limitations: Exported[str] = ""
     """A description of the information that the servers do not report, and of the setting that would enable it."""
-    processes: dict[str, ProcessState] = {}
+    processes: Exported[dict[str, ProcessState]] = {}
     """Process states by server ID, for the lab servers that have not joined the ensemble yet or have been removed."""
-    has_responded: bool = True
+    has_responded: Exported[bool] = True
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
-    quorum_lost_since: Ms | None = None
+    quorum_lost_since: Exported[Ms | None] = None
     """When the quorum was lost. Set only while there is no quorum. All pages and alerts report this same time."""
-    foreign_addresses: list[str] = []
+    foreign_addresses: Exported[list[str]] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
 
@@ -152,38 +168,45 @@ class Ensemble(Message, frozen=True):
 class MissingMetrics(Message, frozen=True):
     """A source of metrics that is unavailable for a server."""
 
-    source: Literal["mntr", "conf", "AdminServer", "hidden"]
+    source: Exported[Literal["mntr", "conf", "AdminServer", "hidden"]]
     """``hidden`` means that the metrics are withheld because the cluster has hidden znodes."""
-    reason: str
-    setting: str = ""
+    reason: Exported[str]
+    """Why they are missing."""
+    setting: Exported[str] = ""
     """The server setting that would enable the source."""
 
 
 class ServerDetail(Message, frozen=True):
     """The metrics of one server beyond those in `Server`."""
 
-    min_latency_ms: float | None = None
+    min_latency_ms: Exported[float | None] = None
     """The minimum request latency in ms since the server took its role."""
-    max_latency_ms: float | None = None
+    max_latency_ms: Exported[float | None] = None
     """The maximum request latency in ms since the server took its role."""
-    source: Literal["", "mntr", "AdminServer"] = ""
+    source: Exported[Literal["", "mntr", "AdminServer"]] = ""
     """Where the fields from ``watches`` to ``synced_observers`` come from."""
-    watches: int | None = None
-    ephemerals: int | None = None
-    data_size: int | None = None
+    watches: Exported[int | None] = None
+    """Watch count."""
+    ephemerals: Exported[int | None] = None
+    """Ephemeral znode count."""
+    data_size: Exported[int | None] = None
     """The approximate size of all paths and data, in bytes."""
-    serving_since: Ms | None = None
+    serving_since: Exported[Ms | None] = None
     """When the server started serving in its current role. Each election resets this."""
-    open_files: int | None = None
-    max_open_files: int | None = None
-    synced_followers: int | None = None
+    open_files: Exported[int | None] = None
+    """Open file descriptors."""
+    max_open_files: Exported[int | None] = None
+    """The file descriptor limit."""
+    synced_followers: Exported[int | None] = None
     """The number of synced followers. Only the leader reports this."""
-    synced_observers: int | None = None
+    synced_observers: Exported[int | None] = None
     """The number of synced observers. Only the leader reports this."""
-    snapshot_zxid: Hex = ""
-    snapshot_at: Ms | None = None
+    snapshot_zxid: Exported[Hex] = ""
+    """The zxid of the last snapshot."""
+    snapshot_at: Exported[Ms | None] = None
     """When the snapshot with ``snapshot_zxid`` was written, by the server's clock."""
-    missing_sources: list[MissingMetrics] = []
+    missing_sources: Exported[list[MissingMetrics]] = []
+    """Metrics that the server does not report."""
 
 
 class ServerConfiguration(Message, frozen=True):
@@ -206,98 +229,108 @@ class QuorumGroup(Message, frozen=True):
     A simple majority quorum is represented as a single group in which every voter has a weight of 1.
     """
 
-    name: str
+    name: Exported[str]
     """The group ID from the configuration. Empty if the quorum is not hierarchical."""
-    weight: int
-    required: int
+    weight: Exported[int]
+    """The total weight."""
+    required: Exported[int]
     """The total weight that must be up for this group to have a majority."""
-    up_weight: int
+    up_weight: Exported[int]
     """The total weight of the servers that are up."""
-    weights: dict[str, int]
+    weights: Exported[dict[str, int]]
     """The weight of each voter, by server ID."""
 
 
 class QuorumSummary(Message, frozen=True):
     """A description of the quorum, and the numbers that it is based on."""
 
-    status: str
+    status: Exported[str]
     """The first part of the headline, such as "3 of 5 up"."""
-    verdict: str
+    verdict: Exported[str]
     """What the status means for the quorum, such as "can lose none". Empty if no servers are known."""
-    sentences: list[str]
-    groups: list[QuorumGroup]
-    required: int
+    sentences: Exported[list[str]]
+    """An explanation of the quorum size, the fault tolerance, and servers that do not count."""
+    groups: Exported[list[QuorumGroup]]
+    """The voting groups. A simple majority is one group in which each server has weight 1."""
+    required: Exported[int]
     """How many groups must have a majority."""
-    smallest_failure_set: list[str] = []
+    smallest_failure_set: Exported[list[str]] = []
     """The smallest set of servers whose failure would cause the loss of the quorum. Empty if there is no such set."""
 
 
 class LeaderTerm(Message, frozen=True):
     """The period in which one server was the leader. Each election starts a new term, even for the same server."""
 
-    epoch: int
-    leader: str
-    since: Ms
-    is_since_exact: bool = False
+    epoch: Exported[int]
+    leader: Exported[str]
+    """The leader's server ID."""
+    since: Exported[Ms]
+    """When the term started."""
+    is_since_exact: Exported[bool] = False
     """Whether ``since`` was reported by the leader. If not, it is the time when Zooscope first observed the term."""
-    first_observed: bool = False
+    first_observed: Exported[bool] = False
     """Whether this is the first term that Zooscope observed after startup. The term may predate ``since``."""
-    until: Ms | None = None
+    until: Exported[Ms | None] = None
     """When Zooscope observed the end of the term."""
-    reason: str = ""
+    reason: Exported[str] = ""
     """Why the term ended, if that is known."""
-    min_leaderless_ms: float | None = None
+    min_leaderless_ms: Exported[float | None] = None
     """A lower bound, in ms, for how long the ensemble had no leader before this term."""
-    max_leaderless_ms: float | None = None
+    max_leaderless_ms: Exported[float | None] = None
     """An upper bound, in ms, for how long the ensemble had no leader before this term."""
-    election_ms: float | None = None
+    election_ms: Exported[float | None] = None
     """How long the election that started this term took, in ms, as the new leader measured it."""
-    outage_ms: float | None = None
+    outage_ms: Exported[float | None] = None
     """How long the new leader could not serve clients before this term, in ms, by its own measurement."""
-    last_observed: bool = False
+    last_observed: Exported[bool] = False
     """Whether ``until`` is the time when Zooscope was stopped. The term may then have lasted longer."""
 
 
 class RestartedServer(Message, frozen=True):
     """One server of a `RollingRestart`."""
 
-    state: Literal["pending", "restarting", "restarted", "skipped"] = "pending"
+    state: Exported[Literal["pending", "restarting", "restarted", "skipped"]] = "pending"
     """``restarting``: the server is down. ``restarted``: it is serving again. ``skipped``: a user skipped it."""
-    down_at: Ms | None = None
+    down_at: Exported[Ms | None] = None
     """When the server stopped responding."""
-    up_at: Ms | None = None
+    up_at: Exported[Ms | None] = None
     """When the server resumed serving."""
 
 
 class RollingRestart(Message, frozen=True):
     """The progress of a rolling restart."""
 
-    user: str
+    user: Exported[str]
     """The user who started the rolling restart."""
-    started_at: Ms
-    servers: dict[str, RestartedServer]
-    message: str
+    started_at: Exported[Ms]
+    servers: Exported[dict[str, RestartedServer]]
+    """Progress by server ID."""
+    message: Exported[str]
     """An instruction for the user: what to do now, or what to wait for."""
-    next_server: str = ""
+    next_server: Exported[str] = ""
     """The ID of the server to restart next."""
-    can_restart_next: bool = False
+    can_restart_next: Exported[bool] = False
     """Whether the ``next_server`` server can be restarted now."""
-    ended_at: Ms | None = None
-    forced: bool = False
+    ended_at: Exported[Ms | None] = None
+    """When it finished or was canceled."""
+    forced: Exported[bool] = False
     """Whether the user accepted the risk of losing the quorum."""
 
 
 class Servers(Message, frozen=True):
-    details: dict[str, ServerDetail]
+    """Additional server metrics, a quorum summary, and leader history."""
+
+    details: Exported[dict[str, ServerDetail]]
     """Metrics by server ID. Servers that are unreachable or have no leader are omitted."""
-    quorum: QuorumSummary
-    terms: dict[str, LeaderTerm]
+    quorum: Exported[QuorumSummary]
+    """The quorum summary."""
+    terms: Exported[dict[str, LeaderTerm]]
     """The last 50 terms, keyed by an increasing number."""
-    observed_since: Ms
+    observed_since: Exported[Ms]
     """The start of the leader history."""
-    leaderless_since: Ms | None = None
+    leaderless_since: Exported[Ms | None] = None
     """When the ensemble lost its quorum, and therefore its leader. None while it has a quorum."""
-    restart: RollingRestart | None = None
+    restart: Exported[RollingRestart | None] = None
     """The current rolling restart, or else the last one."""
     configurations: dict[str, ServerConfiguration] = {}
     """Maps server IDs to their configurations. A server that is down keeps its last configuration."""

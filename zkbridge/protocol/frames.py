@@ -34,7 +34,7 @@ ClusterCondition = Literal[
     "stale",
     "read-only",
     "no-quorum",
-    "servers-only",
+    "on-demand",
     "data-directory",
     "down",
     "critical",
@@ -50,12 +50,14 @@ class Subscribe(Request, frozen=True, tag_field="op", tag="subscribe"):
     """Request one `Snapshot`, followed by `Delta` frames. Subscribing again requests a new snapshot."""
 
     topic: str
+    """The topic name, with its parameters."""
 
 
 class Unsubscribe(Request, frozen=True, tag_field="op", tag="unsubscribe"):
     """End a subscription. There is no reply, and frames that are in flight may still arrive."""
 
     topic: str
+    """The topic, exactly as in the subscription."""
 
 
 class Ack(Request, frozen=True, tag_field="op", tag="ack"):
@@ -65,7 +67,7 @@ class Ack(Request, frozen=True, tag_field="op", tag="ack"):
     """
 
     processed: int
-    """The total number of frames processed."""
+    """The number of frames of all types received on this connection. It must not decrease or exceed the number sent."""
 
 
 class Call(Request, frozen=True, tag_field="op", tag="call"):
@@ -100,7 +102,9 @@ class ClusterTitle(Message, frozen=True):
     """A configured cluster. Its pages and WebSocket are under ``/c/NAME``."""
 
     name: str
+    """The name in URLs."""
     title: str
+    """The display name."""
     label: str = ""
     """The kind of cluster, such as ``production``."""
 
@@ -110,11 +114,17 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
 
     run: str
     cluster: str
+    """The cluster's display name."""
     at: Ms
+    """The current time."""
     lab: bool = False
+    """Whether Zooscope started the servers and nodes, and can therefore control them."""
     protocol: int = PROTOCOL_VERSION
+    """The protocol version."""
     role: Literal["", "viewer", "operator", "admin"] = ""
+    """The user's role."""
     user: str = ""
+    """The username."""
     permissions: list[str] = []
     """The permissions that the user has on at least one path. ``GET /api/me`` lists the paths."""
     read_only: bool = False
@@ -124,15 +134,18 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     clusters: list[ClusterTitle] = []
     """All clusters that the user is allowed to view. Empty if there is only one."""
     hidden: list[str] = []
+    """The paths that the bridge hides. Sent only to web processes, never to browsers."""
     redacted: list[str] = []
-    """The paths that the bridge hides and redacts. These lists are sent to web processes, but never to browsers."""
+    """The paths that the bridge redacts. Sent only to web processes, never to browsers."""
 
 
 class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     """A keepalive frame that is sent every second. A hub's heartbeat includes the state of the bridge."""
 
     at: Ms
+    """The current time."""
     bridge: Literal["up", "unresponsive", "down"] = "up"
+    """``unresponsive``: the bridge is connected but has sent nothing for 2.5 s; ``down``: there is no connection."""
     since: Ms | None = None
     """The time at which ``bridge`` last changed.
 
@@ -141,7 +154,11 @@ class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     viewers: int = 0
     """The number of browser connections to this cluster. A bridge excludes the connections of the receiving hub."""
     states: dict[str, ClusterCondition] = {}
-    """The state of each cluster by name, if there are several."""
+    """The state of each cluster by name, if there are several.
+
+    It is the ``state`` of its `Status`, ``down`` if its bridge is down, or ``critical`` instead of ``live`` if it has a
+    critical problem that is not silenced.
+    """
     command: str = ""
     """The shell command that starts a bridge. A hub includes it until a bridge has responded for the first time."""
     bridges_down: list[str] = []
@@ -152,9 +169,13 @@ class Snapshot(Message, frozen=True, tag_field="type", tag="snapshot"):
     """The complete value of a topic. It replaces the client's current value."""
 
     topic: str
+    """The topic, exactly as in the subscription."""
     epoch: int
+    """Counts the bridge's connections to the ensemble. It is unrelated to ZooKeeper's leader epoch."""
     seq: int
+    """The value's sequence number within the epoch."""
     data: msgspec.Raw | dict[str, Any]
+    """The value."""
 
 
 class Delta(Message, frozen=True, tag_field="type", tag="delta"):
@@ -163,7 +184,9 @@ class Delta(Message, frozen=True, tag_field="type", tag="delta"):
     topic: str
     epoch: int
     seq: int
+    """The sequence number of the patched value."""
     patch: msgspec.Raw | dict[str, Any]
+    """The merge patch."""
 
 
 class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
@@ -171,6 +194,7 @@ class ErrorFrame(Message, frozen=True, tag_field="type", tag="error"):
 
     problem: ErrorInfo
     topic: str = ""
+    """The topic, exactly as in the subscription."""
 
 
 class Result(Message, frozen=True, tag_field="type", tag="result"):

@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.base import Actor, Exported, Hex, Message, Ms, Path, Request, full_match
 from zkbridge.protocol.ensemble import LinkFault, PeerType
 
 MAX_NODES_PER_CALL = 40
@@ -37,114 +37,131 @@ FaultKind = Literal[
 class Fault(Message, frozen=True):
     """An active fault."""
 
-    id: str
-    kind: FaultKind
+    id: Exported[str]
+    kind: Exported[FaultKind]
     """The action that caused the fault. ``server.exit`` means that a server exited, but Zooscope did not stop it."""
-    subject: str
+    subject: Exported[str]
     """The affected process, such as ``ceres`` or ``server-1``.
 
     For a link fault, this is one end of the link. The value ``ensemble`` stands for all servers.
     """
-    since: Ms
-    undo_command: str
+    since: Exported[Ms]
+    """When the fault was injected."""
+    undo_command: Exported[str]
     """The command that reverts the fault."""
-    to: str = ""
+    to: Exported[str] = ""
     """The other end of a link."""
-    bidirectional: bool = True
+    bidirectional: Exported[bool] = True
     """Whether a link fault affects both directions, or only the traffic from ``subject`` to ``to``."""
-    until: Ms | None = None
+    until: Exported[Ms | None] = None
     """When the lab will revert the fault automatically."""
-    user: str = ""
+    user: Exported[str] = ""
     """The user who injected the fault."""
-    message: str = ""
+    message: Exported[str] = ""
     """The settings of a slow link, such as "+200 ms ± 50, 64 kB/s, 10% loss"."""
 
 
 class Link(Message, frozen=True):
     """One direction of a faulty link."""
 
-    origin: str
-    to: str
-    state: Literal["cut", "slow"]
-    message: str = ""
+    origin: Exported[str]
+    """Sending endpoint."""
+    to: Exported[str]
+    """Receiving endpoint."""
+    state: Exported[Literal["cut", "slow"]]
+    """``cut`` is a network partition."""
+    message: Exported[str] = ""
     """The settings of a slow link."""
 
 
 class ProcessUsage(Message, frozen=True):
     """The resource usage of a process."""
 
-    memory_bytes: int
+    memory_bytes: Exported[int]
     """Memory in bytes."""
-    cpu_cores: float = 0.0
+    cpu_cores: Exported[float] = 0.0
     """CPU usage as a fraction of one core."""
-    is_node: bool = False
+    is_node: Exported[bool] = False
+    """Whether the process is one of the lab's nodes."""
 
 
 class FiredWatch(Message, frozen=True):
     """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
 
-    owner: str
+    owner: Exported[str]
     """The ID of the node that owned the watched znode."""
-    path: Path
-    at: Ms
+    path: Exported[Path]
+    at: Exported[Ms]
 
 
 class LabNode(Message, frozen=True):
     """What the lab adds to a node in the ``diagram`` topic: the state of its process, and what the node reports."""
 
-    is_managed: bool = False
+    is_managed: Exported[bool] = False
     """Whether the lab started the process. False for other clients of the lab's ensemble."""
-    pid: int | None = None
-    exited_at: Ms | None = None
-    detection_ms: float | None = None
+    pid: Exported[int | None] = None
+    """The process ID."""
+    exited_at: Exported[Ms | None] = None
+    """When its process exited."""
+    detection_ms: Exported[float | None] = None
     """The time from the exit of the process until the deletion of its znodes."""
-    link_fault: LinkFault = ""
-    actions: list[str] = []
+    link_fault: Exported[LinkFault] = ""
+    """The fault on its links to the servers."""
+    actions: Exported[list[str]] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
-    connection: Literal["", "connected", "suspended", "lost"] = ""
-    requested_timeout_ms: int = 0
-    elected_at: Ms | None = None
+    connection: Exported[Literal["", "connected", "suspended", "lost"]] = ""
+    """Its connection state, as it reports it."""
+    requested_timeout_ms: Exported[int] = 0
+    """The requested session timeout, in ms."""
+    elected_at: Exported[Ms | None] = None
     """When the node learned that it is the leader. Set while it believes so, even if another node has taken over."""
-    known_leader: str = ""
+    known_leader: Exported[str] = ""
     """The ID of the node that this node considers the leader."""
-    fired_watch: FiredWatch | None = None
+    fired_watch: Exported[FiredWatch | None] = None
+    """A watch of this node that fired in the last 10 s."""
 
 
 class EndedNode(Message, frozen=True):
     """A node whose process has exited. ``node.start`` can restart the node once its znodes have been deleted."""
 
-    at: Ms
-    reason: str
+    at: Exported[Ms]
+    """When the process exited."""
+    reason: Exported[str]
     """Why the process exited, such as "kill -9", "stopped" or "exit code 1"."""
 
 
 class Machine(Message, frozen=True):
-    total_memory_bytes: int
+    total_memory_bytes: Exported[int]
     """The total memory in bytes."""
-    free_memory_bytes: int
+    free_memory_bytes: Exported[int]
     """Available memory in bytes."""
-    cores: int
+    cores: Exported[int]
+    """Number of CPU cores."""
 
 
 class Lab(Message, frozen=True):
-    faults: dict[str, Fault]
+    """The active faults of a lab and the resource usage of its processes. Empty for other clusters."""
+
+    faults: Exported[dict[str, Fault]]
     """Active faults by ID, oldest first."""
-    links: dict[str, Link]
+    links: Exported[dict[str, Link]]
     """Faulty links by direction, such as ``ceres>server-1``."""
-    processes: dict[str, ProcessUsage]
+    processes: Exported[dict[str, ProcessUsage]]
     """The running processes by name, measured every 2 s."""
-    nodes: int = 0
+    nodes: Exported[int] = 0
     """The number of running nodes."""
-    max_nodes: int = 0
-    supports_link_faults: bool = False
+    max_nodes: Exported[int] = 0
+    """Maximum number of nodes."""
+    supports_link_faults: Exported[bool] = False
     """Whether this operating system supports network fault injection."""
-    machine: Machine | None = None
-    ended: dict[str, EndedNode] = {}
+    machine: Exported[Machine | None] = None
+    """Memory and CPUs of the host."""
+    ended: Exported[dict[str, EndedNode]] = {}
     """The nodes that have exited and have been neither restarted nor dismissed, by name.
 
     At most 40 are listed. ``lab.heal`` does not restart them.
     """
-    quorum_warnings: dict[str, str] = {}
+    quorum_warnings: Exported[dict[str, str]] = {}
     """A warning for each server-to-server link that cannot be partitioned without losing the quorum.
 
     The keys have the form ``server-1>server-2`` or ``server-1>ensemble``.

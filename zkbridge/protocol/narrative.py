@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Hex, Message, Ms, Path
+from zkbridge.protocol.base import Exported, Hex, Message, Ms, Path
 
 # The summary entry that describes the cluster as Zooscope found it, rather than an event.
 INITIAL_ENTRY_ID = "c0"
@@ -15,42 +15,47 @@ MarkerTarget = Literal["node", "server", "znode", "session", "storage"]
 class SentencePart(Message, frozen=True):
     """A piece of a summary sentence: plain text, a reference, or the number of a `SummaryMarker` (kind ``marker``)."""
 
-    text: str
-    kind: Literal["text", "node", "server", "znode", "marker"] = "text"
-    ref: str = ""
+    text: Exported[str]
+    kind: Exported[Literal["text", "node", "server", "znode", "marker"]] = "text"
+    """What the text refers to. A ``marker`` is a lettered marker."""
+    ref: Exported[str] = ""
     """What the part refers to: the ID of a node or server, or the path of a znode."""
 
 
 class SummaryMarker(Message, frozen=True):
     """A lettered marker, which links a clause of a summary sentence to an element of the diagram."""
 
-    number: int
+    number: Exported[int]
     """The number that the marker shows. The markers of each sentence are numbered from 1."""
-    at: Ms
+    at: Exported[Ms]
     """When the marked event happened."""
-    target_kind: MarkerTarget
+    target_kind: Exported[MarkerTarget]
     """The type of element on which the marker is drawn."""
-    target: str
+    target: Exported[str]
     """The ID or path of the element on which the marker is drawn."""
-    event: str = ""
+    event: Exported[str] = ""
     """The ID of the corresponding `TimelineEvent`, if there is one."""
-    path: Path = ""
+    path: Exported[Path] = ""
     """The znode whose row in the tree shows the marker."""
-    label: str = ""
+    label: Exported[str] = ""
     """A description, such as "session expired"."""
-    other_targets: list[str] = []
+    other_targets: Exported[list[str]] = []
     """The IDs of other nodes or servers that the event affected. Each of them shows the same marker."""
 
 
 class SummaryEntry(Message, frozen=True):
     """A chain of related events. It ``is_ongoing`` while further events, such as a session expiry, are expected."""
 
-    id: str
-    at: Ms
-    parts: list[SentencePart]
-    markers: list[SummaryMarker] = []
-    is_ongoing: bool = False
-    end: Ms | None = None
+    id: Exported[str]
+    at: Exported[Ms]
+    """When it started."""
+    parts: Exported[list[SentencePart]]
+    """The text spans of the sentence."""
+    markers: Exported[list[SummaryMarker]] = []
+    """The positions of its lettered markers in the diagram."""
+    is_ongoing: Exported[bool] = False
+    end: Exported[Ms | None] = None
+    """When it ended."""
 
 
 class Summary(Message, frozen=True):
@@ -59,8 +64,9 @@ class Summary(Message, frozen=True):
     The last ID in ``order`` is the headline, which is not always the newest entry. A lost quorum takes priority.
     """
 
-    entries: dict[str, SummaryEntry]
-    order: list[str]
+    entries: Exported[dict[str, SummaryEntry]]
+    """The entries, by ID."""
+    order: Exported[list[str]]
 
 
 TimelineEventKind = Literal[
@@ -94,21 +100,25 @@ TimelineEventKind = Literal[
 class TimelineEvent(Message, frozen=True):
     """A point in time on one lane of the timeline."""
 
-    id: str
-    lane: str
-    at: Ms
-    kind: TimelineEventKind
-    label: str
-    zxid: Hex = ""
-    delay_ms: float | None = None
+    id: Exported[str]
+    lane: Exported[str]
+    at: Exported[Ms]
+    """When it happened."""
+    kind: Exported[TimelineEventKind]
+    """The event type."""
+    label: Exported[str]
+    """Its description."""
+    zxid: Exported[Hex] = ""
+    """Its transaction."""
+    delay_ms: Exported[float | None] = None
     """The time in ms since the event's cause.
 
     For an event without a cause, this is the time since the first in a series of closely spaced events.
     """
-    cause: str = ""
+    cause: Exported[str] = ""
     """The ID of the event that caused this one."""
-    path: Path = ""
-    short_label: str = ""
+    path: Exported[Path] = ""
+    short_label: Exported[str] = ""
     """A shorter form of ``label``, if there is one."""
 
 
@@ -118,26 +128,32 @@ SpanKind = Literal["alive", "leading", "unresponsive", "paused", "gap", "down"]
 class Span(Message, frozen=True):
     """A time range on a lane. ``end`` is not set while the span is ongoing."""
 
-    id: str
-    lane: str
-    start: Ms
-    kind: SpanKind
-    end: Ms | None = None
+    id: Exported[str]
+    lane: Exported[str]
+    start: Exported[Ms]
+    """When it started."""
+    kind: Exported[SpanKind]
+    """The state during this time."""
+    end: Exported[Ms | None] = None
 
 
 class Lane(Message, frozen=True):
     """One row of the timeline."""
 
-    id: str
+    id: Exported[str]
     """The ID of a node, or ``ensemble`` or ``znodes``."""
-    name: str
+    name: Exported[str]
 
 
 class Timeline(Message, frozen=True):
     """Up to 600 events from the last ten minutes. ``omitted_count`` is the number of events that did not fit."""
 
-    lanes: list[Lane]
-    events: dict[str, TimelineEvent]
-    spans: dict[str, Span]
-    start: Ms
-    omitted_count: int = 0
+    lanes: Exported[list[Lane]]
+    """The lanes, from top to bottom."""
+    events: Exported[dict[str, TimelineEvent]]
+    """The events, by ID."""
+    spans: Exported[dict[str, Span]]
+    """The spans, by ID."""
+    start: Exported[Ms]
+    """The start of the time range."""
+    omitted_count: Exported[int] = 0

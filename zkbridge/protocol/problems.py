@@ -11,7 +11,7 @@ from typing import Annotated, Literal, get_args
 from msgspec import Meta
 from msgspec.structs import replace
 
-from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Message, Ms, Request, UnixMs
+from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Exported, Message, Ms, Request, UnixMs
 
 Severity = Literal["advice", "warning", "critical"]
 """``critical``: act now. ``warning``: act today. ``advice``: a recommendation, which does not affect the status."""
@@ -27,6 +27,9 @@ ScanName = Literal["acls", "replicas"]
 LimitSource = Literal["server", "configured", "assumed", "fixed"]
 """Where a limit comes from: a server, Zooscope's configuration, ZooKeeper's default, or a constant such as 2**31."""
 
+# The ID of the check whose advice the Share dialog repeats.
+UNREDACTED_CREDENTIALS = "unredacted-credentials"
+
 DEFAULT_SILENCE_SECONDS = 2 * 3600
 MAX_SILENCE_SECONDS = 365 * 24 * 3600
 MAX_SILENCE_REASON_LENGTH = 500
@@ -35,10 +38,13 @@ MAX_SILENCE_REASON_LENGTH = 500
 class Measurement(Message, frozen=True):
     """The value that caused a problem, and the limit at which ZooKeeper fails, if there is one."""
 
-    value: float
-    unit: Unit
-    limit: float | None = None
-    limit_source: LimitSource | None = None
+    value: Exported[float]
+    """The measured value."""
+    unit: Exported[Unit]
+    limit: Exported[float | None] = None
+    """The value at which ZooKeeper fails."""
+    limit_source: Exported[LimitSource | None] = None
+    """Whether the limit was read from a server, is configured, is the assumed default, or is a constant."""
 
 
 class Silence(Message, frozen=True):
@@ -54,9 +60,10 @@ class Silence(Message, frozen=True):
     """
 
     reason: str
-    author: str
-    expires_at: Ms
-    severity: Severity = "critical"
+    author: Exported[str]
+    """The user who created the silence."""
+    expires_at: Exported[Ms]
+    severity: Exported[Severity] = "critical"
     id: str = ""
     starts_at: Ms = 0
     check: str = ""
@@ -95,32 +102,34 @@ class Problem(Message, frozen=True):
         members: Identifies the subject's missing or failed members, so that a silence can exclude further ones.
     """
 
-    id: str
-    check: str
-    title: str
-    severity: Severity
-    subject_kind: SubjectKind
-    subject: str
-    message: str
-    impact: str
-    remedy: str
-    docs: str
-    state: Literal["pending", "active", "resolved"]
-    evidence: str = ""
-    subject_name: str = ""
-    snippet: str = ""
-    measurement: Measurement | None = None
-    limit_reached_at: Ms | None = None
-    since: Ms | None = None
-    unconfirmed_since: Ms | None = None
-    unconfirmed_reason: str = ""
-    closes_at: Ms | None = None
+    id: Exported[str]
+    check: Exported[str]
+    title: Exported[str]
+    severity: Exported[Severity]
+    subject_kind: Exported[SubjectKind]
+    subject: Exported[str]
+    message: Exported[str]
+    impact: Exported[str]
+    remedy: Exported[str]
+    docs: Exported[str]
+    state: Exported[Literal["pending", "active", "resolved"]]
+    evidence: Exported[str] = ""
+    subject_name: Exported[str] = ""
+    snippet: Exported[str] = ""
+    measurement: Exported[Measurement | None] = None
+    """The value that caused the problem."""
+    limit_reached_at: Exported[Ms | None] = None
+    since: Exported[Ms | None] = None
+    unconfirmed_since: Exported[Ms | None] = None
+    unconfirmed_reason: Exported[str] = ""
+    closes_at: Exported[Ms | None] = None
     is_dismissible: bool = False
-    resolved_at: Ms | None = None
-    caused_by: str = ""
+    resolved_at: Exported[Ms | None] = None
+    caused_by: Exported[str] = ""
     incident: str = ""
     members: tuple[str, ...] = ()
-    silence: Silence | None = None
+    silence: Exported[Silence | None] = None
+    """Present while the problem is silenced."""
 
 
 class ProblemCount(Message, frozen=True):
@@ -133,12 +142,13 @@ class ProblemCount(Message, frozen=True):
     severity: Severity
     count: int = 0
     silenced: int = 0
+    """The silenced ones."""
     inhibited: int = 0
 
 
 class CheckName(Message, frozen=True):
-    check: str
-    title: str
+    check: Exported[str]
+    title: Exported[str]
 
 
 class SkippedChecks(Message, frozen=True):
@@ -151,8 +161,8 @@ class SkippedChecks(Message, frozen=True):
     """
 
     reason: str
-    checks: list[CheckName]
-    snippet: str = ""
+    checks: Exported[list[CheckName]]
+    snippet: Exported[str] = ""
     scan: ScanName | None = None
 
 
@@ -164,7 +174,9 @@ class Scan(Message, frozen=True):
     finished_at: Ms | None = None
     znodes_read: int = 0
     znodes_expected: int = 0
+    """An estimate of the total."""
     problem: ErrorInfo | None = None
+    """Why the scan failed."""
 
 
 class Health(Message, frozen=True):
@@ -186,14 +198,16 @@ class Health(Message, frozen=True):
         silences: The active and the scheduled silences, in the order in which they start.
     """
 
-    status: HealthStatus
-    summary: str
-    problems: list[Problem] = []
-    advice: list[Problem] = []
-    omitted_count: int = 0
+    status: Exported[HealthStatus]
+    summary: Exported[str]
+    problems: Exported[list[Problem]] = []
+    advice: Exported[list[Problem]] = []
+    omitted_count: Exported[int] = 0
     counts: list[ProblemCount] = []
-    passed: list[CheckName] = []
-    skipped: list[SkippedChecks] = []
+    passed: Exported[list[CheckName]] = []
+    """The checks that had all their input and found nothing."""
+    skipped: Exported[list[SkippedChecks]] = []
+    """The checks that lack all or part of their input, grouped by reason."""
     scans: dict[str, Scan] = {}
     silences: list[Silence] = []
 
@@ -230,6 +244,7 @@ class Incident(Message, frozen=True):
 
     id: str
     since: Ms
+    """When the condition was first observed."""
     problem: Problem
     until: Ms | None = None
     related: list[Problem] = []
@@ -241,6 +256,7 @@ class Incidents(Message, frozen=True):
 
     incidents: list[Incident] = []
     has_more: bool = False
+    """Whether there are older ones."""
 
 
 class ReadIncidents(Request, frozen=True):
@@ -257,6 +273,7 @@ class ProblemTrend(Message, frozen=True):
 
     times: list[Ms] = []
     values: list[float] = []
+    """In the unit of the problem's measurement."""
 
 
 ProblemId = Annotated[str, Meta(min_length=1, description="the problem's ID")]

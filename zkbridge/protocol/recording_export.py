@@ -1,7 +1,6 @@
 """Redact recorded topic values with an allow-list, for a recording file.
 
-A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
-fields that are added to the protocol later.
+Only fields that are declared as `Exported` are kept. A message or topic without such a field is omitted.
 
 Paths and clients' names must be allowed by the `ExportScope`. Other text needs the whole subtree that it can quote.
 """
@@ -10,179 +9,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cache
-from typing import Any
+from typing import Any, get_args
 
-from msgspec import inspect
+from msgspec import inspect, structs
 
-from zkbridge.protocol import (
-    classroom,
-    ensemble,
-    events,
-    groups,
-    lab,
-    narrative,
-    problems,
-    scenarios,
-    sessions,
-    status,
-    workload,
-)
-from zkbridge.protocol.base import Message, Path
+from zkbridge.protocol import events, groups, lab, narrative, problems, scenarios, sessions
+from zkbridge.protocol.base import EXPORTED, Path
+from zkbridge.protocol.calls import TOPIC_PERMISSIONS
 from zkbridge.protocol.patch import Json, apply_patch, create_patch
+from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 from zkbridge.protocol.tree_content import find_event_subtree, find_problem_subtree
 from zkbridge.protocol.tree_playback import ExportScope
-
-TOPICS: dict[str, type[Message]] = {
-    "status": status.Status,
-    "ensemble": ensemble.Ensemble,
-    "servers": ensemble.Servers,
-    "health": problems.Health,
-    "sessions": sessions.Sessions,
-    "groups": groups.Groups,
-    "diagram": groups.Diagram,
-    "summary": narrative.Summary,
-    "events": events.Events,
-    "timeline": narrative.Timeline,
-    "lab": lab.Lab,
-    "workload": workload.Workload,
-    "scenario": scenarios.Scenarios,
-    "classroom": classroom.Classroom,
-}
-
-# Maps each record type to its allowed fields. If a new field can hold a path or text derived from a znode, make
-# `TopicExporter` redact the field before you list it here.
-FIELDS: dict[type[Message], str] = {
-    status.Status: (
-        "state since cluster epoch lab zxid server session timeout_ms znodes change_rate change_rates znodes_read "
-        "has_transaction_stream overhead stale_since health data_directory"
-    ),
-    status.DataDirectory: "zxid at",
-    status.Overhead: "watches requests_per_second received_bytes_per_second checked mismatches",
-    ensemble.Ensemble: (
-        "servers quorum leader epoch tick_time_ms limitations processes has_responded quorum_lost_since "
-        "foreign_addresses"
-    ),
-    ensemble.Server: (
-        "id address role since voter quorum_critical group weight version zxid lag latency_ms connections outstanding"
-        " znodes process pid reason is_address_guessed recent_latency_ms recent_requests link_fault "
-        "actions since_or_earlier contact last_seen"
-    ),
-    ensemble.LastSeen: "zxid at",
-    ensemble.Quorum: (
-        "size required up fault_tolerance has_quorum message unit uncertain unknown is_lower_bound membership_known"
-    ),
-    ensemble.Servers: "details quorum terms observed_since leaderless_since restart",
-    ensemble.ServerDetail: (
-        "min_latency_ms max_latency_ms source watches ephemerals data_size serving_since open_files max_open_files "
-        "synced_followers synced_observers snapshot_zxid snapshot_at missing_sources"
-    ),
-    ensemble.MissingMetrics: "source reason setting",
-    ensemble.QuorumSummary: "status verdict sentences groups required smallest_failure_set",
-    ensemble.QuorumGroup: "name weight required up_weight weights",
-    ensemble.LeaderTerm: (
-        "epoch leader since is_since_exact first_observed last_observed until reason min_leaderless_ms "
-        "max_leaderless_ms election_ms outage_ms"
-    ),
-    ensemble.RollingRestart: "user started_at servers message next_server can_restart_next ended_at forced",
-    ensemble.RestartedServer: "state down_at up_at",
-    problems.Health: "status summary problems advice omitted_count passed skipped",
-    problems.Problem: (
-        "id check title severity subject_kind subject message impact remedy docs state evidence subject_name snippet"
-        " measurement limit_reached_at since unconfirmed_since unconfirmed_reason closes_at resolved_at"
-        " caused_by silence"
-    ),
-    problems.Measurement: "value unit limit limit_source",
-    problems.Silence: "author expires_at severity",
-    problems.CheckName: "check title",
-    problems.SkippedChecks: "checks snippet",
-    sessions.Sessions: (
-        "sessions order offset matching total unconnected ephemerals ended has_leader lists_connections "
-        "reports_expiry limitations watches_counted_at churn"
-    ),
-    sessions.Session: (
-        "id name node client server connected timeout_ms requested_timeout_ms last_seen_at expires_at expiry_source "
-        "requests_per_second watches ephemeral_count ephemerals role_count roles is_zooscope since"
-    ),
-    sessions.GroupRole: "group kind path is_leader znodes product",
-    sessions.EndedSession: (
-        "id at name client cause user estimated evidence earliest last_seen_at timeout_ms server application has_quorum"
-        " leader server_role"
-    ),
-    sessions.SessionChurn: "ended complete estimated",
-    groups.Groups: "groups leader_history omitted_count",
-    groups.Group: (
-        "path kind layout members leader leader_session leader_since is_layout_certain evidence is_queue leader_title"
-        " name state is_tested message message_subject description problems successor no_failover_reason"
-        " stable_names checks not_checked "
-        "product missing_members analysis_failed incomplete"
-    ),
-    groups.Member: "path session sequence_number label is_reader note",
-    groups.ApplicationProblem: "message remedy severity key after_ms transition subjects",
-    groups.MissingMember: "name since",
-    groups.Leadership: "leader since until session since_or_earlier failover member_count",
-    groups.FailoverTiming: "election_ms reason detection_ms session_timeout_ms",
-    groups.Diagram: (
-        "nodes group leader leader_title successor failover min_detection_ms max_detection_ms "
-        "blocked_by watches_listed_at leaderless default_group"
-    ),
-    groups.Node: (
-        "id name slot state since joined_at session timeout_ms server last_seen_at group znode "
-        "sequence_number position is_leader leader_since watches traced ephemerals "
-        "expires_at expiry_source cause lab"
-    ),
-    lab.LabNode: (
-        "is_managed pid exited_at detection_ms link_fault actions connection requested_timeout_ms elected_at "
-        "known_leader fired_watch"
-    ),
-    lab.FiredWatch: "owner path at",
-    groups.Failover: "at previous_leader new_leader detection_ms election_ms cause",
-    narrative.Summary: "entries order",
-    narrative.SummaryEntry: "id at parts markers is_ongoing end",
-    narrative.SentencePart: "text kind ref",
-    narrative.SummaryMarker: "number at target_kind target event path label other_targets",
-    events.Events: "events has_more",
-    events.Event: (
-        "kind at source earliest id server session path application name role epoch duration_ms count incomplete"
-        " product recursive user is_critical message"
-    ),
-    narrative.Timeline: "lanes events spans start omitted_count",
-    narrative.Lane: "id name",
-    narrative.TimelineEvent: "id lane at kind label zxid delay_ms cause path short_label",
-    narrative.Span: "id lane start kind end",
-    lab.Lab: "faults links processes nodes max_nodes supports_link_faults machine ended quorum_warnings",
-    lab.Fault: "id kind subject since undo_command to bidirectional until user message",
-    lab.Link: "origin to state message",
-    lab.ProcessUsage: "memory_bytes cpu_cores is_node",
-    lab.Machine: "total_memory_bytes free_memory_bytes cores",
-    lab.EndedNode: "at reason",
-    workload.Workload: (
-        "state stopped tasks target_rate task_duration_ms created waiting assigned done reassigned "
-        "oldest_waiting_since rate rates workers located violations violation_count"
-    ),
-    workload.Worker: "node queue_length done rate gone",
-    workload.Violation: "task kind at",
-    scenarios.Scenarios: "available order current past",
-    scenarios.Scenario: "name title description requirements conclusion blocked_reason commands",
-    scenarios.ScenarioRun: (
-        "run name title state user started_at steps checks tables questions ended_at message reset_at group writes "
-        "subject replicas clients is_guided is_waiting highlight_at"
-    ),
-    scenarios.Step: "description at state duration_ms result spans",
-    scenarios.ResultSpan: "text kind ref event",
-    scenarios.ScenarioCheck: "description expected actual passed at step",
-    scenarios.ScenarioTable: "title columns rows step is_main_result",
-    scenarios.ScenarioQuestion: "text options at step correct explanation introduction",
-    scenarios.FencedWrite: "node token sequence_number verdict",
-    scenarios.Replica: "zxid value note is_stale",
-    scenarios.ScenarioClient: "name server request response is_problem",
-    scenarios.FinishedRun: "run name title state user started_at ended_at message",
-    classroom.Classroom: "admission timeout_ms participants leader last_departure departure_wave question unreachable",
-    classroom.Participant: "state since sequence_number reason watches fired_at fired_by",
-    classroom.Departure: "name sequence_number at reason was_leader silent_since notified remaining_count",
-    classroom.DepartureWave: "departed_count notified_count since until reason",
-    classroom.Question: "id text options answers participant_count open correct explanation source introduction",
-}
 
 MAX_CACHED_RECORDS = 50_000
 
@@ -213,7 +51,8 @@ class TopicExporter:
             problems.Problem: self._export_problem,
             problems.Silence: self._omit_reason,
             problems.SkippedChecks: self._omit_reason,
-            scenarios.ScenarioRun: self._export_scenario_run,
+            scenarios.Step: self._export_scenario_step,
+            scenarios.PicturedZnode: self._has_allowed_path,
         }
         # Maps the id() of an input record to (input record, exported record). Caching by identity works because
         # consecutive values of a topic reuse the objects of unchanged records. The cache holds a reference to the
@@ -226,13 +65,14 @@ class TopicExporter:
             topic = parse_topic(topic_key)
         except InvalidTopicError:
             return None
-        if topic.name not in TOPICS or not topic.parameters.keys() <= {"group", "offset", "limit"}:
+        # A file cannot check permissions, so it has no topic that needs one.
+        if topic.name in TOPIC_PERMISSIONS or not topic.parameters.keys() <= {"group", "offset", "limit"}:
             return None
         if not self._is_allowed_path(topic.parameters.get("group", "")):
             return None
         if len(self._cache) > MAX_CACHED_RECORDS:
             self._cache.clear()
-        return self._export_record(TOPICS[topic.name], value)
+        return self._export_record(TOPIC_VALUES[topic.name], value)
 
     def _export_value(self, value_type: inspect.Type, value: Any) -> Any:
         match value_type:
@@ -249,13 +89,14 @@ class TopicExporter:
         return value
 
     def _export_record(self, record_type: type, record: Json) -> Json | None:
-        if record_type not in FIELDS or (record_type is events.Event and not self._is_allowed_event(record)):
+        fields = get_exported_fields(record_type)
+        if not fields or (record_type is events.Event and not self._is_allowed_event(record)):
             return None
         if id(record) in self._cache:
             _, cached_result = self._cache[id(record)]
             return cached_result
         result: Json = {}
-        for name, field_type in _get_allowed_fields(record_type).items():
+        for name, field_type in fields.items():
             if name in record and (value := self._export_value(field_type, record[name])) is not None:
                 result[name] = value
         is_allowed = self._rules[record_type](result) if record_type in self._rules else True
@@ -405,10 +246,9 @@ class TopicExporter:
         record["reason"] = "The reason is not part of this recording."
         return True
 
-    def _export_scenario_run(self, run: Json) -> bool:
-        if not self._is_allowed_path(run.get("group", "")):
-            _remove(run, "group")
-        return True
+    def _export_scenario_step(self, step: Json) -> bool:
+        """Require the whole tree, because a step's sentence and picture can name any znode or client."""
+        return not self._scope.has_exclusions
 
 
 def export_frames(frames: list[Json], begin: float, end: float, exporter: TopicExporter) -> Iterator[Json]:
@@ -445,11 +285,13 @@ def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[floa
 
 
 @cache
-def _get_allowed_fields(record_type: type) -> dict[str, inspect.Type]:
-    struct = inspect.type_info(record_type)
-    assert isinstance(struct, inspect.StructType)
-    allowed = FIELDS[record_type].split()
-    return {field.encode_name: field.type for field in struct.fields if field.encode_name in allowed}
+def get_exported_fields(record_type: type) -> dict[str, inspect.Type]:
+    """Return the type of each `Exported` field of a message, by its name in JSON."""
+    return {
+        field.encode_name: inspect.type_info(field.type)
+        for field in structs.fields(record_type)
+        if EXPORTED in get_args(field.type)
+    }
 
 
 def _remove(record: Json, *fields: str) -> Json:

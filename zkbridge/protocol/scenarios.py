@@ -6,37 +6,37 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.base import Actor, Exported, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.groups import Diagram
+from zkbridge.protocol.message_diagram import MessageDiagram
 
-StepState = Literal["running", "done", "failed"]
-RunState = Literal["running", "holding", "resetting", "passed", "failed", "canceled"]
+RunState = Literal["running", "resetting", "passed", "failed", "canceled"]
 RunOutcome = Literal["passed", "failed", "canceled"]
-ScenarioSubject = Literal["nodes", "servers"]
 
 ScenarioName = Annotated[str, full_match("([a-z]+(-[a-z]+)*)?"), Meta(max_length=40)]
 
 
 class RunScenario(Request, frozen=True):
-    """``scenario.run``: start a scenario. Fails if another run is active or the lab has a fault."""
+    """``scenario.run``: start a scenario and show its first step. Fails during another run or a fault."""
 
     name: ScenarioName
-    hold: bool = False
-    """Whether to keep the final state for up to ten minutes before resetting the lab."""
-    slow: bool = False
-    """Whether to pause between steps so that an audience can follow, and to wait at a key moment."""
-    guided: bool = False
-    """Whether to wait after each question and each answer, for someone who studies alone. The class is not asked."""
     session: Hex = ""
     """The traced client that the scenario ``my-client`` tests."""
     actor: Actor = ""
 
 
-class ScenarioTarget(Request, frozen=True):
-    """The run that a command acts on.
+class ShowStep(Request, frozen=True):
+    """``scenario.step``: go back to a step, or on to the next. Only a step that is new can change the lab."""
 
-    ``scenario.continue`` ends its wait, ``scenario.cancel`` stops it and resets the lab, and ``scenario.reset`` resets
-    the lab after a run with ``hold``.
-    """
+    number: Annotated[int, Meta(ge=1)]
+    """The step to show. It can be at most one more than the highest that has been shown."""
+    name: ScenarioName = ""
+    """If set, the command fails unless the current scenario has this name."""
+
+
+class ScenarioTarget(Request, frozen=True):
+    """``scenario.reset``: end the run at any step, and reset the lab."""
 
     name: ScenarioName = ""
     """If set, the command fails unless the current scenario has this name."""
@@ -51,183 +51,148 @@ class RunReference(Message, frozen=True):
 class Scenario(Message, frozen=True):
     """An available scenario."""
 
-    name: str
-    title: str
-    description: str
-    """What the scenario demonstrates."""
-    requirements: str
-    """A description of what the scenario requires of the lab."""
-    conclusion: str = ""
-    """What the scenario teaches. It gives away the answers, so show it only after a run."""
-    blocked_reason: str = ""
+    name: Exported[str]
+    title: Exported[str]
+    description: Exported[str]
+    """The experiment, without its outcome."""
+    blocked_reason: Exported[str] = ""
     """Why the scenario cannot run now. Empty if it can."""
-    commands: list[str] = []
-    """Shell commands that start a lab with the required number of servers.
-
-    One command also starts the dashboard, and the other does not. The list is empty if the current lab already has the
-    required number of servers.
-    """
-
-
-class ResultSpan(Message, frozen=True):
-    """A piece of a step's result: either plain text or a link to a lab node, server, znode or event.
-
-    A link to an event is displayed as a lettered marker.
-    """
-
-    text: str = ""
-    kind: Literal["text", "node", "server", "znode", "event"] = "text"
-    ref: str = ""
-    """The ID or path that the span refers to. For an event, '*' matches every process."""
-    event: str = ""
-    """The tag of the event type, such as 'process_killed'."""
-
-
-class Step(Message, frozen=True):
-    """An action or a wait in a run."""
-
-    description: str
-    at: Ms
-    state: StepState = "running"
-    duration_ms: float | None = None
-    result: str = ""
-    """The step's result as text, including any measured times. It is also shown as the headline of the summary."""
-    spans: list[ResultSpan] = []
-    """The same result as structured spans."""
+    required_servers: Exported[int | None] = None
+    """The number of servers to bring this lab to, if it has an unsuitable number and can be resized."""
+    missing_nodes: Exported[int] = 0
+    """How many nodes must be added."""
 
 
 class ScenarioCheck(Message, frozen=True):
-    """An assertion of the scenario, evaluated against the topics that the UI shows."""
+    """An assertion of the scenario about ZooKeeper's behavior."""
 
-    description: str
-    expected: str
-    actual: str
-    passed: bool
-    at: Ms
-    step: int
-    """The zero-based index of the step that made the check."""
+    description: Exported[str]
+    expected: Exported[str]
+    actual: Exported[str]
+    passed: Exported[bool]
 
 
 class ScenarioTable(Message, frozen=True):
     """A table of results. Each row has one cell per column."""
 
-    title: str
-    columns: list[str]
-    rows: list[list[str]]
-    step: int
-    """The zero-based index of the step that produced the table."""
-    is_main_result: bool = False
-    """Whether the table is the scenario's main result, which is shown in place of the diagram."""
+    title: Exported[str]
+    columns: Exported[list[str]]
+    rows: Exported[list[list[str]]]
 
 
 class FencedWrite(Message, frozen=True):
     """A lab node's most recent write to the simulated storage service, which checks fencing tokens."""
 
-    node: str
+    node: Exported[str]
     """The ID of the node."""
-    token: Hex
+    token: Exported[Hex]
     """The fencing token that the node sent, which is the czxid of its candidate znode."""
-    sequence_number: int | None = None
+    sequence_number: Exported[int | None] = None
     """The sequence number of that znode. It is a short label for the token, because both have the same order."""
-    verdict: Literal["", "accepted", "refused"] = ""
+    verdict: Exported[Literal["", "accepted", "refused"]] = ""
     """The storage's response. Empty if there was none during this run."""
 
 
-class Replica(Message, frozen=True):
-    """One server's copy of a znode, as recorded during a step. An empty field is unknown."""
+class PicturedZnode(Message, frozen=True):
+    """A znode in a picture, with the client whose session owns it."""
 
-    zxid: str = ""
-    """The last zxid that the server had applied, in the form ``epoch:counter``."""
-    value: str = ""
-    """The value that a client of this server read."""
-    note: str = ""
-    is_stale: bool = False
-    """Whether the server lacked a write that had been acknowledged."""
+    path: Exported[Path]
+    label: Exported[str]
+    """What matters about the znode: its type, or the address that it holds."""
+    state: Exported[Literal["exists", "deleted", "rejected"]] = "exists"
+    owner: Exported[str] = ""
+    """The owner's name. Empty for a persistent znode."""
+    owner_state: Exported[Literal["connected", "disconnected", "killed", "ended"]] = "connected"
+    """The session is still open unless this is ``ended``."""
+    is_reachable: Exported[bool | None] = None
+    """Whether a client could connect to the address. None if it did not try."""
 
 
-class ScenarioClient(Message, frozen=True):
-    """A client that a scenario has connected to one server, with its most recent request."""
+class Picture(Message, frozen=True):
+    """What a step shows, as it was recorded. Only the parts that the step needs are set."""
 
-    name: str
-    server: str
-    request: str = ""
-    response: str = ""
-    """What the client received: a value, "ok", or an error such as "ConnectionLoss". Empty until then."""
-    is_problem: bool = False
-    """Whether the response is an error or an outdated value."""
+    at: Exported[Ms]
+    diagram: Exported[Diagram | None] = None
+    ensemble: Exported[Ensemble | None] = None
+    """The servers to draw below ``diagram``."""
+    writes: Exported[list[FencedWrite]] = []
+    """The writes to the storage to draw below ``diagram``."""
+    messages: Exported[MessageDiagram | None] = None
+    znodes: Exported[list[PicturedZnode]] = []
+    table: Exported[ScenarioTable | None] = None
 
 
 class ScenarioQuestion(Message, frozen=True):
-    """A question that the class answers before a step reveals the result."""
+    """A prediction. One step asks for it, and a later one repeats it with the answer."""
 
-    text: str
-    options: list[str]
-    at: Ms
-    step: int
-    """The zero-based index of the step that follows the question."""
-    correct: int | None = None
-    """The zero-based index of the correct option. None until the scenario has verified it."""
-    explanation: str = ""
-    """Empty until the answer is revealed."""
-    introduction: str = ""
-    """Background information that is shown before ``text`` while voting is open. It no longer applies after that."""
+    number: Exported[int]
+    """Counts the run's questions, starting at 1."""
+    text: Exported[str]
+    options: Exported[list[str]]
+    correct: Exported[int | None] = None
+    """The zero-based index of the correct option. None in the step that asks."""
+    explanation: Exported[str] = ""
+    votes: Exported[list[int]] = []
+    """The class's votes for each option. Empty in the step that asks, and if nobody voted."""
+
+
+class Step(Message, frozen=True):
+    """One sentence, and the picture that was recorded at that moment."""
+
+    number: Exported[int]
+    """Counts the run's steps, starting at 1."""
+    kind: Exported[Literal["statement", "question", "answer", "conclusion", "failure"]]
+    """The last step of a run is a ``conclusion`` or a ``failure``."""
+    text: Exported[str]
+    picture: Exported[Picture]
+    question: Exported[ScenarioQuestion | None] = None
+    checks: Exported[list[ScenarioCheck]] = []
+
+    @property
+    def is_last(self) -> bool:
+        return self.kind in ("conclusion", "failure")
 
 
 class ScenarioRun(Message, frozen=True):
     """The run in progress, or the most recent run if none is in progress."""
 
-    run: str
-    name: str
-    title: str
-    state: RunState
-    user: str
-    started_at: Ms
-    steps: list[Step] = []
-    checks: list[ScenarioCheck] = []
-    tables: list[ScenarioTable] = []
-    questions: list[ScenarioQuestion] = []
-    ended_at: Ms | None = None
-    message: str = ""
-    """The run's outcome and the reason for it. In the ``holding`` state, this is the result of the run's checks."""
-    reset_at: Ms | None = None
-    """When the lab will be reset. This applies to the ``holding`` state, in which the run keeps its final state."""
-    group: Path = ""
-    """The group that the diagram shows during the run. Empty for the default group."""
-    writes: list[FencedWrite] = []
-    """Writes to the fenced storage. If there are any, the diagram shows the storage."""
-    subject: ScenarioSubject = "nodes"
-    """What the scenario is about, and therefore what gets the space in the diagram."""
-    replicas: dict[str, Replica] = {}
-    """What the servers held at the last step that recorded it, by server ID."""
-    clients: list[ScenarioClient] = []
-    is_guided: bool = False
-    """Whether the run was started with ``guided``."""
-    is_waiting: bool = False
-    """Whether the run waits for ``scenario.continue``. After ten minutes, it continues anyway."""
-    highlight_at: Ms | None = None
-    """When the run's key event began. Set if the event was too brief to see, so that the UI can offer a slow replay."""
+    run: Exported[str]
+    name: Exported[str]
+    title: Exported[str]
+    state: Exported[RunState]
+    """``passed`` and ``failed`` refer to the checks, not to anyone's answers."""
+    user: Exported[str]
+    started_at: Exported[Ms]
+    step: Exported[Step | None] = None
+    """The step that everyone sees. Later steps are not published, so they cannot give away an answer."""
+    activity: Exported[str] = ""
+    """What the scenario is doing, while the next step has been requested but not yet recorded."""
+    ended_at: Exported[Ms | None] = None
+    message: Exported[str] = ""
+    """The reason for the run's outcome."""
 
 
 class FinishedRun(Message, frozen=True):
     """A finished run."""
 
-    run: str
-    name: str
-    title: str
-    state: RunOutcome
-    user: str
-    started_at: Ms
-    ended_at: Ms
-    message: str = ""
+    run: Exported[str]
+    name: Exported[str]
+    title: Exported[str]
+    state: Exported[RunOutcome]
+    user: Exported[str]
+    started_at: Exported[Ms]
+    ended_at: Exported[Ms]
+    message: Exported[str] = ""
+    session: Exported[Hex] = ""
+    """The last session of the client that ``my-client`` tested."""
 
 
 class Scenarios(Message, frozen=True):
-    """The value of the ``scenario`` topic.
+    """The value of the ``scenario`` topic."""
 
-    ``order`` lists the keys of ``available`` in teaching order. ``past`` contains the last 20 runs, newest first.
-    """
-
-    available: dict[str, Scenario]
-    order: list[str]
-    current: ScenarioRun | None = None
-    past: list[FinishedRun] = []
+    available: Exported[dict[str, Scenario]]
+    order: Exported[list[str]]
+    """The keys of ``available`` in teaching order."""
+    current: Exported[ScenarioRun | None] = None
+    past: Exported[list[FinishedRun]] = []
+    """The last 100 runs, newest first."""

@@ -1,7 +1,6 @@
 """Build the JSON Schema of the WebSocket frames and topic values.
 
-``python -m zkbridge.protocol.schema`` prints the schema. The front end's types are generated from this output, and a
-test compares the schema with docs/reference/protocol.md.
+``python -m zkbridge.protocol.schema`` prints the schema. The front end's types are generated from this output.
 """
 
 from __future__ import annotations
@@ -54,6 +53,7 @@ TOPIC_VALUES: dict[str, type] = {
     "events": events.Events,
     "timeline": narrative.Timeline,
     "children": znodes.Children,
+    "previews": znodes.Previews,
     "znode": znodes.Znode,
     "changes": znodes.Changes,
     "search": search.Search,

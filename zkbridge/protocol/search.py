@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import AllowStale, Message, Ms, Path, Request
+from zkbridge.protocol.base import AllowStale, ErrorInfo, Message, Ms, Path, Request
 from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
@@ -15,6 +15,7 @@ class SearchHit(Message, frozen=True):
 
     path: Path
     kind: ReportedZnodeKind
+    """The znode type. ``unknown`` means not ephemeral; ZooKeeper does not report the exact type."""
     start: int
     end: int
     text: str = ""
@@ -33,7 +34,7 @@ class Search(Message, frozen=True):
     searched: int = 0
     """How many znodes have been searched."""
     total: int = 0
-    """How many znodes there are to search."""
+    """How many znodes there are to search. In on-demand mode, it grows as the walk finds more."""
     done: bool = False
     """True once the search has covered every znode or has found more than ``limit`` hits."""
     truncated: bool = False
@@ -45,6 +46,8 @@ class Search(Message, frozen=True):
 
     A data search counts unreadable znodes. A path search counts znodes whose children Zooscope cannot list.
     """
+    problem: ErrorInfo | None = None
+    """In on-demand mode, why the walk stopped early."""
 
 
 MAX_SEARCH_LIMIT = 1_000
@@ -91,3 +94,5 @@ class SearchResults(Message, frozen=True):
     """The number of unreadable znodes, up to 1,000."""
     stale_since: Ms | None = None
     """When the data was last current. Set only if the answer comes from the last known state."""
+    problem: ErrorInfo | None = None
+    """In on-demand mode, why the walk stopped early."""

@@ -10,6 +10,7 @@ from zkbridge.protocol.base import (
     INTERNAL,
     Actor,
     ErrorInfo,
+    Exported,
     Hex,
     Message,
     Ms,
@@ -43,69 +44,74 @@ class GroupRole(Message, frozen=True):
     If the session leads the group and also owns other znodes in it, those znodes are listed as a second role.
     """
 
-    group: Path
-    kind: GroupKind
-    path: Path
+    group: Exported[Path]
+    """The group's path."""
+    kind: Exported[GroupKind]
+    path: Exported[Path]
     """The session's first znode in the group."""
-    is_leader: bool = False
-    znodes: int = 1
+    is_leader: Exported[bool] = False
+    """Whether it is the leader or holds the lock."""
+    znodes: Exported[int] = 1
     """The number of znodes that the session has in this role."""
-    product: str = ""
+    product: Exported[str] = ""
     """The group's software, such as "SolrCloud". Empty for a recipe."""
 
 
 class Session(Message, frozen=True):
     """A client session. Unknown values are omitted."""
 
-    id: Hex
-    name: str = ""
+    id: Exported[Hex]
+    name: Exported[str] = ""
     """The name of the session's lab node, the name stored in the session's member znode, or "Zooscope"."""
-    node: str = ""
+    node: Exported[str] = ""
     """The ID of the session's lab node in the ``diagram`` topic."""
-    client: str = ""
+    client: Exported[str] = ""
     """The client's address."""
-    server: str = ""
+    server: Exported[str] = ""
     """The ID of the server to which the session is, or was last, connected. Empty if ``connected`` is absent."""
-    connected: bool | None = None
+    connected: Exported[bool | None] = None
     """Whether the session has a connection. Absent unless all servers list their connections."""
-    timeout_ms: int = 0
+    timeout_ms: Exported[int] = 0
     """The negotiated timeout in ms."""
-    requested_timeout_ms: int = 0
+    requested_timeout_ms: Exported[int] = 0
     """The requested timeout in ms. Only lab nodes report this."""
-    last_seen_at: Ms | None = None
+    last_seen_at: Exported[Ms | None] = None
     """When the server last responded to the session."""
-    expires_at: Ms | None = None
+    expires_at: Exported[Ms | None] = None
     """When the session will expire, unless its client sends a request first."""
-    expiry_source: Literal["", "server", "estimated"] = ""
+    expiry_source: Exported[Literal["", "server", "estimated"]] = ""
     """Where ``expires_at`` comes from: the quorum leader, or an estimate from ``last_seen_at`` and the timeout."""
-    requests_per_second: float | None = None
+    requests_per_second: Exported[float | None] = None
     """Requests per second over the last 5 to 10 s, including pings. Absent if the server does not count them."""
-    watches: int | None = None
+    watches: Exported[int | None] = None
     """The number of watches that the session had at `Sessions.watches_counted_at`.
 
     Absent if the session's server did not respond, or if the session started after that time.
     """
-    ephemeral_count: int = 0
-    ephemerals: list[Path] = []
+    ephemeral_count: Exported[int] = 0
+    """The number of its ephemeral znodes."""
+    ephemerals: Exported[list[Path]] = []
     """The session's first three ephemeral znodes."""
-    role_count: int = 0
-    roles: list[GroupRole] = []
+    role_count: Exported[int] = 0
+    """The number of its roles in groups."""
+    roles: Exported[list[GroupRole]] = []
     """The session's first three roles, with leader roles first."""
-    is_zooscope: bool = False
+    is_zooscope: Exported[bool] = False
     """Whether this is Zooscope's own session, which cannot be expired."""
-    since: Ms | None = None
+    since: Exported[Ms | None] = None
     """When Zooscope first saw the session. Absent if the session already existed when the bridge started."""
 
 
 class EndedSession(Message, frozen=True):
     """A session that has ended, and the state of the ensemble at that time. Unknown values are omitted."""
 
-    id: Hex
-    at: Ms
+    id: Exported[Hex]
+    at: Exported[Ms]
     """When Zooscope noticed that the session had ended."""
-    name: str = ""
-    client: str = ""
-    cause: SessionEndCause = ""
+    name: Exported[str] = ""
+    client: Exported[str] = ""
+    """The client address."""
+    cause: Exported[SessionEndCause] = ""
     """Why the session ended. Empty if that is unknown.
 
     Values:
@@ -114,27 +120,33 @@ class EndedSession(Message, frozen=True):
         ended: A Zooscope user ended it.
         disconnected: Its connection closed. The session may still exist.
     """
-    user: str = ""
+    user: Exported[str] = ""
     """The Zooscope user who ended the session."""
-    estimated: bool = False
+    estimated: Exported[bool] = False
     """Whether ``cause`` is an inference from timing, which can be wrong."""
-    evidence: str = ""
+    evidence: Exported[str] = ""
     """How Zooscope knows the cause, or which setting would tell. Backticks enclose code."""
-    earliest: Ms | None = None
+    earliest: Exported[Ms | None] = None
     """The session ended between this time and ``at``."""
-    last_seen_at: Ms | None = None
+    last_seen_at: Exported[Ms | None] = None
     """The last contact that Zooscope knows of. The servers are polled, so there may have been a later one."""
-    timeout_ms: int = 0
-    server: str = ""
+    timeout_ms: Exported[int] = 0
+    """The negotiated timeout in ms."""
+    server: Exported[str] = ""
     """The ID of the server to which the session was last connected."""
-    application: Path = ""
+    application: Exported[Path] = ""
     """The path of the application that the session was a member of."""
-    has_quorum: bool | None = None
-    leader: str = ""
-    server_role: Role = "unknown"
+    has_quorum: Exported[bool | None] = None
+    """Whether the ensemble had a quorum."""
+    leader: Exported[str] = ""
+    """The ID of the quorum leader."""
+    server_role: Exported[Role] = "unknown"
     """The role of ``server``."""
     events: list[Event] = []
-    """What happened to the ensemble since the last contact, oldest first. The ``sessions`` topic omits this."""
+    """Up to 10 events about the ensemble from the last contact until the end, oldest first.
+
+    Without a last contact, those of the last minute. The topic omits them.
+    """
 
 
 class ReadEndedSessions(Request, frozen=True):
@@ -155,41 +167,45 @@ class EndedSessions(Message, frozen=True):
 class SessionChurn(Message, frozen=True):
     """How many sessions ended in the last minute, including those too short-lived to be listed."""
 
-    ended: int
-    complete: bool
+    ended: Exported[int]
+    """Sessions closed or expired in the last minute."""
+    complete: Exported[bool]
     """Whether the whole minute was observed. Otherwise ``ended`` is a lower bound."""
-    estimated: bool = False
+    estimated: Exported[bool] = False
     """Whether ``ended`` includes local sessions, which can only be estimated."""
 
 
 class Sessions(Message, frozen=True):
     """One page of the session list. ``order`` has the keys of ``sessions`` in the requested sort order."""
 
-    sessions: dict[Hex, Session]
-    order: list[Hex]
-    offset: int
-    matching: int
+    sessions: Exported[dict[Hex, Session]]
+    order: Exported[list[Hex]]
+    offset: Exported[int]
+    """The index of the first session."""
+    matching: Exported[int]
     """How many sessions match ``show`` and ``filter``."""
-    total: int
-    unconnected: int = 0
+    total: Exported[int]
+    """The number of known sessions."""
+    unconnected: Exported[int] = 0
     """The number of sessions that are known to have no connection, regardless of the filter."""
-    ephemerals: int = 0
+    ephemerals: Exported[int] = 0
     """The number of ephemeral znodes of all sessions."""
-    ended: dict[Hex, EndedSession] = {}
-    has_leader: bool = True
+    ended: Exported[dict[Hex, EndedSession]] = {}
+    """Sessions that ended in the last 8 s, by ID."""
+    has_leader: Exported[bool] = True
     """Whether the ensemble has a leader. Without a leader, no session expires."""
-    lists_connections: bool = True
+    lists_connections: Exported[bool] = True
     """Whether every server that serves clients lists its connections.
 
     If not, sessions without ephemeral znodes may be missing from the list.
     """
-    reports_expiry: bool = True
+    reports_expiry: Exported[bool] = True
     """Whether the quorum leader reports when sessions expire."""
-    limitations: str = ""
+    limitations: Exported[str] = ""
     """A message that says what the servers do not report, and which setting would make them report it."""
-    watches_counted_at: Ms | None = None
+    watches_counted_at: Exported[Ms | None] = None
     """When the servers last listed their watches. Absent if no user has requested a listing."""
-    churn: SessionChurn | None = None
+    churn: Exported[SessionChurn | None] = None
     """How many sessions ended recently. Requires the transaction stream, or the leader's ``mntr`` or AdminServer."""
 
 
@@ -197,6 +213,7 @@ class GroupImpact(Message, frozen=True):
     """The impact of expiring a session on one group."""
 
     group: Path
+    """The group's path."""
     kind: GroupKind
     members: list[Path]
     """The paths of the first 20 member znodes that would be deleted."""
@@ -208,13 +225,16 @@ class GroupImpact(Message, frozen=True):
     """The path of the next leader. Empty if there is none, or if it is unknown."""
     successor_name: str = ""
     message: str = ""
+    """A summary."""
 
 
 class ExpiryPreview(Message, frozen=True):
     """The impact of expiring a session now."""
 
     id: Hex
+    """The session ID."""
     exists: bool
+    """Whether the session exists."""
     session: Session | None = None
     ephemerals: list[Path] = []
     """The session's first 200 ephemeral znodes."""
@@ -223,6 +243,7 @@ class ExpiryPreview(Message, frozen=True):
     group_count: int = 0
     """How many groups would change."""
     warnings: list[str] = []
+    """Warnings to show before expiring it."""
     refusal: ErrorInfo | None = None
     """Why the session cannot be expired."""
     fingerprint: str = ""

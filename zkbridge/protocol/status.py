@@ -5,26 +5,21 @@ from __future__ import annotations
 from typing import Literal
 
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
+from zkbridge.protocol.base import ErrorInfo, Exported, Hex, Message, Ms
 from zkbridge.protocol.problems import HealthStatus
 
 MirrorStatus = Literal[
-    "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "servers-only", "data-directory"
+    "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "on-demand", "data-directory"
 ]
-"""The state of the bridge's copy of the tree.
-
-Values that need an explanation:
-    live: The tree is at most one second old.
-    catching-up: The session is connected, but the tree is more than one second old.
-    servers-only: The session is connected, but the tree is not mirrored, for example because it is too large.
-    data-directory: The tree was read from files, and there is no server.
-"""
 
 # The states in which the tree matches the server's.
 CURRENT_STATES: frozenset[str] = frozenset({"live", "read-only"})
 
-# The states in which the tree is fully loaded and the bridge answers read requests.
+# The states in which the tree is fully loaded and the bridge answers read requests, unless `on_demand` is set.
 SERVED_STATES = CURRENT_STATES | {"catching-up", "data-directory"}
+
+# The states in which znodes can be read, from the mirror or on demand.
+READABLE_STATES = SERVED_STATES | {"on-demand"}
 
 # These problem codes mean that the ensemble has lost changes that Zooscope had already seen. The ``ensemble.accept``
 # command clears these problems.
@@ -32,6 +27,11 @@ DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
 
 # The problem code of a tree that exceeds ``mirror_memory_mb``, and the ID of the health check that reports it.
 TREE_TOO_LARGE = "tree-too-large"
+
+# The problem code of a request that needs the mirror.
+ON_DEMAND = "on-demand"
+
+NOT_RESTORABLE_NOTE = "In on-demand mode, deleted znodes cannot be restored, so export them first if you may need them."
 
 ACCEPT_HINT = f"If this was intended, accept the current state in the dashboard or with '{CLI_COMMAND} accept'."
 
@@ -41,21 +41,27 @@ SEPARATE_INSTALLATIONS_HINT = (
 )
 
 
+def explain_needs_mirror(feature: str) -> ErrorInfo:
+    """Say that ``feature``, a capitalized singular noun, does not work in on-demand mode."""
+    message = f"{feature} is not available in on-demand mode, because it needs the whole tree."
+    return ErrorInfo(ON_DEMAND, message, f"See '{CLI_COMMAND} docs on-demand'.")
+
+
 class Overhead(Message, frozen=True):
     """The load that the bridge's session puts on the ensemble, and the results of the self-check.
 
     The self-check compares znodes in the mirror with those on the server.
     """
 
-    watches: int = 0
+    watches: Exported[int] = 0
     """The number of watches: one for the whole tree, and a second one if there is a chroot."""
-    requests_per_second: float = 0.0
+    requests_per_second: Exported[float] = 0.0
     """Requests per second, including pings."""
-    received_bytes_per_second: int = 0
+    received_bytes_per_second: Exported[int] = 0
     """Bytes received per second."""
-    checked: int = 0
+    checked: Exported[int] = 0
     """The number of znodes that the self-check has compared with the server since the bridge started."""
-    mismatches: int = 0
+    mismatches: Exported[int] = 0
     """The number of mismatches that the self-check found and repaired. Any mismatch indicates a bug."""
 
 
@@ -63,11 +69,12 @@ class DataDirectory(Message, frozen=True):
     """A ZooKeeper data directory that was opened with ``zooscope datadir open``."""
 
     path: str = ""
-    zxid: Hex = ""
+    zxid: Exported[Hex] = ""
     """The last transaction that the tree includes. Empty until the tree has been loaded."""
-    at: Ms = 0
+    at: Exported[Ms] = 0
     """The time of the transaction ``zxid``, or 0 if it is unknown."""
     loading: Literal["", "tree", "history"] = ""
+    """What is being loaded."""
     percent: int = 0
     """The progress of the current ``loading`` step, from 0 to 100."""
     problems: list[ErrorInfo] = []
@@ -81,38 +88,61 @@ class Status(Message, frozen=True):
     time that the tree was up to date.
     """
 
-    state: MirrorStatus
-    since: Ms
-    cluster: str
-    epoch: int
-    lab: bool = False
+    state: Exported[MirrorStatus]
+    """The state.
+
+    ``connecting``: the tree has not been loaded yet.
+    ``live``: all data is less than a second old.
+    ``catching-up``: connected, but the data is older.
+    ``stale``: disconnected.
+    ``read-only``: connected to a server without a quorum.
+    ``no-quorum``: the ensemble has no leader.
+    ``on-demand``: connected, and znodes are read only while someone looks at them.
+    ``data-directory``: the tree was read from files, and there is no server.
+    """
+    since: Exported[Ms]
+    cluster: Exported[str]
+    """The cluster's display name."""
+    epoch: Exported[int]
+    """Counts the bridge's connections to the ensemble."""
+    lab: Exported[bool] = False
+    """Whether Zooscope started the ensemble."""
     chroot: str = ""
     """The chroot of the connect string. All paths are relative to it."""
-    zxid: Hex = ""
+    zxid: Exported[Hex] = ""
     """The highest zxid that the bridge has seen on its current connection."""
-    server: str = ""
+    server: Exported[str] = ""
     """host:port of the server to which Zooscope is connected. Empty while it has no usable connection."""
-    session: Hex = ""
-    timeout_ms: int = 0
+    session: Exported[Hex] = ""
+    """The ID of Zooscope's own session."""
+    timeout_ms: Exported[int] = 0
     """The negotiated timeout of this session, in ms."""
-    znodes: int = 0
-    change_rate: float = 0.0
+    znodes: Exported[int] = 0
+    change_rate: Exported[float] = 0.0
     """Changes in the last second."""
-    change_rates: list[int] = []
+    change_rates: Exported[list[int]] = []
     """Changes in each of the last 60 seconds, oldest first. Empty if there were none."""
-    znodes_read: int = 0
+    znodes_read: Exported[int] = 0
     """While the tree is loading, the number of znodes read so far."""
-    has_transaction_stream: bool = False
+    has_transaction_stream: Exported[bool] = False
     """Whether changes come from the transaction stream instead of watches."""
-    overhead: Overhead | None = None
+    overhead: Exported[Overhead | None] = None
     """The bridge's load on the ensemble, measured over the last second."""
     problem: ErrorInfo | None = None
-    stale_since: Ms | None = None
+    """Why the state is not ``live``."""
+    stale_since: Exported[Ms | None] = None
     """When the tree was last up to date. It is set only during an outage, while the last known state is served.
 
     If the bridge started during the outage, it has no tree and ``znodes`` is 0. This field and ``zxid`` then give the
     point at which the recorded history ends.
     """
-    health: HealthStatus = "unknown"
+    health: Exported[HealthStatus] = "unknown"
     """The ``status`` of the ``health`` topic."""
-    data_directory: DataDirectory | None = None
+    data_directory: Exported[DataDirectory | None] = None
+    """Set by ``zooscope datadir open``."""
+    on_demand: ErrorInfo | None = None
+    """Why znodes are read on demand instead of being mirrored. It stays set during an outage.
+
+    The code is ``configured``, ``tree-too-large``, ``too-old`` or ``no-persistent-watches``. ``znodes`` and the change
+    rates are then unknown.
+    """

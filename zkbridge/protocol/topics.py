@@ -25,7 +25,8 @@ TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "workload": frozenset(),
     "classroom": frozenset(),
     "changes": frozenset({"limit", "prefix"}),
-    "children": frozenset({"path", "offset", "limit", "order", "filter"}),
+    "children": frozenset({"path", "offset", "limit", "order", "filter", "list_all"}),
+    "previews": frozenset({"paths"}),
     "znode": frozenset({"path"}),
     "charts": frozenset({"span"}),
     "alerts": frozenset(),
@@ -50,6 +51,8 @@ MAX_PATH_BYTES = 16_000
 MAX_PATH_DEPTH = 500
 
 MAX_TOPIC_KEY_LENGTH = MAX_PATH_BYTES + 4_000  # The longest path, plus the other parameters.
+
+MAX_PREVIEW_PATHS = 100
 
 # ZooKeeper checks UTF-16 code units and rejects surrogates, so a name cannot contain anything above U+FFEF.
 _INVALID_CHARACTER = re.compile("[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\U0010ffff]")
@@ -104,7 +107,18 @@ def parse_topic(key: str) -> Topic:
         raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'id', the ID of the {name}.")
     if "q" in TOPIC_PARAMETERS[name] and not parameters.get("q"):
         raise _make_error("bad-topic", f"Topic {name!r} needs the parameter 'q', the text to search for.")
+    if name == "previews":
+        paths = split_paths(parameters.get("paths", ""))
+        if not 1 <= len(paths) <= MAX_PREVIEW_PATHS:
+            raise _make_error("bad-topic", f"Topic {name!r} needs 'paths', with 1 to {MAX_PREVIEW_PATHS} lines.")
+        for path in paths:
+            check_path(path)
     return Topic(key, name, parameters)
+
+
+def split_paths(text: str) -> list[str]:
+    """Split a ``paths`` parameter at line feeds, which a path cannot contain."""
+    return text.split("\n") if text else []
 
 
 def check_path(path: str) -> None:

@@ -14,9 +14,11 @@ class ClientStep(Message, frozen=True):
     """A request that a client sent, or an event that it received."""
 
     at: Ms
+    """Time of the request or event."""
     operation: str
     """The name of the operation or event, such as "create", "event: NodeDeleted", "connected" or "connection lost"."""
     path: Path = ""
+    """The path, truncated to 300 characters."""
     watch: bool = False
     """Whether the request set a watch."""
     error: str = ""
@@ -31,6 +33,7 @@ class TracedClient(Message, frozen=True):
     watches: list[Path]
     """Up to 100 znodes that the client watches."""
     verdict: ElectionVerdict
+    """Whether it follows the election recipe."""
     message: str
     """An explanation of the verdict."""
     child_watches: list[Path] = []
@@ -44,6 +47,7 @@ class TracedClient(Message, frozen=True):
     timeout_ms: int = 0
     """The session timeout in ms."""
     disconnected_at: Ms | None = None
+    """When its connection closed."""
     ended: bool = False
     """Whether the client's session has ended."""
     group: Path = ""
@@ -59,6 +63,8 @@ class TracedClient(Message, frozen=True):
 
 
 class Tracing(Message, frozen=True):
+    """Clients that connect through the tracing proxy."""
+
     address: str
     """The connect string of the tracing proxy. Empty if tracing is disabled."""
     clients: dict[str, TracedClient]

@@ -16,6 +16,10 @@ class ReadUsage(Request, frozen=True):
     """``usage.read``: report usage, totaling the changes of the last ``hours`` hours. 0 selects the whole history."""
 
     hours: Annotated[int, Meta(ge=0, le=MAX_USAGE_HOURS)] = 0
+    scan: bool = False
+    """Required in on-demand mode, where counting makes a server scan its whole tree several times."""
+    path: ZnodePath = "/"
+    """Where the scan starts. It applies only in on-demand mode."""
 
 
 class Writer(Message, frozen=True):
@@ -51,6 +55,19 @@ class SubtreeUsage(Message, frozen=True):
     """How much ``bytes`` grew in the requested time range. Negative if the subtree shrank."""
     writers: list[Writer] = []
     """The five sessions with the most writes in the requested time range."""
+    is_lower_bound: bool = False
+    """Whether a scan counted only some of the znodes."""
+
+
+class UsageScan(Message, frozen=True):
+    """The cost of finding the largest subtrees in on-demand mode, which yields only ``znodes`` and ``children``."""
+
+    calls: int
+    """The number of getAllChildrenNumber requests."""
+    duration_ms: int
+    """How long the server took to answer them."""
+    is_complete: bool
+    """False if the scan reached a limit, so that large subtrees may be missing."""
 
 
 class Usage(Message, frozen=True):
@@ -67,6 +84,8 @@ class Usage(Message, frozen=True):
     """The start of the time range. Absent if there is no history."""
     problem: ErrorInfo | None = None
     """Why there is no history."""
+    scan: UsageScan | None = None
+    """Set in on-demand mode."""
 
 
 class ListSessionActivity(Request, frozen=True):

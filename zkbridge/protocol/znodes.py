@@ -1,4 +1,4 @@
-"""The ``children``, ``znode`` and ``changes`` topics."""
+"""The ``children``, ``previews``, ``znode`` and ``changes`` topics."""
 
 from __future__ import annotations
 
@@ -28,35 +28,47 @@ class ChildRow(Message, frozen=True):
     """A row in a list of children. Rows do not include data."""
 
     name: str
+    """Last path segment."""
     kind: ReportedZnodeKind
+    """The znode type. ``unknown`` means not ephemeral; ZooKeeper does not report the exact type."""
     children: int = 0
     size: int = 0
     """The size of the znode's data in bytes."""
     version: int = 0
+    """Data version."""
     czxid: Hex = ""
     """The transaction that created the znode."""
     sequential: bool = False
     """Whether the znode's name ends with a sequence number."""
     owner: Hex = ""
+    """Session that owns an ephemeral znode."""
     owner_name: str = ""
     """The display name of the client that owns an ephemeral znode."""
     is_leader: bool = False
+    """Whether it is the leader of its group."""
     changed_at: Ms | None = None
     """When Zooscope last saw the znode change."""
     change: Literal["", "created", "data", "children"] = ""
+    """Kind of that change."""
     unreadable: bool = False
     """Whether the znode's ACL denies Zooscope read access."""
     redacted: bool = False
     """Whether the configuration redacts the znode's data."""
+    mtime: int = 0
+    """When the data was last written, in ms since 1970 on the ensemble's clock. 0 if that is unknown."""
 
 
 class DeletedChild(Message, frozen=True):
     """A child that was deleted in the last 10 s. The tree shows it struck through."""
 
     name: str
+    """Last path segment."""
     kind: ReportedZnodeKind
+    """The znode type. ``unknown`` means not ephemeral; ZooKeeper does not report the exact type."""
     at: Ms
+    """Time of deletion."""
     owner_name: str = ""
+    """Display name of the session that owned it."""
 
 
 class Children(Message, frozen=True):
@@ -64,34 +76,69 @@ class Children(Message, frozen=True):
 
     The topic's parameters are ``path``, ``offset`` (0 by default), ``limit`` (200 by default, at most 500), ``order``
     (the sort key: ``name``, ``number``, ``newest`` or ``size``) and ``filter`` (a substring of the name).
+
+    In on-demand mode, more than 100,000 children are listed only with ``list_all``, and once for each of its values.
     """
 
     path: Path
     exists: bool
+    """Whether the parent exists."""
     total: int
     """The number of children that match the filter."""
     offset: int
     order: list[str]
     """The sorted names of the children on this page, starting at ``offset``. This is not the ``order`` parameter."""
     rows: dict[str, ChildRow]
+    """Children by name."""
     deleted: dict[str, DeletedChild] = {}
+    """Children deleted in the last 10 s, by name."""
     unlisted: int = 0
     """The number of children that Zooscope cannot list. Such a child appears once a user navigates to its path."""
+    read_at: Ms | None = None
+    """In on-demand mode, when this value was read."""
+    problem: ErrorInfo | None = None
+    """In on-demand mode, why the value could not be read. Without ``read_at``, nothing is known about the znode."""
+
+
+class Preview(Message, frozen=True):
+    """The start of a znode's data on one line. No decoder is applied."""
+
+    text: str
+    """Up to 160 bytes as UTF-8, with whitespace collapsed. It ends with '…' if the data is longer."""
+    is_binary: bool = False
+    """Whether the data is not text. ``text`` then has up to 16 bytes in hex."""
+
+
+class Previews(Message, frozen=True):
+    """The previews of the znodes in the parameter ``paths``, which has one path per line. They are never recorded."""
+
+    previews: dict[Path, Preview]
+    """The previews by path. A znode is omitted if it has no visible data, or if its ACL could not be checked."""
 
 
 class Stat(Message, frozen=True):
     """ZooKeeper's Stat, with 64-bit values as hex and times as ms since 1970."""
 
     czxid: Hex
+    """Zxid that created the znode."""
     mzxid: Hex
+    """Zxid that last modified the data."""
     pzxid: Hex
+    """Zxid that last created or deleted a child."""
     ctime: int
+    """Creation time in ms, by the servers' clock."""
     mtime: int
+    """Time of the last data change."""
     version: int
+    """Number of data changes."""
     cversion: int
+    """Number of child creations and deletions."""
     aversion: int
+    """Number of ACL changes."""
     owner: Hex
+    """Session that owns an ephemeral znode, or ``0x0``."""
     data_length: int
+    """Data size in bytes."""
     children: int
 
 
@@ -99,8 +146,11 @@ class StatField(Message, frozen=True):
     """A Stat field, with an explanation of its value for this znode."""
 
     field: str
+    """ZooKeeper's name for the field."""
     value: str
+    """The formatted value."""
     description: str
+    """What the value means for this znode."""
 
 
 class Znode(Message, frozen=True):
@@ -109,8 +159,11 @@ class Znode(Message, frozen=True):
     path: Path
     exists: bool
     kind: ReportedZnodeKind = "persistent"
+    """The znode type. ``unknown`` means not ephemeral; ZooKeeper does not report the exact type."""
     sequential: bool = False
+    """Whether the name ends with a ten-digit sequence number."""
     unreadable: bool = False
+    """Whether the ACL denies Zooscope read access."""
     redacted: bool = False
     """Whether the configuration redacts the znode's data."""
     data: str = ""
@@ -123,29 +176,42 @@ class Znode(Message, frozen=True):
     missing_reason: MissingDataReason = ""
     """Why the data is missing. Set only when a past or last known state is shown."""
     stat: Stat | None = None
+    """ZooKeeper's ``Stat``."""
     stat_fields: list[StatField] = []
+    """The ``Stat`` fields, formatted and described."""
     owner_name: str = ""
+    """Display name of the owning session."""
     group: Path = ""
+    """Path of the group that this znode is or belongs to."""
     is_leader: bool = False
+    """Whether it is the leader of that group."""
     summary: str = ""
     """The znode's purpose, if it can be inferred from the tree."""
+    read_at: Ms | None = None
+    """In on-demand mode, when this value was read."""
+    problem: ErrorInfo | None = None
+    """In on-demand mode, why the value could not be read. Without ``read_at``, nothing is known about the znode."""
 
 
 class Change(Message, frozen=True):
     """One entry of the change log. IDs are consecutive within one run of the bridge."""
 
     id: int
+    """Consecutive number since Zooscope started."""
     at: Ms
     """When Zooscope received the change."""
     kind: Literal["created", "data", "deleted", "children", "acl", "gap"]
+    """``gap`` means that changes may be missing because of a disconnection or overload."""
     path: Path
     zxid: Hex = ""
     is_zxid_exact: bool = True
     """False if ``zxid`` is only an upper bound."""
     version: int | None = None
+    """Data version after the change."""
     writes: int = 1
     """The number of writes that were coalesced into this change. Only the last value is shown."""
     owner: Hex = ""
+    """Session that owns an ephemeral znode."""
     owner_name: str = ""
     """The owner's display name, if it has one."""
     session: Hex = ""
@@ -178,7 +244,9 @@ class Changes(Message, frozen=True):
     """
 
     changes: dict[str, Change]
+    """The most recent changes, by ID."""
     last_id: int
+    """ID of the most recent change."""
     writes: int = 0
     """The total number of writes since Zooscope started, including writes that were coalesced."""
     earlier: list[Change] = []

@@ -21,7 +21,7 @@ from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
-from zkbridge.protocol.status import TREE_TOO_LARGE, Status
+from zkbridge.protocol.status import ON_DEMAND, Status
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -55,6 +55,7 @@ class ConnectionConfig:
         preview_bytes: How much of each znode's data the mirror holds.
         requires_watch: Whether the tree must be kept up to date, rather than read once.
         mirror_memory_mb: How much memory the tree may use, or 0 for a share of the available memory.
+        on_demand: Whether to read znodes on demand even if the tree could be mirrored.
     """
 
     hosts: ConnectString
@@ -65,6 +66,7 @@ class ConnectionConfig:
     preview_bytes: int = DEFAULT_PREVIEW_BYTES
     requires_watch: bool = True
     mirror_memory_mb: int = 0
+    on_demand: bool = False
 
 
 class Connection:
@@ -114,6 +116,7 @@ class Connection:
             hidden_parents=context.hidden.parents,
             stream=self.learner,
             may_read=may_read,
+            on_demand=config.on_demand,
             requires_watch=config.requires_watch,
             on_changes=self._on_changes,
             on_session=self._on_session,
@@ -131,7 +134,7 @@ class Connection:
         self._probes = ServerProbes(
             self.get_members,
             clock,
-            needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "servers-only",
+            needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "on-demand",
             tls=config.tls,
             session=self.session,
             confirm=self._discovery.confirm if self.verifies_servers else None,
@@ -215,8 +218,8 @@ class Connection:
 
     def _find_leader(self) -> LeaderAddress:
         """Return the address of the leader's quorum port. Raise `LearnerError` if it cannot be determined."""
-        if self.mirror.memory.problem is not None:
-            raise LearnerError(TREE_TOO_LARGE, "Transactions are not streamed while the tree is too large to mirror.")
+        if self.mirror.on_demand is not None:
+            raise LearnerError(ON_DEMAND, "Transactions are not streamed in on-demand mode.")
         if "standalone" in self._probes.responding_modes.values():
             raise LearnerError(
                 "learner-refused",
@@ -298,7 +301,7 @@ class Connection:
 
     def _log_session(self, status: SessionStatus) -> None:
         """Log each problem and each recovery once, regardless of the number of connection attempts."""
-        problem = status.problem
+        problem = status.problem or status.on_demand
         if problem is not None and (self._logged_problem is None or problem.code != self._logged_problem.code):
             logger.warning("%s %s", problem.message, problem.hint)
         self._logged_problem = problem

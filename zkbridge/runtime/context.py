@@ -53,6 +53,7 @@ class Context:
         name: The cluster's display name.
         cpu_clock: Returns the elapsed CPU time in seconds. Features use this clock to limit the work that they do in
             each update. If it is None, the work is not limited.
+        has_credentials: Whether the bridge authenticates to ZooKeeper.
         event_observed: Features send this signal to report an event.
         session: The latest state of the bridge's own session.
     """
@@ -66,6 +67,7 @@ class Context:
     chroot: Path = ""
     cpu_clock: Callable[[], float] | None = None
     limits: ServerLimits = field(default_factory=ServerLimits)
+    has_credentials: bool = False
     inputs: Inputs = field(default_factory=Inputs, init=False)
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
     event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)

@@ -17,6 +17,7 @@ from zkbridge.protocol.abbreviation import abbreviate_json
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command, ParamsT, ResultT
 from zkbridge.protocol.frames import Call, Result
+from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.zookeeper.command_client import CURRENT_USER
 
@@ -38,17 +39,26 @@ class Dispatcher:
 
     Args:
         allow_changes: Whether commands that mutate the cluster are allowed. The web process checks this too.
+        is_on_demand: Returns whether on-demand mode is active.
     """
 
-    def __init__(self, *, allow_changes: bool) -> None:
+    def __init__(self, *, allow_changes: bool, is_on_demand: Callable[[], bool] = lambda: False) -> None:
         self.allow_changes = allow_changes
         self.handlers: dict[str, Callable[[Any], Awaitable[Any]]] = {}
+        self._is_on_demand = is_on_demand
+        self._on_demand_handlers: dict[str, Callable[[Any], Awaitable[Any]]] = {}
 
     def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
         """Register a command's handler. The handler receives validated parameters and may raise `CommandError`."""
         if command.name in self.handlers:
             raise ValueError(f"The command {command.name} already has a handler.")
         self.handlers[command.name] = handler
+
+    def register_on_demand(
+        self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]
+    ) -> None:
+        """Register the handler that replaces the usual one in on-demand mode."""
+        self._on_demand_handlers[command.name] = handler
 
     async def dispatch(self, call: Call) -> Result:
         """Run a call within its timeout. Failures are returned in the result instead of being raised."""
@@ -101,7 +111,13 @@ class Dispatcher:
             )
         if "actor" in command.params.__struct_fields__:
             params = {**params, "actor": username}
-        return await self.handlers[method](parse_params(params, command.params))
+        handler = self.handlers[method]
+        if self._is_on_demand():
+            if feature := calls.NEEDS_MIRROR.get(command):
+                problem = explain_needs_mirror(feature)
+                raise CommandError(problem.code, problem.message, problem.hint)
+            handler = self._on_demand_handlers.get(method, handler)
+        return await handler(parse_params(params, command.params))
 
 
 def _sanitize(text: str) -> str:

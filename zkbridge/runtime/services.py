@@ -48,11 +48,12 @@ class Services:
         self.on_cleanup: Signal[[]] = Signal()
         self._spawned: set[asyncio.Task[None]] = set()
 
-    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start a short task whose failure must not stop the bridge."""
         task = asyncio.create_task(coroutine)
         self._spawned.add(task)
         task.add_done_callback(self._spawned.discard)
+        return task
 
     async def run_until(self, stopping: asyncio.Event) -> None:
         """Run the tasks until ``stopping`` is set or a task fails, then shut down."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from zkbridge.applications.feature import ApplicationsFeature, GroupChanges
 from zkbridge.applications.names import find_changed_members
@@ -25,6 +26,7 @@ from zkbridge.sessions.registry import SessionRegistry
 from zkbridge.sessions.topics import SessionTopics
 from zkbridge.sessions.watches_query import WatchCommands
 from zkbridge.storage.records import Collection, RecordStore
+from zkbridge.znodes.on_demand.reader import Reader
 
 
 class SessionsFeature:
@@ -77,7 +79,7 @@ class SessionsFeature:
                 depends_on=[self.topics.changed],
             )
 
-    def attach(self, services: Services, records: RecordStore) -> None:
+    def attach(self, services: Services, records: RecordStore, reader: Reader) -> None:
         self.persist(records)
         services.dispatcher.register(calls.SESSIONS_ENDED, self._read_ended)
         connection = services.connection
@@ -94,6 +96,7 @@ class SessionsFeature:
         ).register(services.dispatcher)
         watch_commands = WatchCommands(connection.client, connection.watch_reader, self.topics, connection.visibility)
         watch_commands.register(services.dispatcher)
+        services.dispatcher.register_on_demand(calls.WATCHES_READ, partial(watch_commands.read_on_demand, reader))
 
     def persist(self, records: RecordStore) -> None:
         ended = self.ended

@@ -202,6 +202,9 @@ class SessionRegistry:
             self.applications.pop(self._own_session, None)
         self._own_session = session
         self._is_tree_live = status.is_serving
+        if status.on_demand is not None:  # That a session's znodes are no longer known does not mean that it has ended.
+            for tracked in self.sessions.values():
+                tracked.has_ephemerals = False
         if session:
             tracked = self.sessions.setdefault(session, TrackedSession(session))
             tracked.timeout = status.timeout_ms

@@ -29,6 +29,7 @@ from zkbridge.protocol.sessions import (
     SessionCoverage,
     Sessions,
 )
+from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.runtime.signals import Signal
 from zkbridge.sessions import expiry_impact
@@ -149,6 +150,11 @@ class SessionTopics:
         self._watches = WatchCounts()
         self.churn = ChurnTracker()
 
+    @property
+    def _owners(self) -> Mapping[int, Collection[str]]:
+        """The ephemeral znodes by session. In on-demand mode, an old tree must not keep ended sessions listed."""
+        return {} if self._own_status.on_demand else self._tree.owners
+
     def on_session(self, status: SessionStatus) -> None:
         """Record the current state of the bridge's own session."""
         if status.session != self._own_status.session:
@@ -157,7 +163,7 @@ class SessionTopics:
         self._registry.set_own_session(status)
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
-        self._registry.add_probes(probes, self._tree.owners, now)
+        self._registry.add_probes(probes, self._owners, now)
         self._recently_ended = self._registry.ended.list_recent(now)
         self.on_session(self._own_status)
         self.changed.send()
@@ -178,7 +184,7 @@ class SessionTopics:
     def tick(self, now: Ms) -> None:
         if self._is_dirty:
             self._is_dirty = False
-            self._registry.add_owners(self._tree.owners, now)
+            self._registry.add_owners(self._owners, now)
             self.changed.send()
         ended = self._registry.ended.list_recent(now)
         if ended != self._recently_ended:
@@ -243,9 +249,14 @@ class SessionTopics:
         if not session or tracked is None:
             return ExpiryPreview(hex_id, exists=False)
         hex_id = format_hex(session)
-        owned = self._tree.owners.get(session, ())
-        roles = expiry_impact.roles_by_session(self._detector.groups()).get(session, [])
+        owned = self._owners.get(session, ())
+        roles = expiry_impact.roles_by_session([] if self._own_status.on_demand else self._detector.groups()).get(
+            session, []
+        )
         row = self._build_row(tracked, len(owned), roles)
+        if self._own_status.on_demand:
+            problem = explain_needs_mirror("Expiring a session")
+            return ExpiryPreview(hex_id, True, self._build_session(row, hex_id), refusal=problem)
         impacts = expiry_impact.group_impacts(session, self._detector, self._names.get_by_id)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
@@ -283,8 +294,8 @@ class SessionTopics:
     def _all_rows(self) -> list[SessionRow]:
         if self._rows_version != self.changed.count:
             self._rows_version = self.changed.count
-            roles = expiry_impact.roles_by_session(self._detector.groups())
-            owners = self._tree.owners
+            roles = expiry_impact.roles_by_session([] if self._own_status.on_demand else self._detector.groups())
+            owners = self._owners
             self._rows = [
                 self._build_row(tracked, len(owners.get(tracked.session, ())), roles.get(tracked.session, []))
                 for tracked in self._registry.sessions.values()
@@ -303,7 +314,7 @@ class SessionTopics:
     def _build_session(self, row: SessionRow, hex_id: str) -> Session:
         tracked = row.tracked
         process = self._names.get_managed(hex_id)
-        owned = self._tree.owners.get(tracked.session, ())
+        owned = self._owners.get(tracked.session, ())
         timeout = tracked.timeout or process.timeout_ms
         is_own = tracked.session == self._own_status.session
         ephemerals = sorted(owned) if len(owned) <= MAX_SORTED_EPHEMERALS else owned
@@ -338,7 +349,7 @@ class SessionTopics:
         ):
             return True
         if "/" in text_filter:
-            return any(text_filter in path.lower() for path in self._tree.owners.get(tracked.session, ()))
+            return any(text_filter in path.lower() for path in self._owners.get(tracked.session, ()))
         return any(text_filter in f"{role.product} {role.group}".lower() for role in row.roles)
 
 

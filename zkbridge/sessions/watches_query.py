@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 
 from zkbridge.model.observations import format_hex
-from zkbridge.model.visibility import Visibility
+from zkbridge.model.visibility import Visibility, with_ancestors
+from zkbridge.model.znode import parent_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Watchers, Watches, WatchSource
@@ -13,6 +15,7 @@ from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.topics import SessionTopics, WatchCounts
+from zkbridge.znodes.on_demand.reader import Reader
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
@@ -33,6 +36,11 @@ RECURSIVE_WATCH_NOTE = (
     "has one such watch, on {}."
 )
 
+MAX_CHECKED_PARENTS = 10_000
+INCOMPLETE_NOTE = f"In on-demand mode, only the watches under {MAX_CHECKED_PARENTS:,} parents are listed and counted."
+
+IsShown = Callable[[Path], bool]
+
 
 class WatchCommands:
     def __init__(
@@ -47,15 +55,35 @@ class WatchCommands:
         dispatcher.register(calls.WATCHES_READ, self.read)
 
     async def read(self, request: ReadWatches) -> Watches:
+        return await self._read(request, self._visibility.shows_observed, [RECURSIVE_WATCH_NOTE.format("/")])
+
+    async def read_on_demand(self, reader: Reader, request: ReadWatches) -> Watches:
+        """Without the mirror, read the ancestors of the watched znodes to find out which names may be shown."""
+        listing = await self._reader.get_listing()
+        paths = {self._hosts.to_relative(path) for server in listing.servers for path in server.watchers or ()}
+        hides = self._visibility.configured.hides
+        wanted = (path for path in paths if path and not hides(path) and request.path in ("", path))
+        parents = sorted(with_ancestors(map(parent_of, wanted)), key=len)
+        checked = parents[:MAX_CHECKED_PARENTS]
+        listable: set[Path] = set()
+        for path, result in zip(checked, await reader.read_data(checked, 0), strict=True):
+            if isinstance(result, bytes) and (path == "/" or parent_of(path) in listable):
+                listable.add(path)
+        notes = [INCOMPLETE_NOTE] if len(checked) < len(parents) else []
+        return await self._read(request, lambda path: parent_of(path) in listable and not hides(path), notes)
+
+    async def _read(self, request: ReadWatches, is_shown: IsShown, notes: list[str]) -> Watches:
         if request.path:
             validate_path(request.path)
         session_filter = parse_session_id(request.session) if request.session else 0
         listing = await self._reader.get_listing()
-        by_path = await self._merge_servers(listing, request.path, session_filter)
-        return await self._build_result(listing, by_path, is_unfiltered=not (request.path or session_filter))
+        by_path = await self._merge_servers(listing, request.path, session_filter, is_shown)
+        return await self._build_result(
+            listing, by_path, is_shown, notes, is_unfiltered=not (request.path or session_filter)
+        )
 
     async def _merge_servers(
-        self, listing: WatchListing, path_filter: Path, session_filter: int
+        self, listing: WatchListing, path_filter: Path, session_filter: int, is_shown: IsShown
     ) -> dict[Path, set[int]]:
         """Return the sessions that watch each path, across all servers. An empty filter matches everything."""
         sessions_by_path: dict[Path, set[int]] = {}
@@ -64,7 +92,7 @@ class WatchCommands:
                 if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
                 path = self._hosts.to_relative(absolute_path)
-                if path is None or not self._is_visible(absolute_path) or (path_filter and path != path_filter):
+                if path is None or not is_shown(path) or (path_filter and path != path_filter):
                     continue
                 watchers = {session_filter}.intersection(sessions) if session_filter else sessions
                 if watchers:
@@ -72,7 +100,13 @@ class WatchCommands:
         return sessions_by_path
 
     async def _build_result(
-        self, listing: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool
+        self,
+        listing: WatchListing,
+        by_path: dict[Path, set[int]],
+        is_shown: IsShown,
+        notes: list[str],
+        *,
+        is_unfiltered: bool,
     ) -> Watches:
         """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
@@ -99,13 +133,13 @@ class WatchCommands:
         return Watches(
             listing.at,
             listing.duration_ms,
-            self._list_sources(listing),
+            self._list_sources(listing, is_shown),
             paths,
             self._list_sessions(by_session, known_sessions),
             len(by_path),
             len(by_session),
             sum(map(len, by_path.values())),
-            [CHILD_WATCHES_NOTE, RECURSIVE_WATCH_NOTE.format("/")],
+            [CHILD_WATCHES_NOTE, *notes],
         )
 
     def _list_sessions(
@@ -131,17 +165,17 @@ class WatchCommands:
             )
         return entries
 
-    def _list_sources(self, listing: WatchListing) -> list[WatchSource]:
+    def _list_sources(self, listing: WatchListing, is_shown: IsShown) -> list[WatchSource]:
+        def is_visible(absolute_path: str) -> bool:
+            path = self._hosts.to_relative(absolute_path)
+            return path is not None and is_shown(path)
+
         return [
             WatchSource(
                 server.member.id,
                 server.source,
-                sum(len(sessions) for path, sessions in (server.watchers or {}).items() if self._is_visible(path)),
+                sum(len(sessions) for path, sessions in (server.watchers or {}).items() if is_visible(path)),
                 server.problem,
             )
             for server in listing.servers
         ]
-
-    def _is_visible(self, absolute_path: str) -> bool:
-        path = self._hosts.to_relative(absolute_path)
-        return path is not None and self._visibility.shows_observed(path)

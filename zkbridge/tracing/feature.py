@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.model.hidden import NO_FILTER
-from zkbridge.model.observations import parse_hex
+from zkbridge.model.observations import SessionStatus, parse_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import Visibility
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -58,6 +58,7 @@ class TracingFeature:
         self.client_traced.connect(self.topic.on_client)
         inputs.revocation.connect(lambda revocation, now_ms: self.topic.on_revocation(now_ms))
         inputs.changes.connect(self.topic.on_changes)
+        inputs.session.connect(self._on_session)
         inputs.tick.connect(self._on_tick)
         context.topics.register(
             "tracing",
@@ -100,6 +101,11 @@ class TracingFeature:
         """Close the connection of a traced client."""
         if self._proxy is not None:
             await feed.send_command(self._proxy.socket, feed.ProxyCommand(disconnect_session=parse_hex(session)))
+
+    def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
+        if self.topic.is_on_demand != (status.on_demand is not None):
+            self.topic.set_on_demand(status.on_demand is not None, now_ms)
+            self.changed.send()
 
     def _on_tick(self, now_ms: Ms) -> None:
         if self._context.session.state == "live" and self.topic.assess_clients():

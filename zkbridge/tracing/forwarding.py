@@ -27,6 +27,9 @@ class StreamEnd(Enum):
 class Link:
     """A model of the network in one direction of a connection. This base class injects no faults."""
 
+    # If true, data that is sent during a partition is read at once and queued. If false, it waits in the socket.
+    reads_during_partition = False
+
     @property
     def is_healthy(self) -> bool:
         """Whether data can be forwarded without delay."""
@@ -51,6 +54,12 @@ class Link:
         Return the time by which all data that is already in transit must arrive.
         """
         return now
+
+    def on_sent(self, data: bytes) -> None:
+        """Observe data that enters the link."""
+
+    def on_delivered(self, size_bytes: int) -> None:
+        """Observe that data has been passed on to the receiver."""
 
 
 class Pipe:
@@ -78,7 +87,9 @@ class Pipe:
         """Forward or queue data from the source."""
         if self._is_closed:
             return
+        self.link.on_sent(data)
         if not self._queue and self.sink is not None and not self._is_sink_full and self.link.is_healthy:
+            self.link.on_delivered(len(data))
             self.sink.write(data)
             return
         self._buffered_bytes += len(data)
@@ -134,6 +145,7 @@ class Pipe:
     def _deliver(self, sink: asyncio.Transport, item: bytes | StreamEnd) -> None:
         if isinstance(item, bytes):
             self._buffered_bytes -= len(item)
+            self.link.on_delivered(len(item))
             sink.write(item)
             return
         try:
@@ -154,7 +166,7 @@ class Pipe:
         should_read = (
             self._buffered_bytes < MAX_BUFFERED_BYTES
             and not self._is_sink_full
-            and (self.sink is None or not self.link.is_partitioned)
+            and (self.sink is None or self.link.reads_during_partition or not self.link.is_partitioned)
         )
         if should_read:
             self.source.resume_reading()

@@ -19,6 +19,7 @@ from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.visibility import Visibility, ancestors
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import Change, get_sequence_number
 from zkbridge.tracing import verdict
@@ -39,6 +40,7 @@ _NOT_AN_ELECTION = Assessment("unknown", "Has sequential znodes, but they do not
 _MAYBE_HERD = Assessment(
     "unknown", f"{verdict.HERD_MESSAGE} That is a mistake in an election, but this may not be one."
 )
+_ON_DEMAND = Assessment("unknown", explain_needs_mirror("Checking a client").message)
 _JUST_CONNECTED = Assessment("unknown", "Has just connected.")
 _JUST_JOINED = Assessment("unknown", "Has just joined.")
 
@@ -74,6 +76,7 @@ class TracingTopic:
         self._acls_known_since = started_at
         self._detector = detector
         self._visibility = visibility
+        self.is_on_demand = False
         # Traced paths that Zooscope was not allowed to list. They must stay hidden even if their parent is recreated.
         self._concealed: dict[Path, None] = {}
         self._deleted_at: dict[Path, Ms] = {}
@@ -103,6 +106,12 @@ class TracingTopic:
             oldest = next(iter(self.clients))
             del self.clients[oldest]
             self._results.pop(oldest, None)
+
+    def set_on_demand(self, is_on_demand: bool, now_ms: Ms) -> None:
+        """Enter or leave on-demand mode, in which no ACL is known, so that no path is shown."""
+        self.is_on_demand = is_on_demand
+        self._acls_known_since = now_ms
+        self._results.clear()
 
     def on_revocation(self, now_ms: Ms) -> None:
         self._acls_known_since = now_ms
@@ -155,7 +164,9 @@ class TracingTopic:
             self.clients.items(), key=lambda item: (bool(item[1].disconnected_at), -item[1].first_connected_at)
         )
         shown = [
-            self._render_client(client, self._results.get(key, _ClientResult(_JUST_CONNECTED)))
+            self._render_client(
+                client, self._results.get(key, _ClientResult(_ON_DEMAND if self.is_on_demand else _JUST_CONNECTED))
+            )
             for key, client in by_priority[:MAX_SHOWN_CLIENTS]
         ]
         # With a key for each client, a request patches only that client. A list would be sent again as a whole.
@@ -168,7 +179,7 @@ class TracingTopic:
         child_watches = client.child_watches | client.persistent_watches | client.recursive_watches
         return TracedClient(
             session,
-            sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
+            [] if self.is_on_demand else sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
             sorted(client.data_watches | client.exists_watches | child_watches)[:MAX_SHOWN_PATHS],
             result.assessment.verdict,
             result.assessment.message,
@@ -178,7 +189,8 @@ class TracingTopic:
             client.first_connected_at,
             client.timeout_ms,
             client.disconnected_at or None,
-            bool(client.disconnected_at) and (client.is_closed or not self._tree.owners.get(client.session)),
+            bool(client.disconnected_at)
+            and (client.is_closed or not (self.is_on_demand or self._tree.owners.get(client.session))),
             result.group,
             result.position,
             result.last_activity_at,
@@ -197,7 +209,7 @@ class TracingTopic:
         visibility = self._visibility
 
         def show(path: Path) -> Path | None:
-            if path in self._concealed and self._tree.get(path) is None:
+            if self.is_on_demand or (path in self._concealed and self._tree.get(path) is None):
                 return None
             is_visible = visibility.access(path).shows_name if path in absent else visibility.shows_observed(path)
             return path if is_visible else None

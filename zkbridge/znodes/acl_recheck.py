@@ -11,15 +11,18 @@ from collections.abc import Callable
 import msgspec
 
 from zkbridge.protocol.base import Message, Ms, Path
-from zkbridge.protocol.topics import Topic
-from zkbridge.protocol.znodes import Znode
+from zkbridge.protocol.topics import Topic, split_paths
+from zkbridge.protocol.znodes import Previews, Znode
 from zkbridge.runtime.topics import TopicSource
 
 # If the read itself takes at most 2 s, every displayed znode is known to have been readable within the last 5 s.
 RECHECK_INTERVAL_MS = 3_000.0
 
 # The topics that show a znode's data or children. All others rely on the mirror's background check.
-CHECKED_TOPICS = ("znode", "children")
+CHECKED_TOPICS = ("znode", "children", "previews")
+
+# This bounds the reads that the previews of all viewers cause. Further rows have no preview until others close.
+MAX_PREVIEWED_ZNODES = 2_000
 
 
 class AclRecheck:
@@ -36,9 +39,10 @@ class AclRecheck:
     def __init__(self, source: TopicSource, on_waiting: Callable[[], None] = lambda: None) -> None:
         self._source = source
         self._on_waiting = on_waiting
-        # These two map a topic key to the path of its znode.
-        self._topics: dict[str, Path] = {}
-        self._waiting: dict[str, Path] = {}
+        # These three map a topic key to the paths of its znodes.
+        self._opened: dict[str, set[Path]] = {}
+        self._previewed: dict[str, set[Path]] = {}
+        self._waiting: dict[str, set[Path]] = {}
         self._in_flight_keys: list[str] = []
         # The paths that have been reread successfully. A failed read does not remove paths from this set, so data that
         # is already displayed stays visible.
@@ -48,16 +52,28 @@ class AclRecheck:
 
     def ready(self, topic: Topic) -> bool:
         """Start tracking ``topic``, and return whether it can be published."""
-        if topic.name in CHECKED_TOPICS and topic.key not in self._topics:
-            path = self._topics[topic.key] = topic.parameters["path"]
-            if path not in self._checked_paths:
-                self._waiting[topic.key] = path
+        if topic.name in CHECKED_TOPICS and topic.key not in self._opened and topic.key not in self._previewed:
+            if topic.name == "previews":
+                paths = set(split_paths(topic.parameters["paths"]))
+                if len(paths.union(*self._previewed.values())) > MAX_PREVIEWED_ZNODES:
+                    return True
+                self._previewed[topic.key] = paths
+            else:
+                paths = self._opened[topic.key] = {topic.parameters["path"]}
+            if not paths <= self._checked_paths:
+                self._waiting[topic.key] = paths
                 self._on_waiting()
         return topic.key not in self._waiting
 
+    @property
+    def opened_paths(self) -> set[Path]:
+        """The paths that users have opened, as opposed to those that only have a preview."""
+        return set[Path]().union(*self._opened.values())
+
     def release(self, topic: Topic) -> None:
-        self._topics.pop(topic.key, None)
+        self._opened.pop(topic.key, None)
         self._waiting.pop(topic.key, None)
+        self._previewed.pop(topic.key, None)
 
     def due_paths(self, now: Ms) -> set[Path]:
         """Return the paths to reread.
@@ -67,11 +83,13 @@ class AclRecheck:
         """
         self._in_flight_keys = list(self._waiting)
         if 0 <= now - self._last_full_check_ms < RECHECK_INTERVAL_MS:
-            paths = set(self._waiting.values()) - self._checked_paths
+            paths = set[Path]().union(*self._waiting.values()) - self._checked_paths
         else:
             self._last_full_check_ms = now
-            paths = set(self._topics.values())
-            self._checked_paths &= paths
+            paths = self.opened_paths.union(*self._previewed.values())
+            if not self._checked_paths <= paths:
+                self._check_version += 1
+                self._checked_paths &= paths
         if not paths:
             self._waiting.clear()  # The waiting topics' paths were checked for another topic or have been deleted.
         return paths
@@ -86,10 +104,12 @@ class AclRecheck:
 
     def revision(self, topic: Topic) -> int:
         revision = self._source.revision(topic)
-        return revision + self._check_version if topic.name == "znode" else revision
+        return revision + self._check_version if topic.name in ("znode", "previews") else revision
 
     def value(self, topic: Topic, now: Ms) -> Message:
         value = self._source.value(topic, now)
         if isinstance(value, Znode) and value.preview_bytes and topic.parameters["path"] not in self._checked_paths:
             return msgspec.structs.replace(value, data="", preview_bytes=0)
+        if isinstance(value, Previews):
+            return Previews({path: preview for path, preview in value.previews.items() if path in self._checked_paths})
         return value

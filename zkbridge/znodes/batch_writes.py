@@ -52,7 +52,8 @@ ErrorCodesByIndex = dict[int, int]
 class BatchWriteCommands:
     """Handle ``subtree.apply`` and its dry run, ``subtree.check``."""
 
-    def __init__(self, client: CommandClient) -> None:
+    def __init__(self, client: CommandClient, on_job_step: Callable[[], None] = lambda: None) -> None:
+        self._on_job_step = on_job_step
         self._client = client
 
     def register(self, dispatcher: Dispatcher) -> None:
@@ -68,6 +69,7 @@ class BatchWriteCommands:
 
     async def apply(self, batch: ApplyBatch) -> BatchResult:
         """Apply the batch. Writes are never retried."""
+        self._on_job_step()
         if any(op.retain_access for op in batch.ops):
             own_entries = await self._own_acl_entries()
             ops = [with_own_access(op, own_entries) if op.retain_access else op for op in batch.ops]

@@ -281,6 +281,7 @@ class ChildrenTopic:
                 changed_at=changed_at if is_highlighted else None,
                 change=change_kind if is_highlighted else "",  # type: ignore[arg-type]
                 unreadable=znode.is_unreadable,
+                mtime=znode.mtime,
             )
         names = [name for name in names if name in rows]
         return Children(path, True, total, query.offset, names, rows, deleted, unlisted)

@@ -140,6 +140,8 @@ class ZnodeCommands:
         """
         self._client.require_connection()
         (reply,) = await self._client.read(GetEphemerals())
+        if isinstance(reply, ZooKeeperError) and reply.code == errors.UNIMPLEMENTED:
+            return  # Before 3.6, the transaction does not list the paths.
         if not isinstance(reply, Reply):
             raise CommandError(
                 "failed",
@@ -162,7 +164,9 @@ class ZnodeCommands:
             return await self._create_with_parents(request, missing, create_request)
         reply = await self._write(create_request, request)
         path, packed = reply.value
-        return WriteResult(self._relative(path) or path, to_stat(unpack(packed)), format_hex(reply.zxid))
+        path = self._relative(path) or path
+        stat = await self._try_read_stat(path) if packed is None else to_stat(unpack(packed))
+        return WriteResult(path, stat, format_hex(reply.zxid))
 
     def _create_request(self, path: Path, request: CreateZnode) -> CreateRequest:
         acl = request.acl or OPEN_ACL

@@ -1,4 +1,4 @@
-"""Set up the Znodes page: its topics (``children``, ``znode``, ``changes``, ``search``) and its commands."""
+"""Set up the Znodes page: its topics, such as ``children``, ``znode`` and ``search``, and its commands."""
 
 from __future__ import annotations
 
@@ -8,10 +8,11 @@ from collections.abc import Sequence
 from zkbridge.applications.feature import ApplicationsFeature
 from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus
 from zkbridge.model.znode import parent_of
+from zkbridge.protocol import calls
 from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import ErrorInfo, Hex, Ms, Path
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.topics import Topic, split_paths
 from zkbridge.protocol.znodes import Change, Changes, Znode
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -23,6 +24,11 @@ from zkbridge.znodes.children_topic import ChildrenTopic
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.znodes.impersonation import ImpersonationCommand
 from zkbridge.znodes.last_known import LastKnownState, ReadRecorded
+from zkbridge.znodes.on_demand.reader import JOB_READS_PER_SECOND, VIEWER_READS_PER_SECOND, Reader
+from zkbridge.znodes.on_demand.search import WalkingSearch
+from zkbridge.znodes.on_demand.subtrees import OnDemandSubtrees
+from zkbridge.znodes.on_demand.usage import UsageScanner
+from zkbridge.znodes.previews_topic import build_previews
 from zkbridge.znodes.publishing import PublishedTopics
 from zkbridge.znodes.search_query import SearchCommand
 from zkbridge.znodes.subtree_reader import SubtreeReadCommands
@@ -68,6 +74,7 @@ class PathVersions:
 class ZnodesFeature:
     last_known: LastKnownState
     published: PublishedTopics
+    job_reader: Reader
 
     def __init__(self, context: Context, applications: ApplicationsFeature) -> None:
         self._context = context
@@ -94,10 +101,15 @@ class ZnodesFeature:
         applications.tree_reloaded.connect(self._on_tree_reloaded)
         applications.names.managed_changed.connect(self._on_client_changed)
 
-        # These two topics are versioned per path. They need no `depends_on`, because the signals above already wake the
+        # These topics are versioned per path. They need no `depends_on`, because the signals above already wake the
         # publisher.
         context.topics.register(
             "children", lambda topic, now_ms: self._children.value(topic), version=self._get_version
+        )
+        context.topics.register(
+            "previews",
+            lambda topic, now_ms: build_previews(topic, context.tree),
+            version=lambda topic: max(map(self._versions.get, split_paths(topic.parameters["paths"]))),
         )
         context.topics.register("znode", self._build_znode, version=self._get_version)
         context.topics.register(
@@ -123,11 +135,18 @@ class ZnodesFeature:
             lambda: self._context.topics.read("status", Status, services.clock()).stale_since,
             read_recorded,
         )
-        self.published = PublishedTopics(self._context, services, last_known)
+        viewer_reader = Reader(connection, VIEWER_READS_PER_SECOND)
+        self.job_reader = Reader(connection, JOB_READS_PER_SECOND)
+        search = WalkingSearch(self.job_reader, connection.config.preview_bytes)
+        dispatcher.register_on_demand(calls.SEARCH_READ, search.read)
+        dispatcher.register_on_demand(calls.USAGE_READ, UsageScanner(self.job_reader, hidden).read)
+        OnDemandSubtrees(self.job_reader, hidden, connection.mirror.note_job_step).register(dispatcher)
+
+        self.published = PublishedTopics(self._context, services, last_known, viewer_reader, search)
         subtrees = SubtreeReadCommands(client, tree, connection.mirror.catch_up, hidden, last_known)
         subtrees.register(dispatcher)
         ZnodeCommands(
-            client,
+            viewer_reader.client,
             hidden,
             last_known,
             allow_changes=dispatcher.allow_changes,
@@ -135,7 +154,7 @@ class ZnodesFeature:
         ).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
-        BatchWriteCommands(client).register(dispatcher)
+        BatchWriteCommands(client, connection.mirror.note_job_step).register(dispatcher)
         ApplicationTableCommand(
             self._context, self._applications, connection.mirror.read, subtrees.catch_up, last_known, services.clock
         ).register(dispatcher)

@@ -15,7 +15,6 @@ import msgspec
 from kazoo.security import make_digest_acl_credential
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
@@ -30,14 +29,15 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.commands import ZnodeCommands
+from zkbridge.znodes.on_demand.reader import MANY_CHILDREN
 from zkbridge.zookeeper.auth import DigestCredentials
 from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Identities, may_be_super
 from zkbridge.zookeeper.requests import GetAclRequest, MultiRead, WhoAmI
 from zkbridge.zookeeper.session import Session, ZooKeeperError
+from zkbridge.zookeeper.temporary_session import connect_temporarily
 from zkbridge.zookeeper.tls import TlsContext
 
-CONNECT_TIMEOUT_SECONDS = 5.0
 MAX_CONCURRENT_SESSIONS = 4
 MAX_LISTED_CHILDREN = 200
 
@@ -61,8 +61,10 @@ class ImpersonationCommand:
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
             identity_view = await ZnodeCommands(client, self._hidden).read(ReadZnode(path=request.path))
             path = client.session.hosts.to_absolute(request.path)
-            children_reply, whoami = await client.read(MultiRead(children=[path]), WhoAmI())
-            names = children_reply.value[0] if isinstance(children_reply, Reply) else None
+            child_count = identity_view.stat.children if identity_view.stat and not identity_view.unreadable else 0
+            skipped_count = child_count if child_count > MANY_CHILDREN else 0
+            whoami, *listings = await client.read(WhoAmI(), *([] if skipped_count else [MultiRead(children=[path])]))
+            names = [] if skipped_count else listings[0].value[0] if isinstance(listings[0], Reply) else None
             names = sorted(names) if isinstance(names, list) else None
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
             acls = await client.read(*(GetAclRequest(join(path, name)) for name in listed_names))
@@ -102,7 +104,7 @@ class ImpersonationCommand:
             acl is not None,
             can_read and "r" not in granted + possibly_granted,
             children,
-            len(names or []) - len(listed_names),
+            skipped_count + len(names or []) - len(listed_names),
         )
 
     @asynccontextmanager
@@ -116,43 +118,15 @@ class ImpersonationCommand:
             tls=self._tls,
             hidden=self._hidden,
         )
-        listener = _ConnectListener()
-        session.listener = listener
-        connect_task = asyncio.create_task(session.connect_once())
-        try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                await listener.ready.wait()
-            if not session.connected:
-                reason = session.problem.message if session.problem is not None else ""
-                raise CommandError(
-                    "acl-denied", f"No server accepted these credentials. {reason}", "Check the username and password."
-                )
-            yield bridge_client.with_session(session)
-        except TimeoutError:
-            raise CommandError(
-                "not-live", "Timed out opening a session for this identity.", "Try again in a few seconds."
-            ) from None
-        finally:
-            await session.close()
-            connect_task.cancel()
-            await asyncio.wait([connect_task])
-
-
-class _ConnectListener:
-    """Set ``ready`` when the session opens or fails to open."""
-
-    def __init__(self) -> None:
-        self.ready = asyncio.Event()
-
-    def on_connected(self) -> None:
-        self.ready.set()
-
-    def on_problem_changed(self) -> None:
-        self.ready.set()
-
-    def event(self, event: WatchEvent) -> None: ...
-
-    def on_disconnected(self, reason: str) -> None: ...
+        async with connect_temporarily(session):
+            if session.connected:
+                yield bridge_client.with_session(session)
+            elif session.problem is None:
+                message = "Timed out opening a session for this identity."
+                raise CommandError("not-live", message, "Try again in a few seconds.")
+            else:
+                message = f"No server accepted these credentials. {session.problem.message}"
+                raise CommandError("acl-denied", message, "Check the username and password.")
 
 
 def granted_permissions(acl: Sequence[AclEntry], digest: str, identities: Identities) -> tuple[str, str]:

@@ -16,6 +16,9 @@ from zkbridge.runtime.services import Services
 from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.znodes.acl_recheck import AclRecheck
 from zkbridge.znodes.last_known import LastKnownState
+from zkbridge.znodes.on_demand.reader import Reader
+from zkbridge.znodes.on_demand.search import WalkingSearch
+from zkbridge.znodes.on_demand.topics import OnDemandTopics
 from zkbridge.znodes.search import SearchStep, SearchTopics
 from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
 
@@ -59,7 +62,9 @@ class PublishedTopics:
         values: The topics as subscribers receive them.
     """
 
-    def __init__(self, context: Context, services: Services, last_known: LastKnownState) -> None:
+    def __init__(
+        self, context: Context, services: Services, last_known: LastKnownState, reader: Reader, search: WalkingSearch
+    ) -> None:
         self._context = context
         self._services = services
         self._last_known = last_known
@@ -73,7 +78,8 @@ class PublishedTopics:
             self._previews, context.tree, services.connection.config.preview_bytes, self._has_search_work.set
         )
         self._acl_recheck = AclRecheck(self._searches, self._needs_acl_check.set)
-        self.values = TopicCache(self._acl_recheck, self._release, self._acl_recheck.ready)
+        self._on_demand = OnDemandTopics(self._acl_recheck, context, services, reader, search)
+        self.values = TopicCache(self._on_demand, self._release, self._on_demand.ready)
 
         context.inputs.changes.connect(lambda changes, now_ms: self._searches.on_changes(changes))
         context.inputs.revocation.connect(lambda *_: self._has_search_work.set())
@@ -97,6 +103,7 @@ class PublishedTopics:
     def _release(self, topic: Topic) -> None:
         self._acl_recheck.release(topic)
         self._searches.release(topic)
+        self._on_demand.release(topic)
 
     async def _recheck_acls(self) -> None:
         """Reread the displayed znodes periodically, because an ACL change fires no watch."""
@@ -109,10 +116,13 @@ class PublishedTopics:
             paths = self._acl_recheck.due_paths(self._services.clock())
             if not paths:
                 continue
+            mirror = self._services.connection.mirror
+            # A preview must not count as a request by path, which would restore the rows of an unreadable parent.
+            opened = paths & self._acl_recheck.opened_paths
             succeeded = False
             with contextlib.suppress(TimeoutError):  # The check can time out while the tree is being reloaded.
                 async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
-                    succeeded = await self._services.connection.mirror.check_requested(paths)
+                    succeeded = await mirror.check_requested(opened) and await mirror.recheck(paths - opened)
             succeeded = succeeded or self._last_known.is_in_use
             self._acl_recheck.finish_check(paths, succeeded=succeeded)
             self._context.topics.changed.send()

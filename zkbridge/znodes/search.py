@@ -71,6 +71,14 @@ class Query:
         return (begin + 1 if self._skips_leading_slash else begin), end
 
 
+def parse_search_topic(topic: Topic) -> tuple[Query, int]:
+    """Return the query and the limit on hits. Raise `InvalidTopicError` if a parameter is invalid."""
+    target = topics.get_choice_parameter(topic, "in", ("path", "data"))
+    mode = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
+    limit = topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
+    return Query(topic.parameters["q"], target, mode), limit  # type: ignore[arg-type]
+
+
 def _to_line_pattern(pattern: str) -> str:
     """Rewrite a pattern to match each line separately. Raise `InvalidTopicError` if a match could span lines."""
     parts = _REGEX_TOKEN.findall(pattern)
@@ -161,7 +169,7 @@ class Scan:
                 self._advance(len(names))
             else:
                 self._next_parent()
-        return _match_paths(self._query, "\n".join(parts).encode(errors="surrogatepass"))
+        return match_paths(self._query, "\n".join(parts).encode(errors="surrogatepass"))
 
     def _step_data(self, budget: int) -> Iterator[Match]:
         data: list[bytes] = []
@@ -197,13 +205,13 @@ class Scan:
 def search_paths(query: Query, tree: TreeReader, paths: Sequence[str]) -> Iterator[Match]:
     """Search only the znodes at ``paths``. All of them must exist in the tree."""
     if query.target == "path":
-        return _match_paths(query, "\n".join(paths).encode(errors="surrogatepass"))
+        return match_paths(query, "\n".join(paths).encode(errors="surrogatepass"))
     znodes = map(tree.get, paths)
     data = [znode.data if znode is not None else b"" for znode in znodes]
     return (Match(paths[index], start, end, text) for index, start, end, text in match_data(query, data))
 
 
-def _match_paths(query: Query, lines: bytes) -> Iterator[Match]:
+def match_paths(query: Query, lines: bytes) -> Iterator[Match]:
     for line, _, start, end in _matches(query, lines):
         path = line.decode(errors="surrogatepass")
         # Convert the offsets from bytes to characters.
@@ -291,14 +299,11 @@ class _LiveSearch:
     def __init__(
         self, topic: Topic, tree: TreeReader, preview_bytes: int, revisions: Iterator[int], log: _ChangedPathLog
     ) -> None:
-        target = topics.get_choice_parameter(topic, "in", ("path", "data"))
-        mode = topics.get_choice_parameter(topic, "mode", ("substring", "glob", "regex"))
-        self._limit = topics.get_int_parameter(topic, "limit", 200, 1, 1_000)
-        self._preview_bytes = preview_bytes if target == "data" else 0
+        self.query, self._limit = parse_search_topic(topic)
+        self._preview_bytes = preview_bytes if self.query.target == "data" else 0
         self._tree = tree
         self._revisions = revisions
         self._log = log
-        self.query = Query(topic.parameters["q"], target, mode)  # type: ignore[arg-type]
         self.restart()
 
     def restart(self) -> None:

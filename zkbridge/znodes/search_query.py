@@ -25,6 +25,14 @@ READ_DEADLINE_SECONDS = 20.0  # After this deadline, a znode is read only if its
 FULL_DATA_BYTES = 1 << 30  # A read limit that is larger than the data of any znode.
 
 
+def compile_queries(request: ReadSearch) -> tuple[Query, Query]:
+    """Return the query for paths and the one for data, or raise `CommandError`."""
+    try:
+        return Query(request.q, "path", request.mode), Query(request.q, "data", request.mode)
+    except InvalidTopicError as error:
+        raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+
+
 class SearchCommand:
     """Search the mirror.
 
@@ -53,11 +61,7 @@ class SearchCommand:
         dispatcher.register(calls.SEARCH_READ, self.read)
 
     async def read(self, request: ReadSearch) -> SearchResults:
-        try:
-            path_query = Query(request.q, "path", request.mode)
-            data_query = Query(request.q, "data", request.mode)
-        except InvalidTopicError as error:
-            raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+        path_query, data_query = compile_queries(request)
         stale_since = self._last_known.get_stale_since(request.allow_stale)
         if stale_since is None:
             await self._catch_up()

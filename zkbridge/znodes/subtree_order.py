@@ -41,7 +41,7 @@ class SubtreeOrder:
         stack: list[tuple[str, Iterator[str]]] = []
         if not after and root in self._tree:
             yield root
-        for parent, name in _steps_between(root, after):
+        for parent, name in steps_between(root, after):
             runs = yield from self._sort_children(parent)
             stack.append((parent, _ascending_after(runs, name)))
         if depth is None or len(stack) < depth:
@@ -63,7 +63,7 @@ class SubtreeOrder:
     def children_first(self, root: str, after: str = "") -> Iterator[str | None]:
         """Yield the paths of `parents_first` in reverse order."""
         stack: list[tuple[str, Iterator[str]]] = []
-        for parent, name in _steps_between(root, after):
+        for parent, name in steps_between(root, after):
             runs = yield from self._sort_children(parent)
             stack.append((parent, _descending_before(runs, name)))
         if not after:
@@ -106,7 +106,7 @@ class SubtreeOrder:
         return runs
 
 
-def _steps_between(root: str, after: str) -> list[tuple[str, str]]:
+def steps_between(root: str, after: str) -> list[tuple[str, str]]:
     """Return the (parent, child name) pairs on the path from ``root`` down to ``after``."""
     steps: list[tuple[str, str]] = []
     while after and after != root:

@@ -76,39 +76,20 @@ class PageItem(msgspec.Struct):
     deleted: bool = False
 
 
-class SubtreeReadCommands:
-    """Handle the commands that read a subtree. Each handler returns a result or raises `CommandError`."""
+class PageReader:
+    """The reads of the subtree commands that do not depend on where the paths come from. ``tree`` can be empty."""
 
-    def __init__(
-        self,
-        client: CommandClient,
-        tree: Tree,
-        catch_up: CatchUp,
-        hidden: PathFilter = NO_FILTER,
-        last_known: LastKnownState | None = None,
-    ) -> None:
-        self._last_known = last_known or LastKnownState(tree)
-        self._hidden = hidden
+    def __init__(self, client: CommandClient, tree: Tree, hidden: PathFilter) -> None:
         self._client = client
         self._tree = tree
-        self._order = SubtreeOrder(tree)
-        self._mirror_catch_up = catch_up
+        self._hidden = hidden
         self._absolute = client.session.hosts.to_absolute
-
-    def register(self, dispatcher: Dispatcher) -> None:
-        dispatcher.register(calls.SUBTREE_COUNT, self.count)
-        dispatcher.register(calls.SUBTREE_PAGE, self.page)
-        dispatcher.register(calls.SUBTREE_REVISIONS, self.read_revisions)
 
     async def read_revisions(self, request: ReadRevisions) -> Revisions:
         # A packed znode or an error code for each path.
         results: dict[str, bytes | int] = {}
-        small_paths = [
-            path
-            for path in request.paths
-            if (znode := self._tree.get(path)) is not None and znode.data_length <= MAX_MULTI_READ_DATA_BYTES
-        ]
-        batches = [small_paths[span] for span in _split_by_path_length(small_paths)]
+        small_paths = await self._select_small(request.paths)
+        batches = [small_paths[span] for span in split_by_path_length(small_paths)]
         reads = (MultiRead([self._absolute(path) for path in batch], preview=0) for batch in batches)
         # A server answers the requests of a session in order, so the reads follow the sync.
         _, *replies = await self._client.read(Sync(self._absolute("/")), *reads)
@@ -128,6 +109,154 @@ class SubtreeReadCommands:
                 else:
                     results[path] = reply.value if request_type is ExistsRequest else reply.value[1]
         return Revisions([_to_revision(results[path]) for path in request.paths])
+
+    async def _select_small(self, paths: Sequence[str]) -> Sequence[str]:
+        """Return the paths whose data is expected to be small."""
+        get = self._tree.get
+        return [
+            path
+            for path in paths
+            if (znode := get(path)) is not None and znode.data_length <= MAX_MULTI_READ_DATA_BYTES
+        ]
+
+    async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
+        """Read the ACLs if they were requested, and return how many of the items fit into the page."""
+        acl_bytes = 0
+        for start in range(0, len(items) if request.acl else 0, ACL_READ_BATCH_SIZE):
+            if acl_bytes > MAX_PAGE_BYTES:
+                return start
+            batch = items[start : start + ACL_READ_BATCH_SIZE]
+            await self._read_stable_acls(batch, with_data=request.data)
+            acl_bytes += len(msgspec.json.encode([item.acl for item in batch]))
+        return len(items)
+
+    async def _read_stable_acls(self, items: Sequence[PageItem], with_data: bool) -> None:
+        """Read the ACLs. If one has changed since the znode's data was read, repeat both reads."""
+        for _ in range(MAX_ACL_READ_ATTEMPTS):
+            items = await self._read_acls([item for item in items if not item.deleted], with_data)
+            if not items:
+                return
+            await self._read_data(items, FULL_DATA_BYTES if with_data else 0)
+        message = f"The ACL of {items[0].path} changes faster than Zooscope can read it."
+        raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
+
+    async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
+        """Read up to ``preview_bytes`` of each znode's data, and mark the znodes that are unreadable or deleted."""
+        unreadable: list[PageItem] = []
+        for span in split_by_path_length([item.path for item in items]):
+            batch = items[span]
+            (reply,) = await self._client.read(
+                MultiRead([self._absolute(item.path) for item in batch], preview=preview_bytes)
+            )
+            if isinstance(reply, ZooKeeperError):
+                raise _read_failed(reply)
+            for item, result in zip(batch, reply.value, strict=True):
+                if isinstance(result, bytes):
+                    item.znode = unpack(result)
+                elif result == errors.NO_AUTH:
+                    unreadable.append(item)
+                else:
+                    item.deleted = True
+        await self._refresh_unreadable(unreadable)
+
+    async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
+        """Mark znodes as unreadable, and refresh their Stat if possible.
+
+        Since ZooKeeper 3.8.4, servers also deny access to the Stat of an unreadable znode. The old Stat is then kept.
+        """
+        replies = await self._client.read(*(ExistsRequest(self._absolute(item.path)) for item in items))
+        for item, reply in zip(items, replies, strict=True):
+            if isinstance(reply, Reply):
+                item.znode = unpack(reply.value, is_unreadable=True)
+                item.acl = None
+            elif reply.code == errors.NO_AUTH:
+                item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
+                item.acl = None
+            else:
+                item.deleted = True
+
+    async def _read_acls(self, items: Sequence[PageItem], with_data: bool) -> list[PageItem]:
+        """Read the ACLs, and return the items whose ACL has changed since their readability was checked."""
+        changed: list[PageItem] = []
+        unreadable: list[PageItem] = []
+        replies = await self._client.read(*(GetAclRequest(self._absolute(item.path)) for item in items))
+        for item, reply in zip(items, replies, strict=True):
+            if isinstance(reply, Reply):
+                item.acl, packed = reply.value
+                previous = item.znode
+                current = unpack(packed, is_unreadable=previous.is_unreadable)
+                if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
+                    changed.append(item)
+                    item.znode = current
+                elif not with_data:  # If data was read, keep the Stat that belongs to that data.
+                    item.znode = current
+            elif reply.code == errors.NO_NODE:
+                item.deleted = True
+            elif reply.code != errors.NO_AUTH:
+                raise _read_failed(reply)
+            elif not (with_data and item.znode.is_unreadable):
+                # The read permission includes reading the ACL, so this denial means that the data is unreadable too.
+                unreadable.append(item)
+        await self._refresh_unreadable(unreadable)
+        return changed
+
+    def _count_unlisted_children(self, path: str, znode: Znode | None = None) -> int:
+        """Return how many children of an unreadable znode are missing from the mirror."""
+        znode = znode or self._tree.get(path)
+        if znode is None or not znode.is_unreadable:
+            return 0
+        return max(0, znode.num_children - self._tree.count_children(path))
+
+    def _build_entry(self, item: PageItem, request: ReadSubtreePage) -> SubtreeEntry:
+        mirrored = self._tree.get(item.path)
+        znode = item.znode
+        # Servers report an ephemeralOwner of 0 for container and TTL znodes. The mirror may have the real value.
+        owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
+        unreadable = znode.is_unreadable or self._hidden.redacts(item.path)
+        assert item.acl is not None or znode.is_unreadable or not request.acl, (
+            "the ACL must have been read, because a missing ACL would be mistaken for the open ACL"
+        )
+        return SubtreeEntry(
+            item.path,
+            kind_of(owner),
+            znode.version,
+            znode.aversion,
+            format_hex(znode.czxid),
+            format_hex(znode.mzxid),
+            znode.data_length,
+            znode.num_children,
+            format_hex(owner) if kind_of(owner) == "ephemeral" else "",
+            owner & TTL_MASK if kind_of(owner) == "ttl" else 0,
+            znode.data if request.data and not (unreadable or znode.is_null) else None,
+            item.acl,
+            unreadable,
+            self._count_unlisted_children(item.path, znode),
+            next_sequence_number(znode.cversion, znode.num_children),
+            pzxid=format_hex(znode.pzxid),
+            mtime=znode.mtime,
+        )
+
+
+class SubtreeReadCommands(PageReader):
+    """Handle the commands that read a subtree. Each handler returns a result or raises `CommandError`."""
+
+    def __init__(
+        self,
+        client: CommandClient,
+        tree: Tree,
+        catch_up: CatchUp,
+        hidden: PathFilter = NO_FILTER,
+        last_known: LastKnownState | None = None,
+    ) -> None:
+        super().__init__(client, tree, hidden)
+        self._last_known = last_known or LastKnownState(tree)
+        self._order = SubtreeOrder(tree)
+        self._mirror_catch_up = catch_up
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SUBTREE_COUNT, self.count)
+        dispatcher.register(calls.SUBTREE_PAGE, self.page)
+        dispatcher.register(calls.SUBTREE_REVISIONS, self.read_revisions)
 
     async def count(self, request: CountSubtree) -> SubtreeCount:
         """Count the znodes of a subtree in the mirror.
@@ -160,24 +289,12 @@ class SubtreeReadCommands:
                 if visited_count % YIELD_EVERY_ZNODES == 0:
                     await asyncio.sleep(0)
         unreadable = [path for path in tree.unreadable if path == root or path.startswith(join(root, ""))]
-        return SubtreeCount(
-            root,
-            True,
-            totals.znodes,
-            totals.bytes,
-            sum(totals.sessions.values()),
-            len(unreadable),
-            totals.largest,
-            sum(map(self._count_unlisted_children, unreadable)),
-            totals.deepest,
-            {format_hex(session): count for session, count in totals.sessions.items()},
-            zxid,
-            stale_since,
-        )
+        unlisted = sum(map(self._count_unlisted_children, unreadable))
+        return totals.to_count(root, len(unreadable), unlisted, zxid, stale_since)
 
     async def page(self, request: ReadSubtreePage) -> SubtreePage:
         """Read the next page of znodes, omitting those that are deleted during the read."""
-        _validate_page_request(request)
+        validate_page_request(request)
         if stale_since := self._last_known.get_stale_since(request.allow_stale):
             return await self._read_last_known_page(request, stale_since)
         self._client.require_connection(reading=True)
@@ -253,84 +370,8 @@ class SubtreeReadCommands:
         items, has_more = await self._select_page(request)
         if request.data or request.stat:
             await self._read_data(items, FULL_DATA_BYTES if request.data else 0)
-        acl_bytes = 0
-        for start in range(0, len(items) if request.acl else 0, ACL_READ_BATCH_SIZE):
-            if acl_bytes > MAX_PAGE_BYTES:
-                return items[:start], True
-            batch = items[start : start + ACL_READ_BATCH_SIZE]
-            await self._read_stable_acls(batch, with_data=request.data)
-            acl_bytes += len(msgspec.json.encode([item.acl for item in batch]))
-        return items, has_more
-
-    async def _read_stable_acls(self, items: Sequence[PageItem], with_data: bool) -> None:
-        """Read the ACLs. If one has changed since the znode's data was read, repeat both reads."""
-        for _ in range(MAX_ACL_READ_ATTEMPTS):
-            items = await self._read_acls([item for item in items if not item.deleted], with_data)
-            if not items:
-                return
-            await self._read_data(items, FULL_DATA_BYTES if with_data else 0)
-        message = f"The ACL of {items[0].path} changes faster than Zooscope can read it."
-        raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
-
-    async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
-        """Read up to ``preview_bytes`` of each znode's data, and mark the znodes that are unreadable or deleted."""
-        unreadable: list[PageItem] = []
-        for span in _split_by_path_length([item.path for item in items]):
-            batch = items[span]
-            (reply,) = await self._client.read(
-                MultiRead([self._absolute(item.path) for item in batch], preview=preview_bytes)
-            )
-            if isinstance(reply, ZooKeeperError):
-                raise _read_failed(reply)
-            for item, result in zip(batch, reply.value, strict=True):
-                if isinstance(result, bytes):
-                    item.znode = unpack(result)
-                elif result == errors.NO_AUTH:
-                    unreadable.append(item)
-                else:
-                    item.deleted = True
-        await self._refresh_unreadable(unreadable)
-
-    async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
-        """Mark znodes as unreadable, and refresh their Stat if possible.
-
-        Since ZooKeeper 3.8.4, servers also deny access to the Stat of an unreadable znode. The old Stat is then kept.
-        """
-        replies = await self._client.read(*(ExistsRequest(self._absolute(item.path)) for item in items))
-        for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Reply):
-                item.znode = unpack(reply.value, is_unreadable=True)
-                item.acl = None
-            elif reply.code == errors.NO_AUTH:
-                item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
-                item.acl = None
-            else:
-                item.deleted = True
-
-    async def _read_acls(self, items: Sequence[PageItem], with_data: bool) -> list[PageItem]:
-        """Read the ACLs, and return the items whose ACL has changed since their readability was checked."""
-        changed: list[PageItem] = []
-        unreadable: list[PageItem] = []
-        replies = await self._client.read(*(GetAclRequest(self._absolute(item.path)) for item in items))
-        for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Reply):
-                item.acl, packed = reply.value
-                previous = item.znode
-                current = unpack(packed, is_unreadable=previous.is_unreadable)
-                if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
-                    changed.append(item)
-                    item.znode = current
-                elif not with_data:  # If data was read, keep the Stat that belongs to that data.
-                    item.znode = current
-            elif reply.code == errors.NO_NODE:
-                item.deleted = True
-            elif reply.code != errors.NO_AUTH:
-                raise _read_failed(reply)
-            elif not (with_data and item.znode.is_unreadable):
-                # The read permission includes reading the ACL, so this denial means that the data is unreadable too.
-                unreadable.append(item)
-        await self._refresh_unreadable(unreadable)
-        return changed
+        count = await self._read_page_acls(items, request)
+        return items[:count], has_more or count < len(items)
 
     def _has_stale_children(self, item: PageItem) -> bool:
         """Return whether the children of a readable znode differ from those in the mirror."""
@@ -339,42 +380,6 @@ class SubtreeReadCommands:
         if item.deleted or znode.is_unreadable or mirrored is None:
             return False
         return znode.pzxid != mirrored.pzxid or znode.num_children != self._tree.count_children(item.path)
-
-    def _count_unlisted_children(self, path: str, znode: Znode | None = None) -> int:
-        """Return how many children of an unreadable znode are missing from the mirror."""
-        znode = znode or self._tree.get(path)
-        if znode is None or not znode.is_unreadable:
-            return 0
-        return max(0, znode.num_children - self._tree.count_children(path))
-
-    def _build_entry(self, item: PageItem, request: ReadSubtreePage) -> SubtreeEntry:
-        mirrored = self._tree.get(item.path)
-        znode = item.znode
-        # Servers report an ephemeralOwner of 0 for container and TTL znodes. The mirror may have the real value.
-        owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
-        unreadable = znode.is_unreadable or self._hidden.redacts(item.path)
-        assert item.acl is not None or znode.is_unreadable or not request.acl, (
-            "the ACL must have been read, because a missing ACL would be mistaken for the open ACL"
-        )
-        return SubtreeEntry(
-            item.path,
-            kind_of(owner),
-            znode.version,
-            znode.aversion,
-            format_hex(znode.czxid),
-            format_hex(znode.mzxid),
-            znode.data_length,
-            znode.num_children,
-            format_hex(owner) if kind_of(owner) == "ephemeral" else "",
-            owner & TTL_MASK if kind_of(owner) == "ttl" else 0,
-            znode.data if request.data and not (unreadable or znode.is_null) else None,
-            item.acl,
-            unreadable,
-            self._count_unlisted_children(item.path, znode),
-            next_sequence_number(znode.cversion, znode.num_children),
-            pzxid=format_hex(znode.pzxid),
-            mtime=znode.mtime,
-        )
 
 
 class SubtreeTotals(msgspec.Struct):
@@ -392,8 +397,26 @@ class SubtreeTotals(msgspec.Struct):
         if znode.kind == "ephemeral":
             self.sessions[znode.owner] = self.sessions.get(znode.owner, 0) + 1
 
+    def to_count(
+        self, root: str, unreadable: int, unlisted: int, zxid: str, stale_since: Ms | None = None
+    ) -> SubtreeCount:
+        return SubtreeCount(
+            root,
+            self.znodes > 0,
+            self.znodes,
+            self.bytes,
+            sum(self.sessions.values()),
+            unreadable,
+            self.largest,
+            unlisted,
+            self.deepest,
+            {format_hex(session): count for session, count in self.sessions.items()},
+            zxid,
+            stale_since,
+        )
 
-def _validate_page_request(request: ReadSubtreePage) -> None:
+
+def validate_page_request(request: ReadSubtreePage) -> None:
     validate_path(request.path)
     if request.after:
         validate_path(request.after)
@@ -405,11 +428,11 @@ def _validate_page_request(request: ReadSubtreePage) -> None:
         )
 
 
-def _split_by_path_length(paths: Sequence[str]) -> Iterator[slice]:
+def split_by_path_length(paths: Sequence[str]) -> Iterator[slice]:
     """Split ``paths`` into batches that fit into one request."""
     start = 0
     remaining_characters = MAX_PATH_CHARACTERS
-    for index, path in enumerate(paths):
+    for index, path in enumerate(paths if sum(map(len, paths)) > MAX_PATH_CHARACTERS else ()):
         remaining_characters -= len(path)
         if index > start and remaining_characters < 0:
             yield slice(start, index)

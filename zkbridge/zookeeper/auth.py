@@ -54,6 +54,7 @@ class ClusterCredentials:
     """The digest and SASL credentials in a cluster's settings. Secrets are reread for each connection, not stored."""
 
     def __init__(self, cluster: Cluster, environ: Mapping[str, str] = os.environ) -> None:
+        self.are_configured = cluster.has_credentials
         self._cluster = cluster
         self._environ = environ
 

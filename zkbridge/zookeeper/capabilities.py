@@ -10,7 +10,7 @@ import re
 
 import msgspec
 
-from zkbridge.zookeeper.requests import Multi, ZooKeeperRequest
+from zkbridge.zookeeper.requests import CreateRequest, CreateWithoutStat, Multi, ZooKeeperRequest
 
 Version = tuple[int, int, int]
 
@@ -30,7 +30,7 @@ OPCODE_SINCE: dict[int, Version] = {
     107: (3, 7, 0),  # whoAmI
 }
 
-OLDEST_SUPPORTED_VERSION: Version = (3, 6, 0)
+OLDEST_MIRRORED_VERSION: Version = (3, 6, 0)
 
 
 class Capabilities(msgspec.Struct, frozen=True):
@@ -43,6 +43,15 @@ class Capabilities(msgspec.Struct, frozen=True):
             return all(map(self.supports, request.ops))
         since = OPCODE_SINCE.get(request.type)
         return since is None or since <= self.version
+
+
+def to_oldest_form(request: ZooKeeperRequest) -> ZooKeeperRequest:
+    """Return a request with the same effect that ZooKeeper 3.4 knows, or ``request`` if there is none."""
+    if isinstance(request, Multi):
+        return Multi([to_oldest_form(op) for op in request.ops])
+    if isinstance(request, CreateRequest) and request.kind in ("persistent", "ephemeral"):
+        return CreateWithoutStat(request)
+    return request
 
 
 def parse_version(text: str) -> Version | None:

@@ -7,7 +7,7 @@ import logging
 
 from zkbridge.zookeeper import probe_session
 from zkbridge.zookeeper.auth import ClusterCredentials, DigestCredentials, check_admitted
-from zkbridge.zookeeper.capabilities import OLDEST_SUPPORTED_VERSION, OPCODE_SINCE, Capabilities, parse_version
+from zkbridge.zookeeper.capabilities import OLDEST_MIRRORED_VERSION, OPCODE_SINCE, Capabilities, parse_version
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, UNIMPLEMENTED
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, FourLetterWordError
@@ -63,8 +63,8 @@ async def detect_capabilities(
     except probe_session.ProbeSessionError as error:
         # A server at its connection limit admits no second connection, and is the one that most needs monitoring.
         # If a firewall enforces the limit, the probe times out.
-        log.info("Assuming the oldest supported release for %s:%d, after a failed probe: %s", host, port, error)
-        return Capabilities(OLDEST_SUPPORTED_VERSION)
+        log.info("Assuming ZooKeeper 3.6 for %s:%d, after a failed probe: %s", host, port, error)
+        return Capabilities(OLDEST_MIRRORED_VERSION)
 
 
 async def _try_requests(connection: WireConnection) -> Capabilities:

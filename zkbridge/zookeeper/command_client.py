@@ -7,7 +7,7 @@ therefore always learns whether a write was sent.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
@@ -17,7 +17,7 @@ from zkbridge.model.transaction_size import expanded_auth_bytes
 from zkbridge.model.znode import QUOTA_ROOT
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.status import SERVED_STATES, Status
+from zkbridge.protocol.status import READABLE_STATES, Status
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT
 from zkbridge.zookeeper.limits import accepts_request_size
 from zkbridge.zookeeper.requests import (
@@ -25,6 +25,7 @@ from zkbridge.zookeeper.requests import (
     REQUEST_HEADER_BYTES,
     CreateRequest,
     Multi,
+    MultiRead,
     SetAclRequest,
     SetDataRequest,
     WhoAmI,
@@ -48,7 +49,7 @@ ASSUMED_AUTH_ENTRY_BYTES = 1_024
 
 Address = tuple[str, int]
 
-WRITABLE_STATES = SERVED_STATES - {"read-only", "data-directory"}
+WRITABLE_STATES = READABLE_STATES - {"read-only", "data-directory"}
 
 # The user on whose behalf the current task runs, or "".
 CURRENT_USER = ContextVar("CURRENT_USER", default="")
@@ -85,6 +86,7 @@ class CommandClient:
         servers: Callable[[], Iterable[Address]] = tuple,
         tls: TlsContext | None = None,
         on_write: Callable[[str, int], None] = lambda user, zxid: None,
+        wait_for_budget: Callable[[int], Awaitable[None]] | None = None,
     ) -> None:
         self.session = session
         self.clock = clock
@@ -99,6 +101,13 @@ class CommandClient:
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
         self._auth_entry_epoch: int | None = None
+        self._wait_for_budget = wait_for_budget
+
+    def paced_by(self, wait_for_budget: Callable[[int], Awaitable[None]]) -> CommandClient:
+        """Return a client that awaits this function, with the number of znodes, before it reads."""
+        return CommandClient(
+            self.session, self._get_status, self.clock, self._servers, self._tls, self._on_write, wait_for_budget
+        )
 
     def with_session(self, session: Session) -> CommandClient:
         """Return a client that reads through ``session``, which must be connected to the same ensemble."""
@@ -107,7 +116,7 @@ class CommandClient:
     def require_connection(self, *, reading: bool = False) -> None:
         """Raise `CommandError` unless the ensemble accepts writes. If ``reading`` is true, require only reads."""
         status = self._get_status()
-        if self.session.connected and status.state in (SERVED_STATES if reading else WRITABLE_STATES):
+        if self.session.connected and status.state in (READABLE_STATES if reading else WRITABLE_STATES):
             return
         server = status.server or "the ensemble"
         cause = f" {status.problem.message}" if status.problem is not None else ""
@@ -122,8 +131,6 @@ class CommandClient:
                 f"The ensemble {limitation} now, so {outcome}.{cause}",
                 status.problem.hint if status.problem is not None else "",
             )
-        if status.state == "servers-only" and status.problem is not None:
-            raise CommandError("not-live", f"The tree is not loaded, so {outcome}.{cause}", status.problem.hint)
         if status.state == "read-only":
             text = f"Zooscope is connected to {server}, which has no quorum and is read-only, so nothing was done."
             raise CommandError("read-only", text, "Try again when the ensemble has a quorum.")
@@ -141,6 +148,10 @@ class CommandClient:
         Raises:
             CommandError: If there is no connection, the connection is lost, or the requests time out.
         """
+        if self._wait_for_budget is not None:
+            await self._wait_for_budget(
+                sum(len(read.data) + len(read.children) if isinstance(read, MultiRead) else 1 for read in requests)
+            )
         self.require_connection(reading=True)
         try:
             async with asyncio.timeout(timeout_seconds):

@@ -18,11 +18,11 @@ from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.capabilities import Capabilities
-from zkbridge.zookeeper.errors import CONNECTION_LOSS, UNIMPLEMENTED
+from zkbridge.zookeeper.capabilities import Capabilities, to_oldest_form
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, REPLY_TOO_LARGE, UNIMPLEMENTED
 from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, MalformedReplyError, ZooKeeperRequest, read_string
 
-# Frames larger than this are treated as invalid. For comparison, a reply that lists a million children takes 40 MB.
+# A larger reply is discarded as it arrives. For comparison, a reply that lists a million children takes 40 MB.
 MAX_FRAME_BYTES = 256 * 1024 * 1024
 
 # Receives the reply to one request: (value, 0) on success, or (None, negative error code) on failure.
@@ -90,6 +90,7 @@ class WireConnection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._handshake: asyncio.Future[GrantedSession] = asyncio.get_running_loop().create_future()
         self._buffer = bytearray()
+        self._bytes_to_discard = 0
         # The requests that await a reply. Each is (xid, request, callback, time sent on the event loop's clock).
         self._pending: deque[tuple[int, ZooKeeperRequest, ReplyCallback, float]] = deque()
         self._last_latency_seconds = 0.0
@@ -127,6 +128,9 @@ class WireConnection(asyncio.Protocol):
         self.last_received_at = self._clock()
         self._seconds_since_receive = 0.0
         self._traffic.received_bytes += len(data)
+        if self._bytes_to_discard:
+            self._seconds_since_reply = 0.0
+            data, self._bytes_to_discard = data[self._bytes_to_discard :], max(0, self._bytes_to_discard - len(data))
         if self._buffer:
             self._buffer += data
             buffer: bytes | bytearray = self._buffer
@@ -136,6 +140,15 @@ class WireConnection(asyncio.Protocol):
         end = len(buffer)
         while end - offset >= 4 and not self.close_reason.done():
             (length,) = _LENGTH.unpack_from(buffer, offset)
+            if length > MAX_FRAME_BYTES and self._pending:
+                if end - offset < 8:
+                    break
+                if _LENGTH.unpack_from(buffer, offset + 4)[0] == self._pending[0][0]:
+                    offset += 4 + length
+                    self._bytes_to_discard = max(0, offset - end)
+                    _, _, callback, _ = self._pending.popleft()
+                    callback(None, REPLY_TOO_LARGE)
+                    continue
             if not 0 <= length <= MAX_FRAME_BYTES:
                 self._abort_on_protocol_error(f"a frame of {length} bytes")
                 return
@@ -178,8 +191,10 @@ class WireConnection(asyncio.Protocol):
         now = asyncio.get_running_loop().time()
         for request, callback in requests:
             if not self.capabilities.supports(request):
-                # A trivial read takes its place, so that the callback still runs in order.
-                request, callback = ExistsRequest("/"), partial(_report_unsupported, callback)
+                request = to_oldest_form(request)
+                if not self.capabilities.supports(request):
+                    # A trivial read takes its place, so that the callback still runs in order.
+                    request, callback = ExistsRequest("/"), partial(_report_unsupported, callback)
             xid = _AUTH_XID
             if request.type != Authenticate.type:
                 self._xid = self._xid % 0x7FFFFFFF + 1

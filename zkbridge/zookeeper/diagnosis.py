@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.model.observations import format_address, format_hex
 from zkbridge.model.text import format_count
-from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, FourLetterWordError
@@ -23,8 +23,6 @@ from zkbridge.zookeeper.tls import TlsContext
 DiagnosisCode = Literal[
     "auth-refused",
     "clickhouse-keeper",
-    "too-old",
-    "no-persistent-watches",
     "separate-installations",
     "moved-backwards",
     "stalled",
@@ -52,11 +50,7 @@ HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
         "Check that the server is running, and read its log. It may require a client certificate. Zooscope keeps "
         "retrying."
     ),
-    "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper 3.6 or newer. It relies on persistent watches and "
-    "on resuming sessions. Use clickhouse-keeper-client to inspect Keeper.",
-    "too-old": "Upgrade to ZooKeeper 3.6 or newer. Until then, only `zooscope doctor` can read the tree.",
-    "no-persistent-watches": "Remove the setting zookeeper.watchManagerName from the servers: WatchManagerOptimized "
-    "has no persistent watches. Until then, Zooscope monitors only the servers, and `zooscope doctor` checks the tree.",
+    "clickhouse-keeper": "Zooscope supports only Apache ZooKeeper. Use clickhouse-keeper-client to inspect Keeper.",
     "separate-installations": SEPARATE_INSTALLATIONS_HINT,
     "moved-backwards": (
         "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last "
@@ -184,6 +178,15 @@ def summarize_attempts(attempts: Sequence[Attempt]) -> ErrorInfo | None:
     return ErrorInfo(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
 
 
+def to_final_error(problem: ErrorInfo) -> CommandError:
+    """Convert a connection problem to a `CommandError`.
+
+    The problem's hint may say that Zooscope keeps retrying. That sentence is removed, because the caller gives up.
+    """
+    hint = problem.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
+    return CommandError(problem.code, problem.message, hint.strip())
+
+
 def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attempt:
     if isinstance(error, ConnectionRefusedError):
         return Attempt(host, port, "nothing-listening", "nothing is listening there (connection refused)")
@@ -220,8 +223,6 @@ async def diagnose_no_session(
     if srvr.mode == "read-only":
         message = "the server has no quorum and cannot open read-only sessions (localSessionsEnabled is off)"
         return attempt("no-quorum", message)
-    if srvr.is_too_old:
-        return attempt("too-old", f"this is ZooKeeper {srvr.version}, which is older than 3.6")
     # A timeout suggests that the server is stalled. A server that is merely behind closes the connection immediately.
     if failure.timed_out and (queued := await _count_stalled_requests(failure, srvr, tls_context)):
         message = f"the server has {format_count(queued, 'outstanding request')} and its zxid is not advancing"

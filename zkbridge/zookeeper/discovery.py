@@ -351,6 +351,9 @@ class Discovery:
             async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
                 await open_session(connection, address[0], credentials)
                 has_same_members = await installation.has_same_members(connection, self._config() or "")
-                has_same_znodes = await installation.has_same_znodes(connection, self._hosts(), self._tree)
+                # In on-demand mode, there is no tree to compare with.
+                has_same_znodes = self._tree.get("/") is None or await installation.has_same_znodes(
+                    connection, self._hosts(), self._tree
+                )
             await close_session(connection)
         return has_same_members and has_same_znodes

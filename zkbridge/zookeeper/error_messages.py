@@ -166,7 +166,7 @@ def describe_identities(identities: Identities) -> str:
 
 def _unsupported_kind_error(change: CreateZnode) -> CommandError:
     if change.kind == "ttl":
-        text = "TTL znodes are disabled on this ensemble (zookeeper.extendedTypesEnabled)."
+        text = "TTL znodes are disabled on this ensemble (zookeeper.extendedTypesEnabled), or it is older than 3.5.4."
         return CommandError("unsupported", text, f"Choose another type. {ENABLE_TTL_HINT}")
     return CommandError(
         "unsupported",

@@ -38,6 +38,9 @@ THROTTLED_OP: int = exceptions.ThrottledOpError.code
 # Not a ZooKeeper error: `zkbridge.zookeeper.filter` returns it for an attempt to create a hidden znode.
 HIDDEN_PATH = -10_000
 
+# Not a ZooKeeper error: `zkbridge.zookeeper.connection` returns it for a reply that it has discarded.
+REPLY_TOO_LARGE = -10_001
+
 # Error messages use the names from ZooKeeper's ``KeeperException`` rather than kazoo's class names, because operators
 # search for ZooKeeper's names. Each name is followed by its meaning.
 ERRORS: dict[int, tuple[str, str]] = {
@@ -76,5 +79,7 @@ ERRORS: dict[int, tuple[str, str]] = {
 
 
 def format_error_code(error: int) -> str:
+    if error == REPLY_TOO_LARGE:
+        return "a reply that is too large for Zooscope"
     name, meaning = ERRORS.get(error, ("an unknown error", "not defined by ZooKeeper 3.9"))
     return f"{name} (error {error}: {meaning})"

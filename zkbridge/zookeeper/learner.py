@@ -29,7 +29,15 @@ from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.backoff import Backoff
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
-from zkbridge.protocol.status import TREE_TOO_LARGE
+from zkbridge.protocol.status import ON_DEMAND
+from zkbridge.zookeeper.quorum_packets import (
+    AUTH_HEADER,
+    AUTH_MAGIC,
+    PACKET_HEADER,
+    PacketType,
+    read_packet,
+    skip_signature,
+)
 from zkbridge.zookeeper.requests import MalformedReplyError
 from zkbridge.zookeeper.sasl import DigestMd5Exchange, SaslError
 from zkbridge.zookeeper.snapshots import (
@@ -38,7 +46,6 @@ from zkbridge.zookeeper.snapshots import (
     StoredZnode,
     end_offset,
     read_acl_id_aversion_and_owner,
-    skip_field,
     unpack,
 )
 from zkbridge.zookeeper.timers import aligned_delay
@@ -82,30 +89,10 @@ MAX_TRUNCATIONS = 5
 
 StreamItem = Transaction | TransactionGap
 
-# Packet types (Leader.java).
-_PROPOSAL = 2
-_ACK = 3
-_COMMIT = 4
-_PING = 5
-_INFORM = 8
-_NEWLEADER = 10
-_UPTODATE = 12
-_DIFF = 13
-_TRUNC = 14
-_SNAP = 15
-_OBSERVERINFO = 16
-_LEADERINFO = 17
-_ACKEPOCH = 18
-_INFORMANDACTIVATE = 19
-
 _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
-_PACKET_HEADER = struct.Struct("!iqi")  # Type, zxid, data length.
-_AUTH_HEADER = struct.Struct("!qii")  # Magic, status, token length (QuorumAuthPacket).
-_AUTH_MAGIC = 0x5F2435013501EDCC
 _AUTH_IN_PROGRESS = 0
 _AUTH_SUCCESS = 1
-_SIGNATURE = _INT.pack(10) + b"BenWasHere"
 _PROTOCOL_VERSION = 0x10000
 # A checkpoint consists of the last two zxids in this format, followed by the header of the last transaction.
 _CHECKPOINT = struct.Struct("!qq")
@@ -332,7 +319,7 @@ class Learner:
         try:
             return self._get_leader() != leader
         except LearnerError as error:
-            return error.problem.code == TREE_TOO_LARGE  # Otherwise the leader is unknown, so it may still be the same.
+            return error.problem.code == ON_DEMAND  # Otherwise the leader is unknown, so it may still be the same.
 
     def _unreachable_error(self, leader: LeaderAddress, error: Exception) -> LearnerError:
         tls_error = self._tls.explain_error(error) if self._tls is not None else None
@@ -581,45 +568,36 @@ class _Connection(asyncio.Protocol):
     def _send(self, kind: int, zxid: int, data: bytes | None = None) -> None:
         assert self._transport is not None
         length = -1 if data is None else len(data)
-        self._transport.write(_PACKET_HEADER.pack(kind, zxid, length) + (data or b"") + _INT.pack(-1))
+        self._transport.write(PACKET_HEADER.pack(kind, zxid, length) + (data or b"") + _INT.pack(-1))
 
     def _send_observer_info(self) -> None:
         # Epoch 0 keeps Zooscope from influencing the next leader's epoch, and no real server has the id -1.
-        self._send(_OBSERVERINFO, 0, struct.pack("!qiq", -1, _PROTOCOL_VERSION, 0))
+        self._send(PacketType.OBSERVERINFO, 0, struct.pack("!qiq", -1, _PROTOCOL_VERSION, 0))
 
     def _respond_to_challenge(self, challenge: bytes | None) -> None:
         assert self._sasl_exchange is not None and self._transport is not None
         token = self._sasl_exchange.respond(challenge)
         if token is not None:
-            self._transport.write(_AUTH_HEADER.pack(_AUTH_MAGIC, _AUTH_IN_PROGRESS, len(token)) + token)
+            self._transport.write(AUTH_HEADER.pack(AUTH_MAGIC, _AUTH_IN_PROGRESS, len(token)) + token)
 
     def _read_login(self, buffer: bytearray, offset: int) -> int:
-        magic, status, length = unpack(_AUTH_HEADER, buffer, offset)
-        if magic != _AUTH_MAGIC or length > MAX_RECORD_BYTES:
+        magic, status, length = unpack(AUTH_HEADER, buffer, offset)
+        if magic != AUTH_MAGIC or length > MAX_RECORD_BYTES:
             raise MalformedReplyError("a malformed quorum authentication reply")
-        end = end_offset(buffer, offset + _AUTH_HEADER.size, length)
+        end = end_offset(buffer, offset + AUTH_HEADER.size, length)
         if status not in (_AUTH_IN_PROGRESS, _AUTH_SUCCESS):
             self._abort(
                 LearnerError("learner-refused", "The leader rejected Zooscope's quorum authentication password.")
             )
             return end
-        self._respond_to_challenge(bytes(buffer[offset + _AUTH_HEADER.size : end]))
+        self._respond_to_challenge(bytes(buffer[offset + AUTH_HEADER.size : end]))
         if status == _AUTH_SUCCESS:
             self._read_next = self._read_packet
             self._send_observer_info()
         return end
 
     def _read_packet(self, buffer: bytearray, offset: int) -> int:
-        kind, zxid, length = unpack(_PACKET_HEADER, buffer, offset)
-        if length > MAX_RECORD_BYTES:
-            raise MalformedReplyError(f"a packet of {length} bytes")
-        start = offset + _PACKET_HEADER.size
-        end = end_offset(buffer, start, length)
-        (identity_count,) = unpack(_INT, buffer, end)
-        data = bytes(buffer[start:end])
-        end += _INT.size
-        for _ in range(2 * identity_count):  # Each identity has a scheme and an id.
-            end = skip_field(buffer, end, MAX_RECORD_BYTES)
+        kind, zxid, data, end = read_packet(buffer, offset, MAX_RECORD_BYTES)
         self._handle_packet(kind, zxid, data)
         if self._pending_bytes > MAX_PENDING_BYTES:
             self._learner.request_snapshot()
@@ -627,43 +605,43 @@ class _Connection(asyncio.Protocol):
         return end
 
     def _handle_packet(self, kind: int, zxid: int, data: bytes) -> None:
-        if kind == _INFORM:
+        if kind == PacketType.INFORM:
             self._pending_bytes += len(data)
             self._add_commit(data)
-        elif kind == _PING:
-            self._send(_PING, zxid, b"")
-        elif kind == _PROPOSAL:
+        elif kind == PacketType.PING:
+            self._send(PacketType.PING, zxid, b"")
+        elif kind == PacketType.PROPOSAL:
             self._pending_bytes += len(data)
             self._proposed[zxid] = data
-        elif kind == _COMMIT:
+        elif kind == PacketType.COMMIT:
             # During synchronization, older ZooKeeper versions also send an observer proposals that are not committed
             # yet. Those proposals can be discarded, because the leader sends the transactions again after UPTODATE.
             if zxid in self._proposed:
                 self._add_commit(self._proposed.pop(zxid))
-        elif kind == _INFORMANDACTIVATE:
+        elif kind == PacketType.INFORMANDACTIVATE:
             self._pending_bytes += len(data) - _LONG.size
             self._add_commit(data[_LONG.size :])
-        elif kind == _LEADERINFO:
+        elif kind == PacketType.LEADERINFO:
             self.has_leader_info = True
             self._epoch = zxid >> 32
             if self._epoch < self._learner.last_zxid >> 32:
                 self._learner.on_lost_transactions()
                 self._after_zxid = 0
             # The payload is the learner's epoch. Send -1 so that the leader does not count the learner toward a quorum.
-            self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
-        elif kind == _SNAP:
+            self._send(PacketType.ACKEPOCH, self._after_zxid, _INT.pack(-1))
+        elif kind == PacketType.SNAP:
             self._start_snapshot(zxid)
             self._read_next = self._read_snapshot
-        elif kind == _DIFF:
+        elif kind == PacketType.DIFF:
             if not self._after_zxid:  # The ensemble has no transactions at all.
                 self._start_snapshot(0)
-        elif kind == _TRUNC:
+        elif kind == PacketType.TRUNC:
             self._learner.on_truncate()
             self._abort(LearnerError("learner-restored", "The leader has lost transactions that it had already sent."))
-        elif kind == _NEWLEADER:
-            self._send(_ACK, zxid)
-        elif kind == _UPTODATE:
-            self._send(_ACK, self._epoch << 32)
+        elif kind == PacketType.NEWLEADER:
+            self._send(PacketType.ACK, zxid)
+        elif kind == PacketType.UPTODATE:
+            self._send(PacketType.ACK, self._epoch << 32)
             self._learner.on_synced(self._snapshot)
             self._proposed.clear()
             self._snapshot = None
@@ -716,9 +694,7 @@ class _Connection(asyncio.Protocol):
         return end
 
     def _read_signature(self, buffer: bytearray, offset: int) -> int:
-        end = end_offset(buffer, offset, len(_SIGNATURE))
-        if buffer[offset:end] != _SIGNATURE:
-            raise MalformedReplyError("a snapshot without its signature")
+        end = skip_signature(buffer, offset)
         self._read_next = self._read_packet
         return end
 
@@ -742,9 +718,9 @@ class _Download(_Connection):
 
     def _handle_packet(self, kind: int, zxid: int, data: bytes) -> None:
         super()._handle_packet(kind, zxid, data)
-        if kind == _SNAP:
+        if kind == PacketType.SNAP:
             self.last_zxid = zxid
-        elif kind == _UPTODATE:
+        elif kind == PacketType.UPTODATE:
             self.connection_lost(None)
 
     def _add_commit(self, record: bytes) -> None:

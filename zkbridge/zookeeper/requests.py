@@ -82,6 +82,19 @@ class AddWatch(msgspec.Struct, frozen=True):
         return None
 
 
+class RemoveWatches(msgspec.Struct, frozen=True):
+    """Remove this connection's watches on ``path``."""
+
+    path: str
+    type: ClassVar[int] = 18
+
+    def serialize(self) -> bytes:
+        return encode_string(self.path) + _INT.pack(3)  # WatcherType.Any
+
+    def deserialize(self, body: bytes, offset: int) -> None:
+        return None
+
+
 class Sync(msgspec.Struct, frozen=True):
     """Wait until the connected server has caught up with the leader."""
 
@@ -146,6 +159,19 @@ class GetChildrenRequest(msgspec.Struct, frozen=True):
     def deserialize(self, body: bytes, offset: int) -> list[str]:
         (count,) = _INT.unpack_from(body, offset)
         return _read_names(body, offset + 4, count)[0]
+
+
+class GetAllChildrenNumber(msgspec.Struct, frozen=True):
+    """Return the number of descendants, including hidden and unreadable ones. Requires ZooKeeper 3.6."""
+
+    path: str
+    type: ClassVar[int] = 104
+
+    def serialize(self) -> bytes:
+        return encode_string(self.path)
+
+    def deserialize(self, body: bytes, offset: int) -> int:
+        return int(_INT.unpack_from(body, offset)[0])
 
 
 class GetConfigRequest(msgspec.Struct, frozen=True):
@@ -338,6 +364,19 @@ class CreateRequest(msgspec.Struct, frozen=True):
     def deserialize(self, body: bytes, offset: int) -> tuple[str, PackedZnode]:
         path, offset = read_string(body, offset)
         return path, read_stat(body, offset)
+
+
+class CreateWithoutStat(msgspec.Struct, frozen=True):
+    """Send ``create`` in the form that ZooKeeper 3.4 knows. The result has None in place of the Stat."""
+
+    create: CreateRequest
+    type: ClassVar[int] = serialization.Create.type
+
+    def serialize(self) -> bytes:
+        return self.create.serialize()
+
+    def deserialize(self, body: bytes, offset: int) -> tuple[str, None]:
+        return read_string(body, offset)[0], None
 
 
 class SetDataRequest(msgspec.Struct, frozen=True):

@@ -32,16 +32,27 @@ class Throttle:
         self,
         monotonic: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
+        reads_per_second: float = MAX_READS_PER_SECOND,
     ) -> None:
         self._monotonic = monotonic
         self._sleep = sleep
         self._next_batch_at = 0.0
+        self._reads_per_second = reads_per_second
+        self._turn = asyncio.Lock()
 
     async def wait(self, read_count: int, size_bytes: int = 0) -> None:
         """Wait until a batch of this size may be sent."""
-        await self._sleep(max(0.0, self._next_batch_at - self._monotonic()))
-        duration_seconds = max(read_count / MAX_READS_PER_SECOND, size_bytes / MAX_BYTES_PER_SECOND)
-        self._next_batch_at = self._monotonic() + duration_seconds
+        async with self._turn:
+            due_at = None
+            while due_at != self._next_batch_at:  # `add_bytes` can postpone it.
+                due_at = self._next_batch_at
+                await self._sleep(max(0.0, due_at - self._monotonic()))
+            duration_seconds = max(read_count / self._reads_per_second, size_bytes / MAX_BYTES_PER_SECOND)
+            self._next_batch_at = self._monotonic() + duration_seconds
+
+    def add_bytes(self, size_bytes: int) -> None:
+        """Delay the next batch, because an earlier one has returned this much."""
+        self._next_batch_at += size_bytes / MAX_BYTES_PER_SECOND
 
 
 async def request_all(session: Session, requests: Sequence[ZooKeeperRequest]) -> list[Any]:

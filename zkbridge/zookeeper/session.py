@@ -515,7 +515,7 @@ def build_session_status(
     *,
     is_live: bool,
     behind_since: Ms | None,
-    tree_problem: ErrorInfo | None,
+    on_demand: ErrorInfo | None,
     has_published: bool,
     zxid: int,
     znodes_read: int,
@@ -526,23 +526,19 @@ def build_session_status(
 
     Args:
         behind_since: When the tree fell behind the server, or None if it is recent enough to count as live.
-        tree_problem: Why the tree is not mirrored even while there is a connection.
+        on_demand: Why the tree is not mirrored.
         has_published: Whether a complete tree has ever been shown.
         znodes_read: The number of znodes read so far in the current load of the tree.
     """
     state = previous.state
-    problem = session.problem
-    if tree_problem is not None and session.connected:
-        state = "servers-only"
-        problem = tree_problem
+    if on_demand is not None and session.connected:
+        state = "read-only" if session.read_only else "on-demand"
     elif is_live and session.read_only:
         state = "read-only"
     elif is_live:
         state = "live" if behind_since is None else "catching-up"
-    elif has_published:
+    elif has_published or (on_demand is not None and session.epoch):
         state = "stale"
-    elif state == "servers-only":
-        state = "connecting"
     since = previous.since
     if state == "catching-up" and behind_since is not None:
         since = behind_since
@@ -557,6 +553,7 @@ def build_session_status(
         session.id,
         session.timeout_ms,
         znodes_read,
-        problem,
+        session.problem,
         uses_transaction_stream,
+        on_demand=on_demand,
     )

@@ -9,7 +9,6 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.zookeeper import capabilities
 from zkbridge.zookeeper.four_letter_words import (
     ForeignServiceError,
     FourLetterWordError,
@@ -58,12 +57,6 @@ class SrvrReply(msgspec.Struct, frozen=True):
         counters = ((self.received, previous.received), (self.zxid, previous.zxid))
         has_decreased = any(now is not None and before is not None and now < before for now, before in counters)
         return (self.mode, self.version) == (previous.mode, previous.version) and not has_decreased
-
-    @property
-    def is_too_old(self) -> bool:
-        """Whether the server predates 3.6, which introduced persistent watches and MultiRead."""
-        version = capabilities.parse_version(self.version)
-        return version is not None and version < capabilities.OLDEST_SUPPORTED_VERSION
 
 
 async def query_srvr(

@@ -31,7 +31,8 @@ _CREATE_TYPES: dict[int, ZnodeKind] = {1: "persistent", 15: "persistent", 19: "c
 _CREATE = 1
 _MAY_BE_EPHEMERAL = (1, 15)
 _DELETE_TYPES = (2, 20)  # delete, deleteContainer.
-_SET_DATA_TYPES = (5, 16)  # setData, reconfig.
+RECONFIG = 16
+_SET_DATA_TYPES = (5, RECONFIG)
 _SET_ACL = 7
 CHECK = 13
 _MULTI = 14
@@ -57,6 +58,21 @@ def type_of(record: bytes) -> int:
     """Return the type of a record that has been parsed successfully."""
     kind: int = _TXN_HEADER.unpack_from(record)[4]
     return kind
+
+
+def summarize_transaction(record: bytes) -> tuple[int, int, int, int, Path]:
+    """Return a record's session, cxid, time in ms, type and first path (or ''), without parsing the rest."""
+    session, cxid, _, time_ms, kind = _TXN_HEADER.unpack_from(record)
+    body_kind, offset = kind, TXN_HEADER_BYTES
+    if kind == _MULTI and _INT.unpack_from(record, offset)[0] > 0:
+        (body_kind,) = _INT.unpack_from(record, offset + _INT.size)
+        offset += 3 * _INT.size  # The count, and the type and length of the first operation.
+    path = ""
+    if body_kind in _MULTI_OPERATION_TYPES or body_kind == _SET_ACL:
+        path, _ = _parse_string(record, offset)
+    elif kind == _CLOSE_SESSION:
+        path = min(_parse_closed_ephemerals(record, offset)[0], default="")
+    return session, cxid, time_ms, kind, path
 
 
 def parse_transaction(record: bytes) -> Transaction:

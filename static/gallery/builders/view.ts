@@ -37,6 +37,7 @@ const OPERATOR_PERMISSIONS = [
   "node.pause",
   "node.resume",
   "node.dismiss",
+  "server.add",
   "server.kill",
   "server.start",
   "session.expire",

@@ -87,8 +87,7 @@ const ACTION_PATHS = {
   "ensemble.accept": "/api/ensemble/accept",
   "ensemble.restart": "/api/ensemble/restart",
   "scenario.run": "/api/scenarios/{name}/run",
-  "scenario.continue": "/api/scenarios/{name}/continue",
-  "scenario.cancel": "/api/scenarios/{name}/cancel",
+  "scenario.step": "/api/scenarios/{name}/step",
   "scenario.reset": "/api/scenarios/{name}/reset",
   "workload.start": "/api/workload",
   "workload.stop": "/api/workload/stop",
@@ -179,7 +178,8 @@ export class ApiClient {
     id: string,
     body?: ActionBody<Method>,
   ): Promise<Outcome<ActionResult> | null> {
-    const key = `${method} ${id}`;
+    // A step can appear before its request returns, and the next key press must not be taken for a repetition.
+    const key = `${method} ${method === "scenario.step" ? JSON.stringify(body) : id}`;
     if (this.busy.has(key)) return null;
     this.busy.add(key);
     this.onBusyChange();

@@ -70,6 +70,7 @@ export class ActionRunner {
     // Only "Add node" returns a warning. It does so if it could not start all of the requested nodes.
     if (typeof result["warning"] === "string") toasts.add("problem", "Fewer nodes were started", result["warning"]);
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
+    if (method === "scenario.run") this.getView().dispatch({ type: "navigate", page: "overview" });
     if (method === "node.dismiss") this.onNodesDismissed([id]);
   }
 }

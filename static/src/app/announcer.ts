@@ -33,7 +33,8 @@ export class Announcer extends AppComponent {
   protected override willUpdate(): void {
     const { view } = this;
     this.assertiveText = describeConnection(view, this.assertiveText);
-    const text = (view.connection.state === "LIVE" && describeLatestEvent(view)) || this.politeText;
+    const text =
+      (["LIVE", "ON DEMAND"].includes(view.connection.state) && describeLatestEvent(view)) || this.politeText;
     if (text === this.politeText) {
       this.pending = null;
       return;

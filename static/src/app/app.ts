@@ -6,7 +6,6 @@ import { hasApplicationList } from "../live/overview";
 import type { Hello } from "../live/protocol";
 import type { ServerClock } from "../live/server_clock";
 import type { Command, ViewState } from "../live/view";
-import { SPEEDS } from "../playback/player";
 import type { Recording } from "../playback/recording";
 import { TimeTravel } from "../playback/time_travel";
 import type { ClockReading } from "../ui/clock";
@@ -159,7 +158,7 @@ export class App {
 
   /** Whether a recording exists to travel in. The time bar's `overview` lists what has been recorded. */
   get hasRecording(): boolean {
-    return this.timeTravel.timeBar.overview !== null;
+    return this.timeTravel.timeBar.overview !== null && !this.options.services.store.latest("status")?.on_demand;
   }
 
   /** What the URL describes: the page, the selection, the group and, during time travel, the displayed time. */
@@ -194,7 +193,7 @@ export class App {
         timeTravel.player.goLive();
         return this.updateUrl();
       case "seek":
-        return void this.seek(command);
+        return void timeTravel.seek(command.at, { afterEvent: command.after ?? false });
       case "step-event":
         return void timeTravel.stepToEvent(command.direction);
       case "run-action":
@@ -225,13 +224,6 @@ export class App {
         // The remaining commands belong to the lab and the classroom.
         return this.labController?.handleCommand(command);
     }
-  }
-
-  /** Shows the time `at`. With `after`, it includes the event at that time. With `slowMotion`, playback then starts. */
-  private async seek({ at, after = false, slowMotion }: Extract<Command, { type: "seek" }>): Promise<void> {
-    await this.timeTravel.seek(at, { afterEvent: after });
-    const [slowestSpeed] = SPEEDS;
-    if (slowMotion) this.timeTravel.player.play(slowestSpeed);
   }
 
   /** Handles the first frame of a connection, which describes the user and the installation. */
@@ -267,7 +259,6 @@ export class App {
     const { services, onChange } = this.options;
     this.labController = new LabController({
       services,
-      navigation: this.navigation,
       timeTravel: this.timeTravel,
       isLecturer: () => this.permissionNames.has("scenario.run"),
       getServerNow: () => this.connection.serverNow,
@@ -329,7 +320,7 @@ function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigatio
   store.subscribe("status", (status) => {
     if (status?.state === previousState) return renderLater();
     previousState = status?.state;
-    if (status?.state === "live") toasts.dismissTransient();
+    if (status?.state === "live" || status?.state === "on-demand") toasts.dismissTransient();
     render();
   });
   for (const topic of ["ensemble", "groups", "health", "workload"] as const) store.subscribe(topic, render);

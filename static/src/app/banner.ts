@@ -24,7 +24,7 @@ const TITLES: Record<Exclude<ConnectionStatus["state"], "LIVE" | "DATA DIRECTORY
   STALE: "Stale data",
   "CATCHING UP": "Catching up",
   "READ-ONLY": "Read-only",
-  "SERVERS ONLY": "Servers only",
+  "ON DEMAND": "On demand",
 };
 
 /**
@@ -40,6 +40,8 @@ export class Banner extends AppComponent {
 
   protected override render(): unknown {
     const { view } = this;
+    // A scenario shows recorded pictures, and causes outages on purpose. Only losing Zooscope itself matters there.
+    if (getLayout(view) === "scenario" && !view.connection.stale) return nothing;
     // Without updates from the bridge, the last known health says nothing about the present.
     const health = view.connection.stale ? null : view.store.value("health");
     if (!health) return renderConnectionBanner(view);
@@ -61,8 +63,13 @@ export class Banner extends AppComponent {
 }
 
 /** Says briefly that the data is not live, or what limits the connection. */
-function renderConnectionNote({ connection, now }: ViewState): unknown {
+function renderConnectionNote({ connection, status, now }: ViewState): unknown {
   if (connection.state === "DATA DIRECTORY") return nothing;
+  if (connection.state === "ON DEMAND") {
+    // A tree that is too large is a health problem, which the banner already reports.
+    const reason = status?.on_demand?.code === "tree-too-large" ? "" : status?.on_demand?.message;
+    return html`<p class="outage-note"><b>On-demand mode:</b> only the servers are checked. ${reason}</p>`;
+  }
   if (connection.state === "LIVE")
     return connection.hasWarning ? html`<p class="outage-note">${connection.reason}</p>` : nothing;
   return html`<b class="outage-note">${TITLES[connection.state]}${formatDurationSuffix(connection, now)}.</b>`;
@@ -73,6 +80,8 @@ export function renderConnectionBanner(view: ViewState): TemplateResult | typeof
   const { connection } = view;
   // Data that comes from the files of a ZooKeeper data directory has its own banner.
   if (connection.state === "DATA DIRECTORY" || (connection.state === "LIVE" && !connection.hasWarning)) return nothing;
+  // The mode is not a fault. The pages that it affects explain it.
+  if (connection.state === "ON DEMAND" && !view.status?.problem) return nothing;
   // During playback, `connection` is the status at the displayed time (`view.now`) instead of the present.
   const now = view.playback ? view.now : view.serverNow;
   const hasData = view.diagram !== null || view.ensemble !== null;

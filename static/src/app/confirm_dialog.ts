@@ -2,17 +2,9 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ActionBody, ActionMethod } from "../api/client";
-import {
-  describeNodeKill,
-  describeNodeStop,
-  findAction,
-  forecastQuorum,
-  getConfirmationParagraphs,
-  ROLLING_RESTART,
-} from "../features/actions";
+import { findAction, forecastQuorum, getConfirmationParagraphs, ROLLING_RESTART } from "../features/actions";
 import type { PartitionRequest } from "../features/lab";
 import { escapeInvisible } from "../format/names";
-import { truncateName } from "../format/truncated_names";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { form, formButtons, messageDialog } from "../ui/form";
@@ -50,16 +42,7 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   if (method === "link.cut" && lab) {
     return lab.getPartitionConfirmation(body as PartitionRequest, warning);
   }
-  if (method.startsWith("server.")) return getServerConfirmation(action.label, request, view);
-  return getNodeConfirmation(action.label, request, view);
-}
-
-/** Describes stopping or killing a node. */
-function getNodeConfirmation(verb: string, { method, id }: ActionRequest, { diagram }: ViewState): Confirmation | null {
-  const node = diagram?.nodes[id];
-  if (!node || !diagram) return null;
-  const describeAction = method === "node.stop" ? describeNodeStop : describeNodeKill;
-  return buildConfirmation(`${verb} ${truncateName(node.name)}`, [describeAction(node, diagram)]);
+  return getServerConfirmation(action.label, request, view);
 }
 
 function getServerConfirmation(

@@ -16,7 +16,7 @@ const CLOCK_INTERVAL_MS = 250;
  * Playback needs no timer, because each of its frames causes a render.
  */
 export function getConnectionClockIntervalMs({ playback, connection }: ViewState): number {
-  return playback || connection.state === "LIVE" || connection.state === "DATA DIRECTORY" ? 0 : CLOCK_INTERVAL_MS;
+  return playback || ["LIVE", "ON DEMAND", "DATA DIRECTORY"].includes(connection.state) ? 0 : CLOCK_INTERVAL_MS;
 }
 
 type IndicatorStyle = "live" | "wait" | "stale" | "read-only" | "no-quorum" | "gone";
@@ -48,7 +48,7 @@ const INDICATOR_STYLES: Record<ClusterSummary["state"], IndicatorStyle> = {
   STALE: "stale",
   "CATCHING UP": "stale",
   "READ-ONLY": "read-only",
-  "SERVERS ONLY": "stale",
+  "ON DEMAND": "live",
   "DATA DIRECTORY": "read-only",
   "NO QUORUM": "no-quorum",
   CRITICAL: "no-quorum",
@@ -74,7 +74,7 @@ export function renderConnectionIndicator(view: ViewState): TemplateResult {
   if (playback) return renderPlaybackIndicator(view, playback.liveStatus);
   const freezeButton = html`<button
     class="toggle"
-    data-tooltip="Freeze the view (Space). Changes are still recorded"
+    data-tooltip="Freeze the view (Space)${view.status?.on_demand ? "" : ". Changes are still recorded"}"
     @click=${() => view.dispatch({ type: "toggle-freeze" })}
   >
     ${icon("i-freeze")}<span class="toggle-label">Freeze</span>
@@ -104,7 +104,7 @@ function renderPlaybackIndicator(view: ViewState, liveStatus: ConnectionStatus |
     >`;
   }
   const returnLabel = formatReturnLabel(view);
-  const isConnected = liveStatus.state === "LIVE" || liveStatus.state === "DATA DIRECTORY";
+  const isConnected = ["LIVE", "ON DEMAND", "DATA DIRECTORY"].includes(liveStatus.state);
   return html`<span class="connection" data-state="past">
     <span class="state" data-tooltip="Time travel: the point in time shown"
       >${icon("i-clock")}<span class="state-label">${formatExactTime(view.now, view.serverNow)}</span></span

@@ -97,14 +97,19 @@ export class Navigation {
   tabs: InspectorTabs = NO_TABS;
   /** The chain of related events that the overview describes, or null for the latest one. */
   eventChainId: string | null = null;
-  /** Whether the side columns are hidden, so that the diagram fills a projector's screen. */
-  presentationMode = false;
+  /** The user's choice, which outlasts visits to other pages. */
+  private prefersPresentation = false;
 
   constructor(
     readonly group: GroupSubscription,
     private readonly getView: () => ViewState,
     private readonly onChange: () => void,
   ) {}
+
+  /** Whether the side columns are hidden, so that the overview fills a projector's screen. */
+  get presentationMode(): boolean {
+    return this.prefersPresentation && this.page === "overview";
+  }
 
   get route(): Route {
     const { page, selection, group } = this;
@@ -129,7 +134,6 @@ export class Navigation {
     // Going to the overview while it shows an application returns to the list.
     if (page === "overview" && this.isApplicationOpen) this.switchGroup(DEFAULT_GROUP);
     this.setPage(page);
-    if (page !== "overview") this.setPresentationMode(false);
     this.forgetRemovedNodes();
     this.selection = this.getSelectionForPage(page);
     this.onChange();
@@ -177,7 +181,7 @@ export class Navigation {
   }
 
   setPresentationMode(enabled: boolean): void {
-    this.presentationMode = enabled;
+    this.prefersPresentation = enabled;
     if (enabled) this.setPage("overview");
     try {
       sessionStorage.setItem(PRESENTATION_STORAGE_KEY, String(enabled));
@@ -188,7 +192,7 @@ export class Navigation {
 
   restorePresentationMode(): void {
     try {
-      this.presentationMode = this.page === "overview" && sessionStorage.getItem(PRESENTATION_STORAGE_KEY) === "true";
+      this.prefersPresentation = sessionStorage.getItem(PRESENTATION_STORAGE_KEY) === "true";
     } catch {
       // Storage is blocked.
     }

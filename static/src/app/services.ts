@@ -51,7 +51,7 @@ export function createServices(options: ServiceOptions): Services {
     jobs: new JobService(api, toasts, permissions, dialogs),
     decoders: new DecoderCatalog(),
     znodeSelection,
-    tree: new VirtualTree({ store, query, permissions, znodeSelection }),
+    tree: new VirtualTree({ store, query, dialogs, permissions, znodeSelection }),
     znodeSearch: new ZnodeSearch({ store, api, query }),
     znodeActions: new ZnodeActions({ store, api, toasts, dialogs, permissions, editor, znodeSelection }),
   };

@@ -1,13 +1,15 @@
-import { Task } from "@lit/task";
+import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
+import type { Invite } from "../api/endpoints";
 import { clusterUrl } from "../api/urls";
-import { escapeInvisible } from "../format/names";
+import { escapeInvisible, renderMessage } from "../format/names";
 import { pluralize } from "../format/numbers";
 import { copyToClipboard } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
 import { closeButton, note, problemNote } from "../ui/form";
-import { fetchInviteUrl, localUrlWarning, participantUrl, qr } from "../ui/invite";
+import { localUrlWarning, participantUrl, qr } from "../ui/invite";
+import { renderSnippet } from "../ui/snippet";
 import "./share_dialog.css";
 
 const PHONE_INSTRUCTIONS =
@@ -17,34 +19,40 @@ const PHONE_INSTRUCTIONS =
 const DATA_DIRECTORY_WARNING =
   "The files bypass ACLs. Anyone with this link can read all znodes, including those that the servers would protect.";
 
-/** Offers links to the current page, and the invite link with its QR code. */
+/** Offers links to the current page, and the invite link with its QR code. Opening it creates no link. */
 @customElement("zs-share-dialog")
 export class ShareDialog extends Dialog {
   readonly kind = "share";
 
   /** The label of the button that last copied its link, or "" if there is none. That button shows "Copied". */
   @state() private copiedLabel = "";
-  private readonly invite = new Task(this, { task: () => this.loadInvite(), args: () => [] });
-
-  constructor(private readonly loadInvite = fetchInviteUrl) {
-    super();
-  }
+  private readonly invite = new Task(this, {
+    task: () => this.services.api.request("GET", "/api/invite"),
+    args: () => [],
+  });
+  private readonly creation = new Task(this, {
+    task: () => this.services.api.request("POST", "/api/invite"),
+    autoRun: false,
+  });
 
   protected override render(): TemplateResult {
     const { classroom, status, permissions, viewers } = this.view;
-    const { url: inviteUrl = "", problem = null } = this.invite.value ?? {};
+    const invite = this.invite.value?.ok ? this.invite.value.value : null;
+    const latest = this.creation.value ?? this.invite.value;
+    const inviteUrl = latest?.ok ? latest.value.url : "";
     // While a class admits students, the link lets their phones take part, instead of only viewing the cluster.
     const isClassOpen = classroom?.admission === "open";
     const url = isClassOpen ? participantUrl(inviteUrl) : inviteUrl;
     const cluster = status?.cluster ? html`<b>${escapeInvisible(status.cluster)}</b>` : "the cluster";
-    const placeholder = problem ? problemNote(problem) : html`<p>Loading the invite link…</p>`;
-    const linkExplanation = html`Anyone with this link can view ${cluster}, but cannot change anything.`;
+    const placeholder = latest ? problemNote(latest.problem) : html`<p>Loading…</p>`;
+    const linkExplanation = html`Anyone with the invite link can view ${cluster} without an account. It opens no other
+    cluster.`;
     const usersLink = html`<a class="btn-quiet" href=${clusterUrl("/users")}>Manage users</a>`;
     return html`
       ${this.renderPageLinks()}
       <h2 id="dialog-title">${isClassOpen ? "Join with your phone" : "Invite viewers"}</h2>
       <p>${isClassOpen ? PHONE_INSTRUCTIONS : linkExplanation}</p>
-      ${status?.data_directory ? note("unknown", DATA_DIRECTORY_WARNING) : nothing}
+      ${status?.data_directory ? note("unknown", DATA_DIRECTORY_WARNING) : renderCredentials(invite)}
       ${
         url
           ? html`${qr(url)} ${localUrlWarning(url, { isLab: Boolean(status?.lab) })}
@@ -54,9 +62,17 @@ export class ShareDialog extends Dialog {
       ${viewers > 0 ? html`<p>${pluralize(viewers, "browser tab is", "browser tabs are")} viewing this cluster.</p>` : nothing}
       <div class="button-row">
         ${permissions.has("users.manage") ? usersLink : nothing}
-        ${url ? this.renderCopyButton("Copy invite link", url) : nothing} ${closeButton(this.close)}
+        ${url ? this.renderCopyButton("Copy invite link", url) : nothing}
+        ${invite && !url ? this.renderCreateButton() : nothing} ${closeButton(this.close)}
       </div>
     `;
+  }
+
+  private renderCreateButton(): TemplateResult {
+    const isPending = this.creation.status === TaskStatus.PENDING;
+    return html`<button type="button" class="btn-main" ?disabled=${isPending} @click=${() => void this.creation.run()}>
+      Create invite link
+    </button>`;
   }
 
   private renderPageLinks(): TemplateResult {
@@ -79,4 +95,17 @@ export class ShareDialog extends Dialog {
       ${this.copiedLabel === label ? "Copied" : label}
     </button>`;
   }
+}
+
+/** Warns of the credentials that viewers can read, or that this is not known. */
+function renderCredentials(invite: Invite | null): unknown {
+  if (invite?.credentials) {
+    const { message, remedy, snippet } = invite.credentials;
+    return html`<div class="share-credentials">
+      ${note("unknown", html`<b>${renderMessage(message)}</b> ${renderMessage(remedy)}`)}
+      ${snippet ? renderSnippet(snippet) : nothing}
+    </div>`;
+  }
+  if (!invite?.skip_reason) return nothing;
+  return note("unknown", renderMessage(`The tree has not been checked for credentials. ${invite.skip_reason}`));
 }

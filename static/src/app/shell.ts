@@ -65,17 +65,15 @@ function renderSummary(view: ViewState): unknown {
   if (!view.status?.lab) return renderHiddenHeading(view);
   const summary = lab?.isQuestionOpen(view) ? nothing : html`<zs-summary></zs-summary>`;
   const question = lab?.renderQuestionPanel(view, { isCompact: true });
-  return html`${renderHiddenHeading(view)}${summary}${question}${lab?.renderScenarioBar(view)}`;
+  return html`${renderHiddenHeading(view)}${summary}${question}`;
 }
 
 function renderFaults(view: ViewState): unknown {
-  return view.page === "overview" && !view.presentationMode ? lab?.renderFaultBanner(view) : nothing;
+  return isDiagramLayout(view) && !view.presentationMode ? lab?.renderFaultBanner(view) : nothing;
 }
 
 function renderDiagram(view: ViewState): unknown {
-  if (!isDiagramLayout(view)) return nothing;
-  // A scenario can show tables of results in place of the diagram.
-  return lab?.renderFeaturedTables(view) ?? html`<zs-diagram></zs-diagram>`;
+  return isDiagramLayout(view) ? html`<zs-diagram></zs-diagram>` : nothing;
 }
 
 /** Renders the lab's timeline or, in production, the events of the application in the diagram. */
@@ -89,6 +87,7 @@ function renderTimeline(view: ViewState): unknown {
 
 /** Renders the main content, unless that is the diagram or the tree, which have their own panels. */
 function renderPage(view: ViewState): unknown {
+  if (overviewHooks.showsScenario(view)) return lab?.renderScenarioPlayer();
   // In production, the overview shows one application or the list of all applications instead of the diagram.
   if (showsApplicationPage(view)) return html`<zs-application-page></zs-application-page>`;
   if (isApplicationListLayout(view)) return html`<zs-production-overview></zs-production-overview>`;
@@ -100,11 +99,9 @@ function renderPage(view: ViewState): unknown {
     return html`<h1 class="title">${page.title}</h1>
       <p class="explanation">This page needs running servers, so it is not available for a data directory.</p>`;
 
-  // A scenario can pause until the lecturer continues it, so its bar and its question are added to the page. The lab's
-  // own pages get no bar, and the classroom page shows the question itself.
-  const scenarioBar = page.labOnly ? nothing : lab?.renderScenarioBar(view);
+  // The classroom page shows the question itself.
   const question = view.page === "classroom" ? nothing : lab?.renderQuestionPanel(view, { isCompact: true });
-  return html`${scenarioBar}${page.render()}${question}`;
+  return html`${lab?.renderScenarioBar(view)}${page.render()}${question}`;
 }
 
 /** Renders a heading for screen readers, because the overview and the tree have no visible title. */
@@ -172,9 +169,7 @@ export class Shell extends AppComponent {
           ${showsTree(view) ? renderPanel(renderTreeColumn, view) : nothing}
         </div>
         <main id="main-column" class="main-column" tabindex="-1">
-          <section class="slot-summary" aria-label="Summary" ?data-scenario=${overviewHooks.getRun(view) !== null}>
-            ${renderPanel(renderSummary, view)}
-          </section>
+          <section class="slot-summary" aria-label="Summary">${renderPanel(renderSummary, view)}</section>
           <div class="diagram-area">
             <section class="slot-diagram" aria-label="Application and ensemble diagram">
               ${this.diagramCode.status === TaskStatus.ERROR ? PAGE_LOAD_FAILURE : renderPanel(renderDiagram, view)}
@@ -228,7 +223,12 @@ function isLoading(view: ViewState): boolean {
 /** Until the status has arrived, the overview has the diagram's layout even in production, so that does not count. */
 function needsDiagramCode(view: ViewState): boolean {
   const showsNodePane = view.selection?.kind === "node";
-  return (isDiagramLayout(view) && !isLoading(view)) || showsNodePane || view.presentationMode;
+  return (
+    (isDiagramLayout(view) && !isLoading(view)) ||
+    showsNodePane ||
+    view.presentationMode ||
+    overviewHooks.showsScenario(view)
+  );
 }
 
 /** Returns the `data-*` attributes of `#app`. */

@@ -1,11 +1,11 @@
 // The commands that act on the shell rather than on the cluster: opening a dialog, Escape, and focusing the search.
 import { focusTreeSearch } from "../features/tree";
-import { hasApplicationList } from "../live/overview";
 import type { ViewState } from "../live/view";
 import type { Recording } from "../playback/recording";
 import { BREAKPOINTS } from "../ui/breakpoints";
 import type { Services } from "../ui/services";
 import type { Navigation } from "./navigation";
+import { isDiagramLayout } from "./shell_layout";
 import { ShortcutsDialog } from "./shortcuts";
 
 /** Reports that code which is loaded on demand, with `import()`, has failed to load. */
@@ -65,7 +65,7 @@ export function closeTopmost(services: Services, navigation: Navigation, { canGo
 /** Focuses the search field of the znode tree. If the tree is not visible, opens the znodes page first. */
 export function focusSearch(view: ViewState): void {
   const { page, presentationMode } = view;
-  const hasTree = page === "znodes" || (page === "overview" && !hasApplicationList(view));
+  const hasTree = page === "znodes" || isDiagramLayout(view);
   const isTreeVisible = hasTree && !presentationMode && !matchMedia(BREAKPOINTS["up-to-tablet"]).matches;
   // Focus synchronously if possible, because the next key press is meant for the field.
   if (isTreeVisible) return focusTreeSearch();

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { getNextEntryId, getSummaryPosition } from "../features/summary";
-import { hasApplicationList } from "../live/overview";
+import { hasApplicationList, overviewHooks } from "../live/overview";
 import type { Command, ViewState, ZnodeActionId } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { messageDialog } from "../ui/form";
@@ -40,7 +40,12 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
     ...bind("a", "Add a node", () => ({ type: "run-action", method: "node.add", id: "" })),
     isAvailable: (view) => view.permissions.has("node.add"),
   },
-  { ...bind("b", "Reset the scenario", resetScenario), isAvailable: (view) => view.permissions.has("scenario.run") },
+  {
+    keys: ["←", "→"],
+    description: "Show the scenario’s previous or next step (or Page Up and Page Down)",
+    getCommand: stepThroughScenario,
+    isAvailable: (view) => overviewHooks.showsScenario(view) && view.permissions.has("scenario.run"),
+  },
   bind("p", "Toggle the projector view", () => ({ type: "toggle-presentation" })),
   bind("t", "Toggle light or dark mode", () => ({ type: "toggle-theme" })),
   bind("Escape", "Close, clear the selection, or return to the live view", () => ({ type: "escape" })),
@@ -126,10 +131,10 @@ function showNextEntry(view: ViewState): Command | null {
   return { type: "show-event-chain", id: getNextEntryId(view) };
 }
 
-/** Resets a finished scenario whose end state is still on display. */
-function resetScenario(view: ViewState): Command | null {
-  const run = lab?.getHeldRun(view);
-  return run ? { type: "run-action", method: "scenario.reset", id: run.name } : null;
+/** A presenter's remote sends one of these pairs of keys, depending on the model. */
+function stepThroughScenario(key: string, view: ViewState): Command | null {
+  if (["ArrowLeft", "ArrowUp", "PageUp"].includes(key)) return lab!.getStepCommand(view, -1);
+  return ["ArrowRight", "ArrowDown", "PageDown"].includes(key) ? lab!.getStepCommand(view, 1) : null;
 }
 
 function znodeAction(action: ZnodeActionId): (view: ViewState) => Command | null {

@@ -32,6 +32,10 @@ const zoneButton = (zone: TimeZone, label: string): TemplateResult =>
 /** The server sets `data-password` if the user has a password. Users who joined through an invite link have none. */
 const hasPassword = (): boolean => document.querySelector<HTMLElement>("#app")?.dataset["password"] !== undefined;
 
+/** The server sets `data-connect` if the clusters come from the Connect form, and not from its configuration. */
+const hasConnectForm = (): boolean => document.querySelector("#app[data-connect]") !== null;
+const canManageClusters = (view: ViewState): boolean => view.role === "admin" && hasConnectForm();
+
 /** Renders a cluster's label, such as "production". */
 const renderLabel = (text: string) => (text ? html`<span class="label">${text}</span>` : nothing);
 
@@ -134,19 +138,19 @@ function renderIdentity(view: ViewState): TemplateResult {
   const prefixNote = html`<p class="account-note">You can change znodes ${formatPrefixes(writablePrefixes)}.</p>`;
   // The files of a data directory are always read-only, so --allow-changes would not help there.
   const needsAllowChangesFlag = view.readOnly && !view.status?.data_directory;
+  const readOnlyReason = hasConnectForm()
+    ? "an admin can allow changes under Manage clusters"
+    : html`Zooscope was started without <code>--allow-changes</code>`;
   return html`<p class="account-identity"><b>${view.user}</b><span>${view.role}</span></p>
     ${isRestricted ? prefixNote : nothing}
-    ${
-      needsAllowChangesFlag
-        ? html`<p class="account-note">Read-only: Zooscope was started without <code>--allow-changes</code>.</p>`
-        : nothing
-    }`;
+    ${needsAllowChangesFlag ? html`<p class="account-note">Read-only: ${readOnlyReason}.</p>` : nothing}`;
 }
 
 function renderAccountLinks(view: ViewState): TemplateResult {
   return html`<a href=${clusterUrl("/tokens")}>API tokens</a>
     <a href=${clusterUrl("/api/docs")}>API documentation</a>
     ${hasPassword() ? html`<a href=${clusterUrl("/password")}>Change password</a>` : nothing}
+    ${canManageClusters(view) ? html`<a href=${clusterUrl("/connect")}>Manage clusters</a>` : nothing}
     ${view.permissions.has("users.manage") ? html`<a href=${clusterUrl("/users")}>Users</a>` : nothing}
     ${view.permissions.has("audit.read") ? html`<a href=${clusterUrl("/audit")}>Audit log</a>` : nothing}
     <a href=${`${basePath()}/login`}>Switch user</a>
@@ -162,7 +166,9 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
   if (!title) return nothing;
   const heading = renderClusterHeading(view, title);
   const tooltip = getTooltip(view);
-  if (view.clusters.length < 2) return html`<span class="cluster" data-tooltip=${tooltip}>${heading}</span>`;
+  const hasOthers = view.clusters.length > 1;
+  if (!hasOthers && !canManageClusters(view))
+    return html`<span class="cluster" data-tooltip=${tooltip}>${heading}</span>`;
   const others = view.clusters.filter(({ isCurrent }) => !isCurrent);
   const otherStateIcons = others.map(({ state }) => renderStateIcon(state));
   const unhealthy = others.filter(({ state }) => state !== "LIVE");
@@ -171,14 +177,16 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
   return html`<details class="clusters" @keydown=${closeOnEscape} @focusout=${closeOnFocusOut}>
     <summary class="cluster" data-tooltip=${tooltip}>
       ${heading}<span class="other-clusters" aria-hidden="true">${otherStateIcons}</span>
-      <span class="visually-hidden"
+      <span class="visually-hidden" ?hidden=${!hasOthers}
         >Other clusters:
         ${unhealthy.length ? unhealthy.map(({ title, state }) => `${title} ${state}`).join(", ") : "all LIVE"}</span
       >
       ${icon("i-down")}
     </summary>
     <nav aria-label="Clusters">
-      ${view.clusters.map((cluster) => renderClusterLink(cluster, targetPage))} ${renderAllClustersLink(view)}
+      ${view.clusters.map((cluster) => renderClusterLink(cluster, targetPage))}
+      ${hasOthers ? renderAllClustersLink(view) : nothing}
+      ${canManageClusters(view) ? html`<a class="manage-clusters" href=${clusterUrl("/connect")}>Manage clusters</a>` : nothing}
     </nav>
   </details>`;
 }

@@ -1,9 +1,8 @@
-import { getSummaryAt, withGroupSummary } from "../features/summary";
+import { withGroupSummary } from "../features/summary";
 import { type ActionTarget, currentTargets } from "../features/znodes";
 import { STATE_LABELS, statusFromTopic } from "../live/cluster_status";
 import type { ConnectionMonitor } from "../live/connection_monitor";
-import type { Diagram, Heartbeat, Hello, Summary, Timeline } from "../live/protocol";
-import type { TopicStore } from "../live/store";
+import type { Diagram, Heartbeat, Hello, Timeline } from "../live/protocol";
 import type { ClusterSummary, Command, ViewState, ZnodeActionId } from "../live/view";
 import type { Recording } from "../playback/recording";
 import type { TimeTravel } from "../playback/time_travel";
@@ -60,7 +59,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     ensemble: store.value("ensemble"),
     // Groups.
     groups: store.value("groups"),
-    summary: getEventSummary(store, player.at),
+    summary: store.value("summary"),
     // `group` is the application that the user has opened. The one that the overview shows by default, such as the main
     // election, is recorded under the plain topic name instead of its path. So if time travel finds nothing for
     // `group`, it shows that recording. In the live view, `recordedValue` returns null.
@@ -112,17 +111,6 @@ export function buildViewState(app: AppState, { services, recording, role, label
   const groupView = withGroupSummary(view);
   // The lab's code is loaded on demand. While the class votes on a question, it hides whatever would reveal the answer.
   return labModule ? labModule.hideAnswers(groupView) : groupView;
-}
-
-/** Returns the summary of recent events. `displayedAt` is null in the live view. */
-function getEventSummary(store: TopicStore, displayedAt: number | null): Summary | null {
-  if (displayedAt === null) return store.value("summary");
-  const recordedSummary = store.value("summary");
-  const liveSummary = store.latest("summary");
-  const scenarioRun = store.latest("scenario")?.current;
-  // A lab scenario offers a replay of its key moment, such as a failover. The entry that describes that moment was
-  // written after it, so the recorded summary lacks the entry, and the replay copies it from the live summary.
-  return getSummaryAt(displayedAt, recordedSummary, liveSummary, scenarioRun);
 }
 
 function getAvailableZnodeActions(services: Services, navigation: Navigation): ZnodeActionId[] {

@@ -2,6 +2,7 @@
 // script, but their forms need it for the CSRF token.
 import { csrfToken } from "../api/csrf";
 import { switchTimeZone, timeZone, type TimeZone } from "../format/time_zone";
+import { enhanceConnectForm } from "../ui/connect_form";
 import { ThemeSwitcher } from "../ui/theme";
 import { Tooltip } from "../ui/tooltip";
 import "../ui/styles/pages.css";
@@ -15,6 +16,8 @@ document.addEventListener("submit", ({ target }) => {
   const field = (target as HTMLFormElement).querySelector<HTMLInputElement>("input[name=csrfmiddlewaretoken]");
   if (field) field.value = csrfToken();
 });
+
+document.querySelectorAll<HTMLFormElement>(".connect-form").forEach(enhanceConnectForm);
 
 for (const button of document.querySelectorAll<HTMLButtonElement>("button[data-zone]")) {
   const zone = button.dataset["zone"] as TimeZone;

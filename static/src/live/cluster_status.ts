@@ -7,7 +7,8 @@ import type { ConnectionStatus } from "./view";
 export function statusFromTopic(status: Status | null): ConnectionStatus {
   if (!status) return { state: "CONNECTING", since: 0, reason: "Waiting for data.", stale: true };
   const connection = {
-    state: STATE_LABELS[status.state],
+    // A recording can have a state that no longer exists.
+    state: STATE_LABELS[status.state] ?? "STALE",
     since: status.since,
     reason: describeStatus(status),
     // This flag means that the backend's updates do not reach the browser. They do, even if they report "STALE".
@@ -27,7 +28,7 @@ export const STATE_LABELS = {
   stale: "STALE",
   "read-only": "READ-ONLY",
   "no-quorum": "NO QUORUM",
-  "servers-only": "SERVERS ONLY",
+  "on-demand": "ON DEMAND",
   "data-directory": "DATA DIRECTORY",
   // The `status` topic never has this state. Heartbeats report it for the list of clusters.
   down: "BRIDGE DOWN",
@@ -69,8 +70,8 @@ function describeStatus(status: Status): string {
       return "Zooscope has lost its connection to the ensemble.";
     case "read-only":
       return "Connected to a server without a quorum. It rejects writes, and reads may be stale.";
-    case "servers-only":
-      return "Zooscope monitors only the servers, not the tree.";
+    case "on-demand":
+      return `Zooscope reads only the znodes that you open. ${status.on_demand?.message ?? ""}`;
     case "no-quorum":
       return "Too few servers are up. Writes fail and sessions do not expire.";
     case "live": {

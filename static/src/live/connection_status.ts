@@ -83,7 +83,7 @@ function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
   if (!status || !isStatusFromThisConnection)
     return { state: "CONNECTING", since, reason: "Waiting for data.", stale: true };
   // These states would tell the user that the page is current, which is untrue until every topic has been resent.
-  const impliesCurrentData = ["live", "catching-up", "read-only", "data-directory"].includes(status.state);
+  const impliesCurrentData = ["live", "catching-up", "read-only", "on-demand", "data-directory"].includes(status.state);
   if (hasOutdatedValues && impliesCurrentData)
     return { state: "CONNECTING", since, reason: "Waiting for current data.", stale: true };
   return null;

@@ -1,5 +1,5 @@
 // Decides what the overview page shows, and lets the lab and the classroom customize it without being imported.
-import type { Node, ScenarioRun, Summary } from "./protocol";
+import type { Node, Summary } from "./protocol";
 import type { ViewState } from "./view";
 
 /**
@@ -29,10 +29,8 @@ interface OverviewExtension {
    * to a quiz question that students are voting on.
    */
   hidesExplanations(view: ViewState): boolean;
-  /** Whether to omit the "Add node" button, which would compete with the controls of a running scenario. */
-  hidesAddButton(view: ViewState): boolean;
-  /** Returns the scenario run that the diagram illustrates, if any. */
-  getRun(view: ViewState): ScenarioRun | null;
+  /** Whether a scenario's step is on the screen, in place of all of the overview's panels. */
+  showsScenario(view: ViewState): boolean;
   /**
    * Returns a custom summary of recent events for the group (such as an election) that the diagram shows. With null,
    * the overview picks that group's events from the summary of the whole cluster.
@@ -47,8 +45,7 @@ interface OverviewExtension {
 /** The installed hooks. The defaults leave the overview unchanged. */
 export const overviewHooks: OverviewExtension = {
   hidesExplanations: () => false,
-  hidesAddButton: () => false,
-  getRun: () => null,
+  showsScenario: () => false,
   getGroupSummary: () => null,
   renderNodeActions: () => null,
   renderServerActions: () => null,

@@ -16,7 +16,7 @@ const VIEW_AS_PERMISSION = "identity.use";
 
 /** Answers what the user is allowed to do at a znode path. */
 export class PathPermissions {
-  static readonly NONE = new PathPermissions([], []);
+  static readonly NONE = new PathPermissions([], [], false);
 
   constructor(
     /** Each grant gives one permission, such as "znode.create", for the subtree at its `prefix`. */

@@ -4,7 +4,7 @@ import type { ViewState } from "./view";
 
 /** Returns whether Zooscope is known to have a connection. Otherwise, what it knows of any connection is outdated. */
 export function isConnected({ connection }: ViewState): boolean {
-  return ["LIVE", "READ-ONLY", "CATCHING UP", "SERVERS ONLY"].includes(connection.state);
+  return ["LIVE", "READ-ONLY", "CATCHING UP", "ON DEMAND"].includes(connection.state);
 }
 
 /** Returns the time at which the displayed data became stale. Returns null for live data and during playback. */

@@ -24,12 +24,17 @@ export function childrenTopic(
   offset: number,
   order: ChildOrder = "name",
   filter = "",
-  limit = CHILD_ROWS,
+  requestedAt = 0,
 ): TopicKey<"children"> {
-  let query = `path=${encode(path)}&offset=${offset}&limit=${limit}`;
+  let query = `path=${encode(path)}&offset=${offset}&limit=${CHILD_ROWS}`;
   if (order !== "name") query += `&order=${order}`;
   if (filter !== "") query += `&filter=${encode(filter)}`;
+  if (requestedAt) query += `&list_all=${requestedAt}`;
   return `children?${query}`;
+}
+
+export function previewsTopic(paths: readonly string[]): TopicKey<"previews"> {
+  return `previews?paths=${encode(paths.join("\n"))}`;
 }
 
 export function znodeTopic(path: string): TopicKey<"znode"> {

@@ -66,7 +66,7 @@ type PlaybackCommand =
   | { type: "toggle-freeze" }
   | { type: "go-live" }
   /** Goes to a point in time. With `after`, goes to the moment when the event that happened at `at` became visible. */
-  | { type: "seek"; at: number; after?: boolean; slowMotion?: boolean }
+  | { type: "seek"; at: number; after?: boolean }
   /** Goes to the previous (-1) or next (1) event. */
   | { type: "step-event"; direction: -1 | 1 };
 
@@ -109,8 +109,8 @@ type ConnectionState =
   | { state: "STALE" }
   /** The bridge is connected to a ZooKeeper server that has no quorum and is in read-only mode. */
   | { state: "READ-ONLY" }
-  /** The bridge is connected and monitors the servers, but does not mirror the tree. */
-  | { state: "SERVERS ONLY" }
+  /** The bridge is connected, and reads znodes only while someone looks at them. */
+  | { state: "ON DEMAND" }
   /** The browser has no WebSocket connection. `retryAt` is the time of the next attempt, if one is scheduled. */
   | { state: "OFFLINE"; retryAt: number | null }
   /** With `hasWarning`, the data is live, but `reason` describes a problem. */

@@ -131,8 +131,10 @@ export class TimeBarModel {
   update(view: ViewState, isVisible: boolean): void {
     this.followHandle(view);
     this.overviewLoader.trackChanges(view);
+    // On-demand mode has no time travel, and the mode is unknown until the status has arrived.
+    const mayHaveRecording = Boolean(view.status ?? view.playback) && !view.store.latest("status")?.on_demand;
     const needsOverview = isVisible || !this.overview;
-    if (needsOverview && isBackendReachable(view)) {
+    if (needsOverview && isBackendReachable(view) && mayHaveRecording) {
       void this.overviewLoader.load(this.getWindow(view.serverNow), view.serverNow);
     }
   }

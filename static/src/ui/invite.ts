@@ -1,36 +1,10 @@
 // Links that invite others to the dashboard or to a class, and their QR codes.
 import { html, nothing, svg, type TemplateResult } from "lit";
 import qrcode from "qrcode-generator";
-import type { Me } from "../api/endpoints";
-import { clusterUrl } from "../api/urls";
-import type { ErrorInfo } from "../live/protocol";
 import "./invite.css";
 
 /** Converts an invite link for viewers into the link for classroom participants. */
 export const participantUrl = (url: string): string => url.replace("/invite/", "/phone/");
-
-/** Fetches the invite link for viewers, which the server returns only to operators. */
-export async function fetchInviteUrl(): Promise<{ url: string; problem: ErrorInfo | null }> {
-  try {
-    const response = await fetch(clusterUrl("/api/me"), {
-      credentials: "same-origin",
-      headers: { Accept: "application/json" },
-    });
-    const body = (await response.json()) as Me;
-    if (typeof body.invite_url === "string" && /^https?:\/\//.test(body.invite_url))
-      return { url: body.invite_url, problem: null };
-  } catch {
-    return { url: "", problem: { code: "failed", message: "Zooscope did not respond.", hint: "Try again." } };
-  }
-  return {
-    url: "",
-    problem: {
-      code: "failed",
-      message: "The invite link is not available.",
-      hint: "Look for it in the terminal where Zooscope was started.",
-    },
-  };
-}
 
 /** The QR standard requires a blank margin of this many modules (squares) on each side. */
 const MARGIN = 4;

@@ -4,6 +4,7 @@ import { html, nothing, type ReactiveController, type TemplateResult } from "lit
 import type { SubtreeCount } from "../api/endpoints";
 import { escapeInvisible } from "../format/names";
 import { formatBytes, formatCount, pluralize } from "../format/numbers";
+import { isOnDemand } from "../live/on_demand";
 import type { ErrorInfo } from "../live/protocol";
 import type { ViewState } from "../live/view";
 import type { AppComponent } from "./app_component";
@@ -18,6 +19,11 @@ const MAX_LISTED_SESSIONS = 6;
 
 /** Renders the size of a subtree and the sessions that own its ephemeral znodes. */
 function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResult {
+  if (size.is_lower_bound)
+    return html`<p class="subtree-size">
+      <b>At least ${pluralize(size.znodes, "znode")}.</b> Counting stopped there, so their size and their owners are
+      unknown.
+    </p>`;
   const unreadable = size.unreadable > 0 ? `; ${size.unreadable} unreadable` : "";
   // `unlisted` counts the children that are missing from the totals, because their parent is unreadable.
   const unlisted = `The totals omit ${pluralize(size.unlisted, "znode")} that Zooscope is not allowed to list.`;
@@ -47,6 +53,7 @@ function renderOwners({ sessions, ephemerals }: SubtreeSize, view: ViewState): T
 }
 
 const MAX_CONCURRENT_REQUESTS = 4;
+const COUNT_TIMEOUT_MS = 70_000;
 const MIN_REFRESH_DELAY_MS = 2_000;
 /** To limit the server's load, a refresh waits at least this many times as long as the last count took. */
 const REFRESH_DELAY_FACTOR = 20;
@@ -109,7 +116,9 @@ export class SubtreeCounter implements ReactiveController {
     return subtreeSummary(total, this.host.view);
   }
 
-  private readonly shouldRefresh = (): boolean => this.options.shouldRefresh?.() ?? false;
+  /** In on-demand mode, each count walks the subtree on the ensemble, so it is not repeated. */
+  private readonly shouldRefresh = (): boolean =>
+    !isOnDemand(this.host.view) && (this.options.shouldRefresh?.() ?? false);
 
   /** Counts the paths that `shouldCount` accepts, and schedules the next round, in which `shouldRefresh` decides. */
   private async poll(shouldCount: (path: string) => boolean): Promise<void> {
@@ -134,7 +143,7 @@ export class SubtreeCounter implements ReactiveController {
 
   private async count(path: string): Promise<void> {
     const query = { path, allow_stale: this.options.allowStale ?? false };
-    const outcome = await this.host.services.api.request("GET", "/api/subtree", { query });
+    const outcome = await this.host.services.api.request("GET", "/api/subtree", { query, timeoutMs: COUNT_TIMEOUT_MS });
     if (outcome.ok) this.sizes.set(path, toSize(outcome.value));
     else this.sizes.delete(path);
     if (outcome.problem) this.problems.set(path, outcome.problem);
@@ -149,7 +158,16 @@ export class SubtreeCounter implements ReactiveController {
  */
 function toSize(count: SubtreeCount): SubtreeSize {
   const { exists, znodes = 0, bytes = 0, ephemerals = 0, unreadable = 0, unlisted = 0, sessions = {} } = count;
-  return { exists, znodes, bytes, ephemerals, unreadable, unlisted, sessions };
+  return {
+    exists,
+    znodes,
+    bytes,
+    ephemerals,
+    unreadable,
+    unlisted,
+    sessions,
+    is_lower_bound: count.is_lower_bound ?? false,
+  };
 }
 
 function sumSizes(sizes: readonly SubtreeSize[]): SubtreeSize {
@@ -162,6 +180,7 @@ function sumSizes(sizes: readonly SubtreeSize[]): SubtreeSize {
     unreadable: 0,
     unlisted: 0,
     sessions: {},
+    is_lower_bound: sizes.some((size) => size.is_lower_bound),
   };
   for (const size of existing) {
     for (const field of ["znodes", "bytes", "ephemerals", "unreadable", "unlisted"] as const)

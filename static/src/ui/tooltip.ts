@@ -74,7 +74,8 @@ export class Tooltip extends HTMLElement {
   private show(anchor: Element | null, delayMs: number): void {
     if (anchor === this.anchor) return;
     this.hide();
-    if (!anchor) return;
+    // The tooltip would cover what an open <summary> has revealed, such as a menu.
+    if (!anchor || anchor.matches("details[open] > summary")) return;
     this.anchor = anchor;
     const open = (): void => {
       this.observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["data-tooltip"] });

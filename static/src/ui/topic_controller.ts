@@ -1,5 +1,6 @@
 // The controllers with which components subscribe to topics.
 import type { ReactiveController } from "lit";
+import { getUnreadReason } from "../live/on_demand";
 import type { ErrorInfo, Znode } from "../live/protocol";
 import { type TopicKey, type TopicValue, znodeTopic } from "../live/topics";
 import type { AppComponent } from "./app_component";
@@ -105,7 +106,12 @@ export class ZnodeSubscription implements ReactiveController {
 
   /** Null until the state of the current path is known. */
   get value(): Znode | null {
-    return this.topic.value;
+    return this.problem ? null : this.topic.value;
+  }
+
+  /** Why the znode could not be read on demand. */
+  get problem(): ErrorInfo | null {
+    return getUnreadReason(this.topic.value);
   }
 
   get exists(): boolean | null {

@@ -4,14 +4,10 @@
 import { expect, it } from "vitest";
 import { waitFor } from "../support/clock";
 import { startApp } from "./app_fixture";
-import { confirmPendingDialog } from "./confirm_pending_dialog";
 
-it("asks for confirmation before killing a node, but not before pausing it", async () => {
+it("kills and pauses a node without confirmation", () => {
   const { app, backend, services } = startApp();
   app.dispatch({ type: "run-action", method: "node.kill", id: "atlas" });
-  expect(backend.restRequests).toEqual([]);
-  expect(services.dialogs.current).toMatchObject({ kind: "confirm", request: { method: "node.kill", id: "atlas" } });
-  await confirmPendingDialog(app, services);
   expect(services.dialogs.current).toBeNull();
   app.dispatch({ type: "run-action", method: "node.pause", id: "boreas" });
   expect(backend.restRequests).toEqual(["/api/nodes/atlas/kill", "/api/nodes/boreas/pause"]);

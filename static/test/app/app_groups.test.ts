@@ -1,8 +1,7 @@
 // A group is a set of clients that coordinate through one znode, such as an election. The diagram shows the main
 // group, which is /election in these tests, unless the user opens another.
-import { beforeEach, describe, expect, it } from "vitest";
-import type { App } from "../../src/app/app";
-import { diagramOf, type FakeBackend, OPERATOR_PERMISSIONS, startApp } from "./app_fixture";
+import { describe, expect, it } from "vitest";
+import { diagramOf, startApp } from "./app_fixture";
 
 /** Builds the value of the "groups" topic, with an election at each path. */
 function groupsAt(...paths: string[]) {
@@ -50,51 +49,5 @@ describe("the open group", () => {
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram");
     app.openRoute({ page: "overview", selection: null, group: "/service_registry" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Fservice_registry");
-  });
-});
-
-// A scenario is a scripted experiment in the demo lab.
-describe("the open group during a scenario", () => {
-  const SUBSCRIBE_MAIN_GROUP = "subscribe diagram";
-  const SUBSCRIBE_STUDENTS_GROUP = "subscribe diagram?group=%2Fstudents%2Felection";
-  let app: App;
-  let backend: FakeBackend;
-
-  /** Reports a running scenario. The app recognizes a new run by a different start time. */
-  function sendScenario({ startedAt }: { startedAt: number }): void {
-    const current = {
-      name: "kill-leader",
-      title: "Kill the leader",
-      user: "ann",
-      state: "running",
-      started_at: startedAt,
-    };
-    backend.sendSnapshot("scenario", { available: {}, order: [], current });
-  }
-
-  beforeEach(() => {
-    ({ app, backend } = startApp());
-    backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
-    backend.sendSnapshot("groups", groupsAt("/election", "/students/election"));
-    app.dispatch({ type: "open-group", path: "/students/election" });
-    // This first report describes a scenario that was already running when the page loaded.
-    sendScenario({ startedAt: 100 });
-  });
-
-  it("stays open if the scenario was already running", () => {
-    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_STUDENTS_GROUP);
-  });
-
-  it("is replaced by the main group when a new scenario starts", () => {
-    sendScenario({ startedAt: 200 });
-    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_MAIN_GROUP);
-    expect(location.search).toBe("");
-  });
-
-  it("can be reopened, and then stays open when the same scenario is reported again", () => {
-    sendScenario({ startedAt: 200 });
-    app.dispatch({ type: "open-group", path: "/students/election" });
-    sendScenario({ startedAt: 200 });
-    expect(backend.topicRequests.at(-1)).toBe(SUBSCRIBE_STUDENTS_GROUP);
   });
 });

@@ -59,10 +59,12 @@ describe("presentation mode", () => {
     expect(reloadApp(options).view().presentationMode).toBe(true);
     app.dispatch({ type: "toggle-presentation" });
     expect(reloadApp(options).view().presentationMode).toBe(false);
-    // Navigating to another page also turns the mode off.
+    // The mode applies only to the overview, but outlasts a visit to another page.
     app.dispatch({ type: "toggle-presentation" });
     app.dispatch({ type: "navigate", page: "znodes" });
-    expect(reloadApp(options).view().presentationMode).toBe(false);
+    expect(app.view().presentationMode).toBe(false);
+    app.dispatch({ type: "navigate", page: "overview" });
+    expect(app.view().presentationMode).toBe(true);
   });
 
   it("clears the selection on Escape, and then leaves the mode", () => {

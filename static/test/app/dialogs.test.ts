@@ -3,8 +3,6 @@ import { ShareDialog } from "../../src/app/share_dialog";
 import { ShortcutsDialog } from "../../src/app/shortcuts";
 import { mount, mountDialog } from "../support/mount";
 
-const loadInvite = () => Promise.resolve({ url: "", problem: null });
-
 it("shows toasts inside the open dialog, where they can be clicked", async () => {
   const page = await mount(null);
   const { dialogs, toasts } = page.services;
@@ -17,14 +15,14 @@ it("shows toasts inside the open dialog, where they can be clicked", async () =>
   expect(await getTextOfToastDialog()).toBe("");
   dialogs.open(new ShortcutsDialog());
   expect(await getTextOfToastDialog()).toContain("Keyboard shortcuts");
-  dialogs.open(new ShareDialog(loadInvite));
+  dialogs.open(new ShareDialog());
   expect(await getTextOfToastDialog()).toContain("Invite viewers");
   dialogs.close();
   expect(await getTextOfToastDialog()).toBe("");
 });
 
 it("shares one link to the live page, and one to the displayed time rounded to whole milliseconds", async () => {
-  const page = await mountDialog(new ShareDialog(loadInvite), { url: "/znodes?znode=%2Fapp", view: { now: 5_000.5 } });
+  const page = await mountDialog(new ShareDialog(), { url: "/znodes?znode=%2Fapp", view: { now: 5_000.5 } });
   const buttons = [...page.root.querySelectorAll<HTMLElement>(".share-links button")];
   // Each button's tooltip is its full URL.
   const links = buttons.map(({ dataset }) => dataset["tooltip"]?.slice(location.origin.length));

@@ -83,7 +83,7 @@ def test_status_shows_the_servers(cli: Client) -> None:
     status = cli.json("status")
     assert status["cluster"]["quorum"]["has_quorum"]
     assert sorted(server["role"] for server in status["servers"]) == ["following", "following", "leading"]
-    assert "leading" in cli.text("status") and cli.json("status --cluster two")["cluster"]["name"] == "two"
+    assert " leader " in cli.text("status") and cli.json("status --cluster two")["cluster"]["name"] == "two"
     assert cli.text("status kafka", 2) == cli.text("status --cluster none", 2) == ""
     assert "zooscope-started" in [event["kind"] for event in cli.json("events --since 1h")]
 
@@ -268,7 +268,7 @@ def test_shell_completes_commands_and_paths(cli: Client, zk: KazooClient) -> Non
 
 
 def test_tokens_limit_the_client_and_links_renews_the_local_one(cli: Client, tmp_path) -> None:
-    url = json.loads(manage(cli.home, "links").splitlines()[0])["operator"].partition("/login")[0]
+    url = json.loads(manage(cli.home, "links").splitlines()[0])["admin"].partition("/login")[0]
     token = manage(cli.home, "users", "token", "operator").strip()
     reader = Client(tmp_path, ZOOSCOPE_URL=url, ZOOSCOPE_TOKEN=token)
     reader.text("ls")

@@ -49,7 +49,7 @@ from zkbridge.zookeeper.learner import LeaderAddress
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
-DEPLOY = Path(__file__).parents[3] / "docs/deploy"
+DEPLOY = Path(__file__).parents[3] / "deploy"
 METRICS_FILE = "zooscope_backup.prom"
 AUTH = [("digest", BOB_CREDENTIALS)]
 # The logs must reach back to the start. 3.9.4 cannot read its own log if transactions exceed a tiny preAllocSize.
@@ -417,7 +417,7 @@ def test_backup_with_tls_on_the_quorum_port_alone(
 
 
 def test_command_does_not_load_django() -> None:
-    code = "import sys, dashboard.__main__, dashboard.management.backup; sys.exit('django' in sys.modules)"
+    code = "import sys, dashboard.__main__, dashboard.cli.backup; sys.exit('django' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
 
 

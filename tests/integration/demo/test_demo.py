@@ -42,7 +42,7 @@ def test_demo_starts_and_respawns_its_helper_processes(run: Run) -> None:
     demo.wait_until_ready()
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
     assert all(step in demo.output for step in steps), demo.output
-    assert "/login/link/" in demo.link("Operator") and "/invite/" in demo.link("Viewers")
+    assert "/login/link/" in demo.link("Admin") and "/invite/" in demo.link("Viewers")
     assert not any("/login/link/" in log.read_text() for log in (demo.path / "logs").iterdir()), (
         "sign-in links must not be logged"
     )
@@ -110,7 +110,7 @@ def test_demo_can_be_stopped_during_startup(run: Run) -> None:
 @pytest.mark.thorough
 def test_invalid_setting_is_reported_in_one_line(run: Run) -> None:
     cases = [
-        ({"ZOOSCOPE_SERVERS": "2"}, "ZOOSCOPE_SERVERS must be one of 1, 3, 5, 7, not '2'."),
+        ({"ZOOSCOPE_PREVIEW_BYTES": "2"}, "ZOOSCOPE_PREVIEW_BYTES: must be an integer from 64"),
         ({"ZOOSCOPE_HOST": "192.0.2.1"}, "Cannot listen on '192.0.2.1'"),
         ({"ZOOKEEPER_HOME": "/nowhere"}, "ZOOKEEPER_HOME is '/nowhere'"),
         ({"ZOOSCOPE_HOME": "/proc/nowhere"}, "Cannot use the data directory /proc/nowhere"),
@@ -148,9 +148,9 @@ def test_serve_reports_outages_and_recovers(run: Run, make_ensemble: Factory) ->
 def test_serve_rejects_invalid_arguments(run: Run) -> None:
     cases = [
         (["--zookeeper", "zoo:port"], "'port' in 'zoo:port' is not a valid port"),
-        ([], "No cluster specified"),
+        (["--allow-changes"], "--allow-changes would have no effect"),
         (["--config", "/nowhere.toml"], "/nowhere.toml cannot be read: No such file or directory."),
-        (["--config", "/nowhere.toml", "--zookeeper", "zoo"], "--zookeeper cannot be used with --config"),
+        (["--config", "/nowhere.toml", "--zookeeper", "zoo"], "--zookeeper would have no effect"),
     ]
     for serve, message in [(run("serve", *arguments), message) for arguments, message in cases]:
         assert serve.process.wait(TIMEOUT_SECONDS) == 2, message

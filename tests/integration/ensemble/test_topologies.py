@@ -17,8 +17,11 @@ import pytest
 
 from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.proxy import proxied
+from tests.support.signed_in_user import SignedInUser
+from tests.support.ssh import ssh_tunnel
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
+from zkbridge.launcher.readiness import free_ports
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
@@ -243,6 +246,27 @@ async def test_server_behind_a_port_forward_is_identified_when_the_target_change
             await view.until(f"server {server} is behind the tunnel", is_the_only_known_server)
             await view.until_headline("Quorum holds: state of 2 of 3 voters unknown")
         view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:")
+
+
+async def test_tree_can_be_read_and_changed_through_an_ssh_tunnel_that_restarts(start: EnsembleFactory) -> None:
+    ensemble = start(3)
+    (port,) = free_ports(1)
+    async with AsyncExitStack() as tunnel:
+        await tunnel.enter_async_context(ssh_tunnel(port, ensemble.ports[0]))
+        async with watch(port) as view:
+            await view.until_headline("Quorum holds: state of 2 of 3 voters unknown")
+            user = await asyncio.to_thread(SignedInUser, view.stack.links["operator"])
+            await asyncio.to_thread(user.post, "/api/znodes", {"path": "/tunneled"})
+            assert view.problems == {}
+
+            await tunnel.aclose()
+            await view.until("the connection is lost", lambda: not is_live(view))
+            with ensemble.client() as client:
+                assert client.exists("/tunneled")
+                client.create("/meanwhile")
+            await tunnel.enter_async_context(ssh_tunnel(port, ensemble.ports[0]))
+            await view.until("the tree is current", lambda: "meanwhile" in str(view.values["children?path=/"]))
+            view.assert_never_shown("'down'")
 
 
 async def test_state_of_every_server_is_unknown_behind_a_load_balancer(start: EnsembleFactory) -> None:

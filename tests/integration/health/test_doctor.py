@@ -144,7 +144,7 @@ def test_report_is_that_of_a_running_zooscope(server: RunningEnsemble, tmp_path:
     try:
         serve.wait_until_ready()
         serve.wait_for_output("status critical")
-        user = SignedInUser(serve.link("Operator"))
+        user = SignedInUser(serve.link("Admin"))
         silence = {"problem": "znode-data-size:/large", "reason": "Planned", "duration_seconds": 600}
         assert user.post("/api/silences", silence)[0] == 200
         wait_for("the silence applies", lambda: user.send("GET", "/api/health")[1].get("silences"))
@@ -178,7 +178,7 @@ def test_unreachable_server_is_critical() -> None:
     ("arguments", "variables", "message"),
     [
         ((), {}, "No cluster specified"),
-        (("--zookeeper", "zk", "--fail-on", "fatal"), {}, "invalid choice"),
+        (("--zookeeper", "zk", "--fail-on", "fatal"), {}, "'fatal' is not one of"),
         (("--zookeeper", "zk"), {"ZOOSCOPE_HIDEN": "/a"}, "Did you mean ZOOSCOPE_HIDDEN?"),
     ],
 )
@@ -261,3 +261,21 @@ def test_quorum_size_is_not_guessed_from_addresses_that_include_observers(tmp_pa
     finally:
         ensemble.stop()
     assert outage.check == "ensemble-unavailable" and not any(map(str.isdigit, outage.message))
+
+
+@pytest.mark.parametrize(
+    ("variables", "expected"),
+    [
+        ({}, set()),
+        ({"ZOOSCOPE_DIGEST": "bob:wrong"}, {"unreadable-top-level"}),
+        ({"ZOOSCOPE_DIGEST": BOB_CREDENTIALS}, {"unredacted-credentials"}),
+        ({"ZOOSCOPE_DIGEST": BOB_CREDENTIALS, "ZOOSCOPE_REDACTED": "/security.json"}, set()),
+    ],
+)
+def test_advice_depends_on_what_the_credentials_can_read(
+    server: RunningEnsemble, variables: dict[str, str], expected: set[str]
+) -> None:
+    with server.client() as client:
+        client.create("/security.json", b'{"credentials": {"solr": "hash"}}', acl=BOB_ONLY_ACL)
+    health = parse_report(run_doctor("--zookeeper", server.hosts, "--format", "json", cwd=None, **variables))
+    assert {problem.check for problem in health.advice if problem.subject_kind == "zooscope"} == expected

@@ -319,8 +319,8 @@ def test_servers_are_monitored_without_persistent_watches(make_ensemble: Factory
         observer.wait_until_passed("file-descriptors")
         observer.wait_until_passed("fault-tolerance")
         session = observer.session
-        assert session.problem is not None and "watchManagerName" in session.problem.hint
-        assert (session.state, session.problem.code, session.epoch) == ("connecting", "no-persistent-watches", 1)
+        assert session.on_demand is not None
+        assert (session.state, session.on_demand.code, session.epoch) == ("on-demand", "no-persistent-watches", 1)
 
 
 def test_throttled_reads_are_retried_and_reported(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -89,7 +89,7 @@ class ServeProcess:
 
     def sign_in(self) -> None:
         self.command.wait_until_ready()
-        self.user = SignedInUser(self.command.link("Operator"))
+        self.user = SignedInUser(self.command.link("Admin"))
 
     def wait_for_view(self, description: str, condition: Callable[[View], object]) -> View:
         async def watch() -> View:

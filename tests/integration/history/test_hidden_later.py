@@ -38,7 +38,7 @@ def test_adding_a_path_keeps_an_outage_and_removing_it_erases_nothing(make_ensem
         )
         try:
             command.wait_until_ready()
-            user = SignedInUser(command.link("Operator"))
+            user = SignedInUser(command.link("Admin"))
             wait_for("the bridge responds", lambda: user.send("GET", "/api/incidents")[0] == 200)
             yield command, user
             assert command.finish(signal.SIGTERM) == 0

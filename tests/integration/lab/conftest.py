@@ -55,4 +55,4 @@ def dedicated_demo(tmp_path: Path) -> Iterator[Command]:
 @pytest.fixture(scope="package")
 def operator(running_demo: Command) -> SignedInUser:
     """Sign in as the operator. The fixture is shared because the login link works only once."""
-    return SignedInUser(running_demo.link("Operator"))
+    return SignedInUser(running_demo.link("Admin"))

@@ -72,7 +72,7 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
 
 @pytest.mark.thorough
 async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Command) -> None:
-    operator = SignedInUser(dedicated_demo.link("Operator"))
+    operator = SignedInUser(dedicated_demo.link("Admin"))
     async with LiveClient(operator, "status", "ensemble", "summary") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
         assert (await post(operator, "/api/servers", {}))[1]["id"] == "4"
@@ -183,7 +183,7 @@ async def test_wiped_server_recovers_the_same_tree(demo: Command, operator: Sign
 
 @pytest.mark.thorough
 async def test_bridge_reconnects_after_every_server_is_replaced(dedicated_demo: Command) -> None:
-    operator = SignedInUser(dedicated_demo.link("Operator"))
+    operator = SignedInUser(dedicated_demo.link("Admin"))
     async with LiveClient(operator, "status", "ensemble") as browser:
         await browser.until("three servers are serving", lambda: are_three_serving(browser))
         original_ids = list(shown_servers(browser))

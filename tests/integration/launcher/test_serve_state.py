@@ -50,7 +50,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
     port, other = free_ports(2)
     first = serve(tmp_path, port)
     try:
-        user = SignedInUser(first.link("Operator"))
+        user = SignedInUser(first.link("Admin"))
         manage(tmp_path, "users", "add", "ann", "--role", "admin", stdin="a long sentence for ann\n")
         web = first.path.parent / "state/web"
         assert str(web) in first.output
@@ -63,7 +63,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
     second = serve(tmp_path, port)
     try:
         me = user.get("/api/me")
-        assert me["role"] == "operator", "the login session must survive the restart"
+        assert me["role"] == "admin", "the login session must survive the restart"
         assert me["read_only"] and "znode.set" not in me["permissions"]
         assert "Read-only mode" in second.output
         path = second.path
@@ -78,7 +78,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
         assert "Stopped 2 processes" in third.output and not any(read_start_time(pid) for pid in pids.values())
         assert not path.exists() and "Read-only mode" not in third.output
         me = user.get("/api/me")
-        assert me["role"] == "operator" and "ann" in manage(tmp_path, "users", "list")
+        assert me["role"] == "admin" and "ann" in manage(tmp_path, "users", "list")
         assert not me["read_only"] and "znode.set" in me["permissions"]
         assert f":{port}/" in manage(tmp_path, "links"), "the links command must prefer the running instance"
         pids = third.running()
@@ -91,7 +91,7 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
 
 def read_rules(command: Command) -> set[str]:
     command.wait_until_web_reaches_bridge()
-    return set(SignedInUser(command.link("Operator")).get("/api/alerts").get("rules", ()))
+    return set(SignedInUser(command.link("Admin")).get("/api/alerts").get("rules", ()))
 
 
 @pytest.mark.thorough

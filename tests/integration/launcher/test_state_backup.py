@@ -41,7 +41,7 @@ def test_serve_continues_from_a_restored_backup(ensemble: RunningEnsemble, tmp_p
     serve = Command(home, *arguments, ZOOSCOPE_PORT=str(port))
     try:
         serve.wait_until_ready()
-        user = SignedInUser(serve.link("Operator"))
+        user = SignedInUser(serve.link("Admin"))
         Client(home).wait_until_recording()
         znode = {"path": "/saved", "data": {"encoding": "text", "value": "x" * 1_000}}
         assert user.post("/api/znodes", znode)[0] == 201

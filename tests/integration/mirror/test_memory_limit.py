@@ -43,9 +43,9 @@ def create_subtree(ensemble: RunningEnsemble, shape: str) -> None:
 async def test_walk_stops_at_limit_and_publishes_nothing(ensemble: RunningEnsemble, shape: str) -> None:
     create_subtree(ensemble, shape)
     async with running_mirror(ensemble.hosts, memory_limit_mb=1) as harness:
-        await harness.wait_until("the tree is refused", lambda: harness.mirror.status.state == "servers-only")
+        await harness.wait_until("the tree is refused", lambda: harness.mirror.status.state == "on-demand")
         assert len(harness.tree) == 0
-        assert {status.state for status in harness.statuses} == {"connecting", "servers-only"}
+        assert {status.state for status in harness.statuses} == {"connecting", "on-demand"}
         if shape == "many":
             assert harness.session.traffic.received_bytes < 10_000, "the children must not even be listed"
 
@@ -68,7 +68,7 @@ def test_server_count_refuses_tree_unless_there_is_a_chroot(ensemble: RunningEns
 async def test_server_count_stops_walk_before_znodes_are_read(ensemble: RunningEnsemble) -> None:
     async with running_mirror(ensemble.hosts, memory_limit_mb=1) as harness:
         harness.mirror.on_server_znode_count(2_000_000, is_all_mirrored=True)
-        await harness.wait_until("the tree is refused", lambda: harness.mirror.status.state == "servers-only")
+        await harness.wait_until("the tree is refused", lambda: harness.mirror.status.state == "on-demand")
         assert len(harness.tree) == 0
 
 
@@ -81,7 +81,7 @@ def test_outgrown_tree_is_reported_until_it_shrinks(ensemble: RunningEnsemble, l
         create_subtree(ensemble, "data")
         observer.wait_for_problem("tree-too-large", "warning")
         observer.wait_until_passed("ensemble-unavailable")
-        assert (context.session.state, observer.health.status) == ("servers-only", "warning")
+        assert (context.session.state, observer.health.status) == ("on-demand", "warning")
         assert "znode-data-size" not in {name.check for name in observer.health.passed}
 
         with ensemble.client() as client:

@@ -100,8 +100,7 @@ def test_edited_rule_keeps_its_receiver_across_a_restart(
     ensemble: RunningEnsemble, start: Callable[[], Command], receiver: Receiver, chat: Receiver
 ) -> None:
     serve = start()
-    admin = SignedInUser(serve.link("Operator"))
-    manage(serve.home, "users", "grant", "operator", "alerts.change")
+    admin = SignedInUser(serve.link("Admin"))
     assert admin.post(f"{API}/alerts/notify", {"receiver": "webhook"})[0] == 200
     assert admin.post(f"{API}/alerts/notify", {"receiver": "nobody"})[0] == 400
 
@@ -141,7 +140,7 @@ def test_silence_from_the_command_line_holds_back_a_later_problem_but_not_its_re
     ensemble: RunningEnsemble, start: Callable[[], Command], receiver: Receiver
 ) -> None:
     serve = start()
-    user = SignedInUser(serve.link("Operator"))
+    user = SignedInUser(serve.link("Admin"))
     wait_for("the heartbeat is sent", receiver.heartbeat.is_set)
 
     def silence(*arguments: str) -> Any:

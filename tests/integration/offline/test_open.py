@@ -191,6 +191,8 @@ def test_unreadable_snapshot_is_reported_without_a_traceback(tmp_path: Path) -> 
     command = Command(tmp_path / "home", "datadir", "open", str(tmp_path / "version-2"))
     try:
         command.wait_for_output("Stopped.")
-        assert "snapshot" in command.output and "Traceback" not in command.output and "Operator" not in command.output
+        assert (
+            "snapshot" in command.output and "Traceback" not in command.output and "/login/link/" not in command.output
+        )
     finally:
         command.destroy()

@@ -149,7 +149,7 @@ async def test_private_second_entry_shows_hidden_paths_without_duplicate_alerts(
         await viewer.wait_for_frame("prod", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(viewer.get, public_url) == 200
         assert await asyncio.to_thread(viewer.get, private_url) == 403 and "hush" not in viewer.received_text
-        grant = ("users", "grant", "viewers", "cluster.view", "--group", "--cluster", "whole")
+        grant = ("users", "grant", "operators", "cluster.view", "--group", "--cluster", "whole")
         assert Command(tmp_path / "home", *grant).process.wait(TIMEOUT_SECONDS) == 0
         await viewer.wait_for_frame("whole", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(viewer.get, private_url) == 200 and "hush" in viewer.received_text

@@ -56,7 +56,7 @@ def stack() -> Iterator[Stack]:
         stack.environment |= database
         try:
             migrate_concurrently(stack)
-            for line in stack.manage("links", "--base", stack.origin).splitlines():
+            for line in stack.manage("links", "--role=viewer", "--base", stack.origin).splitlines():
                 stack.links |= json.loads(line)
             stack.launch_web()
             wait_for("the web process responds", stack.is_responding)
@@ -178,7 +178,7 @@ def test_commands_explain_database_errors_in_one_line(tmp_path: Path) -> None:
         result = subprocess.run(
             [*MANAGE, *command], env=environment, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
         )
-        assert result.returncode == 1 and len(result.stderr.splitlines()) == 1, result.stderr
+        assert result.returncode == 2 and len(result.stderr.splitlines()) == 1, result.stderr
         return result.stderr
 
     with postgres.run_postgres() as database:

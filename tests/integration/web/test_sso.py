@@ -194,7 +194,7 @@ async def test_concurrent_first_requests_create_one_user(site: Site) -> None:
 
 @pytest.mark.thorough
 async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_path: Path) -> None:
-    """Check docs/deploy/nginx.conf as shipped, and with the ``auth_request`` lines from sso.md.
+    """Check deploy/nginx.conf as shipped, and with the ``auth_request`` lines from sso.md.
 
     oauth2-proxy adds the proxy's password to its responses for signed-in users. nginx must not pass that password on.
     """
@@ -211,7 +211,7 @@ async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_p
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
     headers, locations = re.findall("```nginx\n(.*?)```", (ROOT / "docs/operations/sso.md").read_text(), re.DOTALL)
-    header_clearing_lines = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "docs/deploy/nginx.conf").read_text())
+    header_clearing_lines = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "deploy/nginx.conf").read_text())
     changes = {
         "".join(header_clearing_lines): headers,
         "    location /zooscope/": locations.replace("127.0.0.1:4180", f"127.0.0.1:{runner.addresses[0][1]}")

@@ -152,7 +152,7 @@ def test_second_bridge_on_same_socket_exits_with_error(stack: Stack) -> None:
     wait_for("the bridge listens", lambda: (stack.directory / "bridge.sock").exists())
     first = stack.process("bridge")
     second = stack.launch_bridge()
-    assert second.wait(TIMEOUT_SECONDS) == 1
+    assert second.wait(TIMEOUT_SECONDS) == 2
     assert "already listening" in stack.log("bridge")
     assert first.poll() is None
     first.kill()

@@ -68,6 +68,33 @@ async def test_data_is_withdrawn_soon_after_an_acl_change(stack: Stack, shared_e
 
 
 @pytest.mark.thorough
+async def test_previews_follow_the_data_and_the_acls(stack: Stack, shared_ensemble: RunningEnsemble) -> None:
+    paths = ["/rows/before", "/rows/while", "/rows/parent/child", "/rows/open"]
+    topic = format_topic("previews", paths="\n".join(paths))
+    rows = format_topic("children", path="/rows")
+    with shared_ensemble.client() as client:
+        client.add_auth("digest", BOB_CREDENTIALS)
+        for path in paths:
+            client.create(path, SECRET if path == "/rows/before" else b"old", makepath=True)
+        async with LiveClient(stack, rows) as page:
+            await page.until("the rows are listed", lambda: page.values.get(rows, {}).get("total") == 4)
+            assert page.values[rows]["rows"]["open"]["mtime"] == client.exists("/rows/open").mtime
+            client.set_acls("/rows/before", BOB_ONLY_ACL)
+            await page.send({"op": "subscribe", "topic": topic})
+            await page.until(
+                "three rows have previews", lambda: len(page.values.get(topic, {}).get("previews", ())) == 3
+            )
+            client.set_acls("/rows/while", BOB_ONLY_ACL)
+            client.set_acls("/rows/parent", BOB_ONLY_ACL)
+            client.set("/rows/open", b"new")
+            await page.until("one remains", lambda: page.values[topic]["previews"] == {"/rows/open": {"text": "new"}})
+            # Only another check can notice this change, and that check must not restore the unlistable child.
+            client.set_acls("/rows/open", BOB_ONLY_ACL)
+            await page.until("none remains", lambda: not page.values[topic]["previews"])
+            assert SECRET.decode() not in json.dumps(page.frames)
+
+
+@pytest.mark.thorough
 async def test_application_details_are_withdrawn_once_their_unreadable_znode_is_opened(
     stack: Stack, shared_ensemble: RunningEnsemble
 ) -> None:

@@ -28,7 +28,7 @@ from kazoo.security import make_digest_acl
 from tests.support import canary
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
 from tests.support.signed_in_user import SignedInUser
-from tests.support.stack import Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.calls import HISTORY_RESTRICTED, PERMISSIONS
 
 
@@ -97,7 +97,10 @@ MARKER_TITLES = {
 
 # These endpoints always fail in this test, because they need a lab or a browser session. Their error
 # responses are still searched for markers.
-FAILING_ENDPOINTS = {"/api/phones", "/audit", "/", "/api/tokens"}
+FAILING_ENDPOINTS = {"/api/phones", "/api/lab/messages", "/audit", "/", "/api/tokens", "/api/invite"}
+
+# These need the mirror, so they also fail in on-demand mode.
+MIRROR_ENDPOINTS = ("/api/history", "/api/recording", "/api/applications", "/api/jobs/restore", "/api/sessions/{id}")
 
 # Operations other than GET are exempt if they have one of these tags, because they do not read znodes.
 TAGS_WITHOUT_ZNODES = {"lab", "classroom", "users", "tokens", "ensemble", "decoders"}
@@ -118,21 +121,38 @@ UNPROBED_OPERATIONS = {
 }
 
 # The parameters that `Deployment.read_everything` varies.
-VARIED_PARAMETERS = {"path", "group", "id", "q", "in", "from", "to", "at", "topic", "recursive", "full_data", "limit"}
+VARIED_PARAMETERS = {
+    *(
+        "path",
+        "paths",
+        "group",
+        "id",
+        "q",
+        "in",
+        "from",
+        "to",
+        "at",
+        "topic",
+        "recursive",
+        "full_data",
+        "limit",
+        "scan",
+    ),
+}
 
 # These parameters narrow, order or reformat what is shown without them.
 UNVARIED_PARAMETERS = {
     *("filter", "kind", "server", "session", "prefix", "problems", "show", "user", "action", "result", "table", "mode"),
     *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours"),
     *("acl", "allow_stale", "as", "data", "gaps", "wait", "buckets"),
-    *("depth", "pattern", "syntax", "older_than_seconds", "min_children"),
+    *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all"),
 }
 
 OUTPUTS_WITH_PROBLEMS = ("health", "incidents", "/api/health", "/api/overview", "/api/incidents", "/api/events")
 
 # These show the present, and follow the current ACLs. Everything else is a record of what was readable at the time.
 LIVE_OUTPUTS = (
-    *("children", "znode", "search", "groups", "tracing", "/api/znodes", "/api/search", "/api/watches"),
+    *("children", "previews", "znode", "search", "groups", "tracing", "/api/znodes", "/api/search", "/api/watches"),
     *("/api/applications", "/api/applications/table", "/api/jobs/copy", "/api/jobs/diff"),
 )
 
@@ -182,7 +202,20 @@ class Deployment:
         stack.launch_web()
         stack.launch_bridge("", "--trace", self.proxy_address, str(stack.directory / "proxy.sock"))
         wait_for("the web process responds", stack.is_responding)
-        self.wait_until_recorded()
+        if self.is_on_demand:
+            wait_for("the bridge is connected", lambda: '"connection": "on-demand"' in self.get("/api/overview"))
+            self.timestamps_ms += [int(time.time() * 1000) - 1_000, int(time.time() * 1000)]
+        else:
+            self.wait_until_recorded()
+
+    @property
+    def is_on_demand(self) -> bool:
+        return "ZOOSCOPE_ON_DEMAND" in self.stack.environment
+
+    def select_required(self, endpoints: set[str]) -> set[str]:
+        """Return the endpoints that must succeed, so that their output can be searched."""
+        exempt = (*MIRROR_ENDPOINTS, "/api/incidents/{id}") if self.is_on_demand else ()
+        return {endpoint for endpoint in endpoints - FAILING_ENDPOINTS if not endpoint.startswith(exempt)}
 
     def stop_bridge(self) -> None:
         self.stack.process("bridge").terminate()
@@ -284,7 +317,7 @@ class Deployment:
     def probe(self, areas: Sequence[Area]) -> canary.Outputs:
         """Send the POST requests for each area. A job's report is kept, so pass no area that is restricted later."""
         outputs: canary.Outputs = {}
-        failed = set(build_probes("/"))
+        failed = self.select_required(set(build_probes("/")))
         for area in areas:
             for endpoint, body in build_probes(area.root, self.timestamps_ms[0], self.timestamps_ms[-1]).items():
                 status, response = self.user.post(endpoint, body)
@@ -311,6 +344,7 @@ class Deployment:
         sessions = [hex(client.client_id[0]) for client in self.clients.values()]
         topic_arguments: canary.Arguments = {
             "path": ["/", "/public", *roots],
+            "paths": ["\n".join(roots)],
             "group": [None, *elections],
             "id": sessions,
             "q": ["e"],
@@ -327,6 +361,7 @@ class Deployment:
             "topic": [topic for topic in topics if topic.startswith(("children", "znode", "changes"))],
             "recursive": ["true"],
             "full_data": ["true"],
+            "scan": ["true"],
             "limit": [200],
         }
         assert arguments.keys() | topic_arguments.keys() == VARIED_PARAMETERS
@@ -344,7 +379,7 @@ class Deployment:
             urls[endpoint].append(endpoint)
         token = self.admin_token if as_admin else self.token
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, token, urls)
-        assert not failed - FAILING_ENDPOINTS, "endpoints must succeed so that their output can be searched"
+        assert not self.select_required(failed)
         return probed | outputs | await canary.read_topics(self.user, topics)
 
 
@@ -399,6 +434,7 @@ def assert_readable(area: Area, outputs: canary.Outputs) -> None:
         name, outputs, "children", "search", "tracing", "/api/history", "/api/export", "/api/recording/topic"
     )
     assert_present(value, outputs, "znode", "search", "/api/history", "/api/export", "/api/download", "/api/data")
+    assert_present(value, outputs, "previews")
     assert_present(label, outputs, "groups", "diagram", "/api/history/sessions", "/api/usage", "/api/recording")
     past = {source: content for source, content in outputs.items() if "&at=" in source}
     assert_present(name, outputs, "/api/find")
@@ -519,3 +555,36 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     files = canary.read_files(deployment.history)
     assert_absent(purged | HIDDEN.markers(*EVERYTHING) | REDACTED.markers(*DATA), files)
     assert canary.find_markers(OPEN.markers(*EVERYTHING), files).keys() == OPEN.markers(*EVERYTHING)
+
+
+@pytest.mark.thorough
+@pytest.mark.ensemble
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("deployment", ["watches"], indirect=True)
+async def test_restricted_markers_do_not_leak_on_demand(deployment: Deployment) -> None:
+    deployment.stack.environment["ZOOSCOPE_ON_DEMAND"] = "true"
+    deployment.clients[OPEN].create("/public")
+    deployment.start_bridge(hidden=[HIDDEN], redacted=[REDACTED])
+    for area in (OPEN, HIDDEN, REDACTED, PROTECTED, PROTECTED_LATER):
+        deployment.plant(area, protected=area is PROTECTED)
+        deployment.exercise(area)
+    deployment.job_ids.append(
+        deployment.user.post("/api/jobs/diff", {"left": OPEN.root, "right": "/public"})[1]["job"]["id"]
+    )
+
+    # A viewer keeps these topics open, so that the bridge still holds what it read before the ACL changed.
+    topics = [f"{name}?path={PROTECTED_LATER.root}" for name in ("children", "znode")]
+    async with LiveClient(deployment.user, *topics) as viewer:  # type: ignore[arg-type]
+
+        def count_markers() -> int:
+            return len(canary.find_markers(PROTECTED_LATER.markers("name", "value"), {"": str(viewer.values).encode()}))
+
+        await viewer.until("the area is shown", lambda: count_markers() == 2)
+        deployment.clients[OPEN].set_acls(PROTECTED_LATER.root, MARKED_ACL)
+        await viewer.until("the area is concealed", lambda: count_markers() == 0)
+        outputs = await deployment.read_everything(HIDDEN, REDACTED, PROTECTED, PROTECTED_LATER)
+
+    concealed = (area.markers(*EVERYTHING) for area in (HIDDEN, PROTECTED, PROTECTED_LATER))
+    assert_absent({ACL_MARKER}.union(REDACTED.markers(*DATA), *concealed), outputs)
+    assert_present(OPEN.marker("name"), outputs, "children", "search", "/api/find", "/api/usage")
+    assert_present(OPEN.marker("value"), outputs, "znode", "search", "/api/search", "/api/export", "/api/data")

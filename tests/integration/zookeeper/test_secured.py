@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,6 +16,7 @@ from kazoo.security import make_digest_acl
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
 from tests.support.secured_server import NETTY_JARS, SecuredServer, secured_server
+from tests.support.stack import ROOT
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab.servers import HOST
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls
@@ -78,6 +81,33 @@ async def test_mirror_connects_and_reconnects_with_credentials(
         harness.session.drop_connection("forced by the test")
         await harness.wait_until_live(epoch=2)
         assert harness.session.id == session
+
+
+CREATE_JAVA_STORES = """
+echo key-secret >bridge.password
+echo trust-secret >truststore.password
+openssl pkcs12 -export -in "$2" -inkey "$3" -certfile "$1" -passout pass:key-secret -out source.p12
+keytool -importkeystore -srckeystore source.p12 -srcstorepass key-secret \\
+  -destkeystore keystore.jks -deststoretype "$0" -deststorepass key-secret
+keytool -importcert -noprompt -file "$1" -keystore truststore.jks -storetype "$0" -storepass trust-secret
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("store_type", ["JKS", "PKCS12"])
+async def test_documented_keystore_conversion_connects(cluster: Cluster, tmp_path: Path, store_type: str) -> None:
+    assert cluster.tls is not None
+    section = (ROOT / "docs/operations/clusters.md").read_text().partition("# Convert a Java keystore")[2]
+    script = CREATE_JAVA_STORES + section.partition("```sh")[2].partition("```")[0]
+    command = ["sh", "-ec", script, store_type, cluster.tls.ca, cluster.tls.certificate, cluster.tls.key]
+    await asyncio.to_thread(subprocess.run, command, cwd=tmp_path, stdin=subprocess.DEVNULL, check=True)
+    ca, certificate, key, password = (
+        str(tmp_path / name) for name in ("ca.pem", "bridge.pem", "bridge.key", "bridge.password")
+    )
+    tls = TlsContext(Tls(ca, certificate, key, key_password_file=password))
+    async with running_mirror(cluster.zookeeper, tls=tls, credentials=ClusterCredentials(cluster)) as harness:
+        await harness.wait_until_live()
+        assert "/zookeeper" in harness.tree
 
 
 async def test_probes_use_tls_port(server: SecuredServer, cluster: Cluster) -> None:

@@ -57,29 +57,12 @@ def test_herd_is_separate_from_the_main_election() -> None:
 
 def test_unregistered_node_leaves_the_registry_diagram() -> None:
     cluster = SimulatedCluster().start_nodes(3)
-    cluster.set_scenario_state("running", group="/service_registry")
-    before = set(cluster.diagram.nodes)
+    before = set(cluster.lab.narrative.diagram.value("/service_registry", cluster.now).nodes)
     cluster.report("boreas", "unregistered", path=cluster.registry_entries["boreas"])
     cluster.delete(cluster.registry_entries["boreas"])
     cluster.advance(250)
-    assert set(cluster.diagram.nodes) == before - {"boreas"} != before
-
-
-def test_diagram_shows_the_scenarios_election_until_the_lab_is_reset() -> None:
-    cluster = SimulatedCluster().start_nodes(3)
-    cluster.set_scenario_state("running", group=HERD)
-    assert cluster.diagram.group == "/election", "the main election must be shown until the herd exists"
-    start_herd(cluster, "draco", "eris", "freya")
-    for state in ("running", "holding"):
-        cluster.set_scenario_state(state, group=HERD)
-        assert (cluster.diagram.group, cluster.diagram.default_group, cluster.diagram.leader) == (HERD, HERD, "draco")
-        assert [lane.id for lane in cluster.timeline.lanes[:3]] == ["draco", "eris", "freya"]
-    cluster.set_scenario_state("resetting", group=HERD)
-    assert (cluster.diagram.group, cluster.diagram.default_group, cluster.diagram.leader) == (
-        "/election",
-        "/election",
-        "atlas",
-    )
+    after = set(cluster.lab.narrative.diagram.value("/service_registry", cluster.now).nodes)
+    assert after == before - {"boreas"} != before
 
 
 def test_dismissed_herd_node_is_removed() -> None:

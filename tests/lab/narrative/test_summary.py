@@ -471,59 +471,6 @@ def node_killed_without_a_quorum(cluster: SimulatedCluster) -> str:
     return cluster.advance(20_000).headline
 
 
-RESULT = (
-    "<boreas> leads [leader_elected boreas], after <atlas> was killed [process_killed atlas] and not paused "
-    "[process_paused atlas]."
-)
-
-
-def scenario_during_reset(cluster: SimulatedCluster) -> str:
-    """While the lab is being reset after a scripted scenario, the headline still shows the scenario's last result."""
-    cluster.start_nodes(3).set_scenario_state("running")
-    assert cluster.headline == "Shown."
-    fail_over(cluster)
-    cluster.set_scenario_state("running", RESULT)
-    cluster.advance(5_000)
-    cluster.set_scenario_state("holding", RESULT)
-    cluster.advance(5_000)
-    cluster.set_scenario_state("resetting", RESULT, "Servers, nodes and znodes are back in their initial state.")
-    cluster.start_node("draco")
-    cluster.set_scenario_state("passed")
-    cluster.advance(500)
-    cluster.join("draco")
-    return cluster.advance(20_000).headline
-
-
-def scenario_without_a_quorum(cluster: SimulatedCluster) -> str:
-    cluster.start_nodes(2).set_scenario_state("running")
-    quorum_lost(cluster)
-    cluster.set_scenario_state("running", "With 2 of 3 servers lost, a write is refused.")
-    return cluster.advance(5_000).headline
-
-
-def node_killed_after_a_scenario(cluster: SimulatedCluster) -> str:
-    """A user kills a node after a scripted scenario has finished, but before the lab has been reset."""
-    cluster.start_nodes(3).set_scenario_state("running")
-    cluster.set_scenario_state("running", "atlas leads.")
-    cluster.advance(5_000)
-    cluster.set_scenario_state("holding", "atlas leads.")
-    kill(cluster, "ceres")
-    return cluster.advance(1_000).headline
-
-
-def fail_over(cluster: SimulatedCluster) -> None:
-    kill(cluster, "atlas")
-    cluster.advance(4_197)
-    cluster.expire("atlas")
-    take_over(cluster, "boreas", "atlas")
-
-
-def znode_written_after_a_scenario(cluster: SimulatedCluster) -> str:
-    scenario_during_reset(cluster)
-    cluster.put("/config")
-    return cluster.headline
-
-
 def created_ephemeral(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(1).put("/config")
     cluster.put("/config/e", owner=99)
@@ -803,17 +750,6 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
         "Server 1 stopped responding: connection refused (1) and server 2 stopped responding: connection refused (2). "
         "There is no quorum (3): 1 of 3 servers responds, and 2 are needed.",
     ),
-    (scenario_during_reset, "boreas leads (1), after atlas was killed (2) and not paused."),
-    (scenario_without_a_quorum, "With 2 of 3 servers lost, a write is refused."),
-    (
-        node_killed_after_a_scenario,
-        "ceres was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
-        "c_0000000002 and 1 more znode.",
-    ),
-    (
-        znode_written_after_a_scenario,
-        "/config was created (1).",
-    ),
     (
         created_ephemeral,
         "/config was created (1) and /config/e was created as ephemeral (2).",
@@ -843,18 +779,6 @@ def test_marks_are_numbered_in_reading_order_and_link_to_timeline_events() -> No
     assert entry.markers[3].path == "/election/c_0000000001"
     assert not entry.is_ongoing
     assert entry.end == entry.markers[-1].at
-
-
-def test_scenario_result_takes_its_timestamps_from_the_events_it_mentions() -> None:
-    cluster = SimulatedCluster()
-    cluster.start_nodes(3).set_scenario_state("running")
-    fail_over(cluster)
-    cluster.advance(3_000).set_scenario_state(
-        "running", "atlas was killed [process_killed atlas], and boreas leads [leader_elected boreas]."
-    )
-    entry = cluster.summary_entries[-1]
-    killed_at, elected_at = (mark.at for mark in entry.markers)
-    assert (entry.at, entry.end) == (killed_at, elected_at) and elected_at > killed_at + 4_000
 
 
 def test_entry_keeps_its_id_and_marks_when_events_are_added() -> None:
@@ -1037,23 +961,3 @@ def test_classroom_group_is_omitted() -> None:
     cluster.advance(3_000)
     assert cluster.summary == before
     assert "/class" in cluster.value("groups").groups
-
-
-def test_scenario_mark_refers_to_every_affected_node() -> None:
-    cluster = SimulatedCluster().start_nodes(4)
-    cluster.set_scenario_state("running")
-    kill(cluster, "atlas")
-    first = cluster.candidates["atlas"]
-    for node_id in ("boreas", "ceres", "draco"):
-        cluster.report(node_id, "fired", path=first)
-        cluster.report(node_id, "suspended")
-    cluster.set_scenario_state(
-        "running",
-        f"The end of <atlas> [process_killed atlas] woke up all [watch_fired {first}], and all lost "
-        "[client_suspended *].",
-    )
-    marks = cluster.advance(2_000).summary_entries[-1].markers
-    assert [sorted([mark.target, *mark.other_targets]) for mark in marks] == [
-        ["atlas"],
-        *[["boreas", "ceres", "draco"]] * 2,
-    ]

@@ -8,7 +8,9 @@ from collections.abc import Awaitable, Callable
 from io import BytesIO
 from typing import IO, Any
 
+from tests.support.fake_session import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
+from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.node_names import get_node_name
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenarios.driver import ScenarioContext
@@ -16,11 +18,12 @@ from zkbridge.lab.scenarios.engine import ScenarioEngine
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
+from zkbridge.protocol.classroom import AskQuestion, Classroom, CloseVoting
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Fault, Lab, LabNode
-from zkbridge.protocol.scenarios import RunScenario, ScenarioRun, Scenarios
+from zkbridge.protocol.scenarios import RunScenario, ScenarioRun, Scenarios, ScenarioTarget, ShowStep, Step
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.workload import Workload
@@ -43,6 +46,7 @@ class FakeLab:
         self.faults: dict[str, Fault] = {}
         self.state = "live"
         self.workload = ""
+        self.poll = Poll()
         self.calls: list[str] = []
         self.refused_method: str = ""
         # If a test assigns an event here, calls block until that event is set.
@@ -79,6 +83,8 @@ class FakeLab:
             return Children(path, path == "/" or path in self.znodes, 0, 0, [], {})
         if topic.name == "workload":
             return Workload(self.workload)  # type: ignore[arg-type]
+        if topic.name == "classroom":
+            return Classroom(question=self.poll.value(()))
         if topic.name == "lab":
             return Lab(self.faults, {}, {})
         return Status(self.state, now, "fake", 1)  # type: ignore[arg-type]
@@ -89,6 +95,14 @@ class FakeLab:
         return Server(target_id, "", "following", 0.0, process="running", actions=["kill"])
 
     async def dispatch(self, call: Call) -> Result:
+        if call.method.startswith("classroom."):
+            if call.method == "classroom.question":
+                self.poll.ask(AskQuestion(**call.params))
+            elif call.method == "classroom.question.close":
+                self.poll.close(CloseVoting(**call.params))
+            else:
+                self.poll.skip()
+            return Result(call.id, value={})
         self.calls.append(f"{call.method} {call.params.get('id', '')}".strip())
         if call.method == self.refused_method:
             return Result(call.id, problem=ErrorInfo("failed", "It did not work."))
@@ -133,10 +147,11 @@ class EngineHarness:
         self.records = records if records is not None else []
         self.published: list[Scenarios] = []
         self.is_disk_full = False
+        self.elapsed_ms = 0.0
         context = ScenarioContext(
             value=self.lab.value,
             dispatch=self.lab.dispatch,
-            clock=lambda: time.time() * 1000,
+            clock=lambda: time.time() * 1000 + self.elapsed_ms,
             session=lambda: None,  # type: ignore[arg-type,return-value]
             members=lambda: (),
             tick_ms=1_000,
@@ -155,26 +170,43 @@ class EngineHarness:
         self.records.append(record)
         self.engine.on_record(record)
 
-    async def run(self, actor: str = "ann", **options: bool) -> None:
-        await self.engine.run(RunScenario("one", actor=actor, **options))
-
-    async def wait_for_end(self) -> ScenarioRun:
-        assert self.engine._task is not None
-        await asyncio.wait_for(self.engine._task, TIMEOUT_SECONDS)
+    @property
+    def current(self) -> ScenarioRun:
         run = self.published[-1].current
         assert run is not None
         return run
 
+    async def run(self) -> None:
+        await self.engine.run(RunScenario("one", actor="ann"))
+
+    async def show(self, number: int) -> Step:
+        await self.engine.show_step(ShowStep(number))
+        await wait_until(lambda: self.current.step and self.current.step.number == number)
+        assert self.current.step is not None
+        return self.current.step
+
+    async def wait_for_end(self) -> ScenarioRun:
+        assert self.engine._task is not None
+        await asyncio.wait_for(self.engine._task, TIMEOUT_SECONDS)
+        return self.current
+
+    async def finish(self) -> ScenarioRun:
+        """Show every step, and reset the lab."""
+        number = 1
+        while not (await self.show(number)).is_last:
+            number += 1
+        await self.engine.reset(ScenarioTarget())
+        return await self.wait_for_end()
+
     async def run_to_end(self) -> ScenarioRun:
         await self.run()
-        return await self.wait_for_end()
+        return await self.finish()
 
 
 async def break_lab(script: Script) -> None:
-    async with script.step("Break things") as result:
-        await script.driver.call("server.kill", id="2")
-        await script.driver.call("node.kill", id="ceres")
-        result.text = "Broken."
+    await script.driver.call("server.kill", id="2")
+    await script.driver.call("node.kill", id="ceres")
+    script.show("Broken.")
     script.check(
         "Servers down",
         1,
@@ -184,8 +216,7 @@ async def break_lab(script: Script) -> None:
 
 async def wait_forever(script: Script) -> None:
     await break_lab(script)
-    async with script.step("Wait forever"):
-        await asyncio.Event().wait()
+    await asyncio.Event().wait()
 
 
 async def abandon(harness: EngineHarness) -> None:

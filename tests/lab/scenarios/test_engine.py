@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-import time
 
 import msgspec
 import pytest
@@ -15,28 +14,24 @@ from tests.support.fake_session import wait_until
 from tests.support.results import numbers_in
 from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.records import LabState, ProcessRecord
-from zkbridge.lab.scenarios import audience
 from zkbridge.lab.scenarios.driver import CallRefusedError, LabDriver, ScenarioContext, ScenarioError
 from zkbridge.lab.scenarios.engine import (
+    ABANDONED_AFTER_MS,
     AVAILABILITY_INTERVAL_MS,
     QUIET_AVAILABILITY_INTERVAL_MS,
     SCENARIOS,
 )
-from zkbridge.lab.scenarios.script import MAX_HOLD_SECONDS, Question, Script, shuffle_options
+from zkbridge.lab.scenarios.script import Script
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.lab import Fault
-from zkbridge.protocol.scenarios import ScenarioRun, ScenarioTarget
+from zkbridge.protocol.scenarios import ScenarioTarget
 
 
 async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
     harness = EngineHarness(break_lab)
     run = await harness.run_to_end()
     assert (run.state, run.message, run.user) == ("passed", "1 check passed.", "ann")
-    assert [(step.description, step.state) for step in run.steps] == [
-        ("Break things", "done"),
-        ("Reset the lab", "done"),
-    ]
     assert harness.lab.down == set() and harness.lab.nodes == 3
     assert harness.lab.calls == ["server.kill 2", "node.kill ceres", "server.start 2", "node.add"]
     states = [value.current.state for value in harness.published if value.current is not None]
@@ -46,20 +41,18 @@ async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
 
 async def test_failed_check_fails_the_run() -> None:
     async def fail_checks(script: Script) -> None:
-        async with script.step("Look"):
-            script.check("Woken", 1, 2)
-            script.check("Leader", "atlas", "atlas")
-            script.check("Response time", "soon", "5 s", passed=False)
+        script.show("Look")
+        script.check("Woken", 1, 2)
+        script.check("Leader", "atlas", "atlas")
+        script.check("Response time", "soon", "5 s", passed=False)
 
     run = await EngineHarness(fail_checks).run_to_end()
     assert run.state == "failed" and "Woken" in run.message and numbers_in(run.message) == [1, 2, 1]
-    assert [check.passed for check in run.checks] == [False, True, False]
 
 
 async def test_run_without_checks_fails() -> None:
     async def idle(script: Script) -> None:
-        async with script.step("Do nothing"):
-            pass
+        script.show("Do nothing")
 
     run = await EngineHarness(idle).run_to_end()
     assert run.state == "failed" and "no checks" in run.message
@@ -68,13 +61,12 @@ async def test_run_without_checks_fails() -> None:
 async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
     async def time_out(script: Script) -> None:
         await break_lab(script)
-        async with script.step("Wait"):
-            await script.driver.wait_until("pigs fly", lambda: False, 0.01)
+        script.show("Wait")
+        await script.driver.wait_until("pigs fly", lambda: False, 0.01)
 
     harness = EngineHarness(time_out)
     run = await harness.run_to_end()
     assert run.state == "failed" and "pigs fly" in run.message
-    assert [step.state for step in run.steps] == ["done", "failed", "done"]
     assert harness.lab.down == set() and harness.lab.nodes == 3
 
 
@@ -107,12 +99,12 @@ async def test_cancel_resets_the_lab() -> None:
     harness = EngineHarness(wait_forever)
     await harness.run()
     await wait_until(lambda: harness.lab.nodes == 2)
-    await harness.engine.cancel(ScenarioTarget("one"))
+    await harness.engine.reset(ScenarioTarget("one"))
     run = await harness.wait_for_end()
     assert run.state == "canceled"
     assert harness.lab.down == set() and harness.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
-        await harness.engine.cancel(ScenarioTarget())
+        await harness.engine.reset(ScenarioTarget())
 
 
 async def test_second_cancel_does_not_interrupt_the_reset() -> None:
@@ -120,7 +112,7 @@ async def test_second_cancel_does_not_interrupt_the_reset() -> None:
     await harness.run()
     await wait_until(lambda: harness.lab.nodes == 2)
     for _ in range(2):
-        await harness.engine.cancel(ScenarioTarget())
+        await harness.engine.reset(ScenarioTarget())
     assert (await harness.wait_for_end()).state == "canceled" and harness.lab.down == set()
 
 
@@ -137,8 +129,8 @@ async def test_refusals_explain_the_reason() -> None:
     with pytest.raises(CommandError, match="'One' is running"):
         await harness.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
-        await harness.engine.cancel(ScenarioTarget("two"))
-    await harness.wait_for_end()
+        await harness.engine.reset(ScenarioTarget("two"))
+    await harness.finish()
     for change, message in (
         ({"down": {"1"}}, "Server 1 is not serving requests"),
         ({"nodes": 1}, "1 node is alive"),
@@ -189,6 +181,7 @@ async def test_run_sees_only_records_written_after_its_start() -> None:
     async def read_records(script: Script) -> None:
         await asyncio.sleep(0.02)
         records.extend(script.driver.find_records("fired", path="/a"))
+        script.show("Done.")
         script.check("Fired", 1, len(records))
 
     harness = EngineHarness(read_records)
@@ -196,7 +189,7 @@ async def test_run_sees_only_records_written_after_its_start() -> None:
     await harness.run()
     harness.engine.on_record(ProcessRecord(2.0, "boreas", "fired", path="/a"))
     harness.engine.on_record(ProcessRecord(3.0, "ceres", "fired", path="/b"))
-    assert (await harness.wait_for_end()).state == "passed" and [record.process_id for record in records] == ["boreas"]
+    assert (await harness.finish()).state == "passed" and [record.process_id for record in records] == ["boreas"]
 
 
 async def test_driver_sets_the_actor_on_calls_and_propagates_refusals() -> None:
@@ -221,7 +214,6 @@ async def test_driver_sets_the_actor_on_calls_and_propagates_refusals() -> None:
 
 @pytest.mark.parametrize("method", EXPIRING_KINDS)
 async def test_faults_do_not_expire_while_waiting_for_the_lecturer(method: str) -> None:
-    """A run can wait for the lecturer at a question and again before the reset. Faults must last through both waits."""
     lab = FakeLab()
     fault_durations = []
 
@@ -231,7 +223,7 @@ async def test_faults_do_not_expire_while_waiting_for_the_lecturer(method: str) 
 
     context = msgspec.structs.replace(EngineHarness(break_lab, lab).engine._context, dispatch=dispatch)
     await LabDriver(context, "ann").call(method, id="atlas")
-    assert fault_durations[0] > audience.LECTURER_TIMEOUT_SECONDS + MAX_HOLD_SECONDS
+    assert fault_durations[0] > ABANDONED_AFTER_MS / 1000
 
 
 async def test_run_records_initial_state_and_completion() -> None:
@@ -317,7 +309,7 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
     await harness.run()
     await wait_until(lambda: harness.lab.calls)
     for _ in range(2):
-        await harness.engine.cancel(ScenarioTarget("one"))
+        await harness.engine.reset(ScenarioTarget("one"))
         await asyncio.sleep(0.02)
     assert harness.lab.calls == ["server.kill 2"] and harness.lab.down == set()
     harness.lab.gate.set()
@@ -336,6 +328,7 @@ async def test_reset_restores_the_original_number_of_herd_variant_nodes() -> Non
         for _ in range(3):
             await script.driver.call("node.add", variant="herd")
         await script.driver.call("node.kill", id="herd-1")
+        script.show("Done.")
         script.check("Herd", 3, harness.lab.herd)
 
     second = EngineHarness(change_herd)
@@ -363,6 +356,7 @@ async def test_reset_tolerates_a_concurrent_repair() -> None:
         harness.lab.down = {"1", "2"}
         harness.lab.non_members = {"4"}
         await script.driver.call("node.add")
+        script.show("Done.")
         script.check("Nodes", 4, harness.lab.nodes)
 
     async def dispatch(call: Call) -> Result:
@@ -378,50 +372,11 @@ async def test_reset_tolerates_a_concurrent_repair() -> None:
     assert harness.lab.down == set() and harness.lab.non_members == set() and harness.lab.nodes == 3
 
 
-async def test_answer_is_revealed_only_by_a_passing_check() -> None:
-    answered = asyncio.Event()
-    lab = FakeLab()
-    context = ScenarioContext(
-        value=lab.value,
-        dispatch=lab.dispatch,
-        clock=time.time,
-        session=lambda: None,  # type: ignore[arg-type,return-value]
-        members=lambda: (),
-        tick_ms=1_000,
-        write_record=lambda record: None,
-        wait_for_votes=lambda question: answered.wait(),  # type: ignore[arg-type,return-value]
-    )
-    question = Question("Who follows {leader}?", ("boreas", "nobody"), "It is next in line.")
-    script = Script(
-        LabDriver(context, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,)
-    )
-    ask_task = asyncio.create_task(script.ask(leader="atlas"))
-    await asyncio.sleep(0.01)
-    assert not ask_task.done() and [question.text for question in script.run.questions] == ["Who follows atlas?"]
-    answered.set()
-    await ask_task
-    script.check("Who leads", "atlas", "boreas", answer="boreas")
-    assert [(question.correct, question.explanation) for question in script.run.questions] == [(None, "")], (
-        "a failed check must not reveal the answer or its explanation"
-    )
-    script.check("Who leads", "boreas", "boreas", answer="boreas")
-    (published_question,) = script.run.questions
-    assert published_question.correct is not None
-    assert published_question.options[published_question.correct] == "boreas"
-    assert published_question.explanation == "It is next in line."
-
-
-def test_option_order_is_stable_and_does_not_reveal_the_answer() -> None:
-    options = ("right", "wrong", "also wrong")
-    orders = [shuffle_options(f"Question {number}", options) for number in range(30)]
-    assert {order.index("right") for order in orders} == {0, 1, 2}
-    assert shuffle_options("Question 0", options[::-1]) == orders[0]
-
-
 async def test_reset_stops_a_node_that_appears_late() -> None:
     """A node added just before the run ends may become visible only after the reset has begun."""
 
     async def add_node(script: Script) -> None:
+        script.show("Done.")
         script.check("Nodes", 3, harness.lab.nodes)
         asyncio.get_running_loop().call_later(0.1, setattr, harness.lab, "nodes", 4)
 

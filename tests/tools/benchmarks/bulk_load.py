@@ -104,9 +104,12 @@ def compute_max_staleness(samples: list[StatusSample], progress: list[WriteProgr
 def measure_round(demo: Demo, client: KazooClient) -> list[Metric]:
     asyncio.run(wait_until_reset(demo.run_dir / "bridge.sock"))
     bridge = demo.process("bridge")
+    relay = demo.process("relay")
+    relay_seconds_before = get_cpu_seconds(relay)
     cpu_seconds_before = get_cpu_seconds(bridge)
     samples, progress = asyncio.run(observe_bulk_load(demo.run_dir / "bridge.sock", client))
     cpu_seconds = get_cpu_seconds(bridge) - cpu_seconds_before
+    relay_seconds = get_cpu_seconds(relay) - relay_seconds_before
     baseline_seconds = run_reader(make_reader_command("bare", demo.lab.hosts)).seconds
     delete_subtree(client, "/forest")
     last_write_time = progress[-1].timestamp
@@ -130,6 +133,7 @@ def measure_round(demo: Demo, client: KazooClient) -> list[Metric]:
             max_ratio=1,
         ),
         Metric("  CPU time of the bridge", cpu_seconds, "s"),
+        Metric("  CPU time of the relay, which captures the messages", relay_seconds, "s"),
     ]
 
 

@@ -35,10 +35,13 @@ def run_rounds() -> Rounds:
             stack = SimpleNamespace(origin=link.partition("/invite/")[0], cookie=cookie)
             while True:
                 pids = demo.running()
-                bridge, web = asyncio.run(measure_cpu_percent(stack, [pids["bridge"], pids["web"]]))
+                bridge, web, relay = asyncio.run(
+                    measure_cpu_percent(stack, [pids["bridge"], pids["web"], pids["relay"]])
+                )
                 yield [
                     Metric("idle bridge", bridge, "% of a core"),
                     Metric("idle web process, 3 clients", web, "% of a core"),
+                    Metric("idle relay", relay, "% of a core"),
                 ]
         finally:
             demo.destroy()

@@ -41,7 +41,7 @@ def run_rounds() -> Rounds:
 
 
 async def measure_reactions(demo: Command) -> list[Metric]:
-    operator = SignedInUser(demo.link("Operator"))
+    operator = SignedInUser(demo.link("Admin"))
     reset = LabReset(demo.path, NODE_COUNT)
     metrics = []
     async with LiveClient(operator, "status", "diagram", "ensemble") as client:

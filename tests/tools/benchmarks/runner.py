@@ -17,7 +17,6 @@ from types import FrameType
 
 from tests.tools.benchmarks.machine import describe_machine
 from tests.tools.benchmarks.metrics import Metric, Summary, format_table, save_results, summarize
-from zkbridge.launcher.options import OptionError, parse_integer
 
 Rounds = Generator[list[Metric], None, None]
 Part = Callable[[], Rounds]
@@ -27,10 +26,9 @@ DEFAULT_RUNS = 3
 
 def main(parts: dict[str, Part]) -> None:
     """Run the parts, print the table and save the results. Exit with 1 if a target was missed or a part failed."""
-    try:
-        runs = parse_integer("RUNS", os.environ.get("RUNS", "").strip() or str(DEFAULT_RUNS), range(1, 100))
-    except OptionError as error:
-        raise SystemExit(f"{error}") from None
+    text = os.environ.get("RUNS", "").strip() or str(DEFAULT_RUNS)
+    if not text.isdecimal() or not 1 <= (runs := int(text)) <= 99:
+        raise SystemExit(f"RUNS must be an integer from 1 to 99, not {text!r}.")
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signal_number, handle_interrupt)
     logging.disable(logging.CRITICAL)  # kazoo logs every connection.

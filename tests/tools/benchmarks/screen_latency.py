@@ -24,12 +24,11 @@ WARMUP_CHANGES = 20
 # This is not a multiple of the browser's frame interval, so the writes arrive at all points of a frame.
 PAUSE_SECONDS = 0.157
 
-# This script records when each version number is first painted. The row shows the version in text such as "1 B, v12".
+# This script records when each version number is first painted. The row previews data such as "version 12".
 RECORD_PAINTS_SCRIPT = """(row) => {
   const paintTimes = (window.paintTimes = {});
   new MutationObserver(() => {
-    // In `textContent`, the number of a summary step would directly follow the version.
-    const version = /, v([0-9]+)/.exec(row.innerHTML)?.[1];
+    const version = /version ([0-9]+)/.exec(row.innerHTML)?.[1];
     if (!version) return;
     // A task that is queued during a frame runs after that frame is painted. A resize observer reports its element
     // in the current frame if there is one, whereas `requestAnimationFrame` would wait for the next.
@@ -69,9 +68,10 @@ def measure_latencies_ms(page: Page, client: KazooClient) -> list[float]:
     page.wait_for_selector("#app[data-connection-state='LIVE']")
     page.locator(".tree-rows .row", has_text=PATH).evaluate(RECORD_PAINTS_SCRIPT)
     write_times_ms = {}
+    version = client.exists(PATH).version
     for _ in range(CHANGE_COUNT):
         started_at_ms = time.time() * 1000
-        version = client.set(PATH, b"x").version
+        version = client.set(PATH, b"version %d" % (version + 1)).version
         write_times_ms[version] = started_at_ms
         time.sleep(PAUSE_SECONDS)
     while str(version) not in (paint_times_ms := page.evaluate("window.paintTimes")):

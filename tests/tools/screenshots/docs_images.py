@@ -1,7 +1,7 @@
 """Regenerate the images in docs/images from the running product.
 
-Usage: ``python -m tests.tools.screenshots.docs_images [cluster] [failover]``. "cluster" generates the screenshots, and
-"failover" generates the animation. Without arguments, the script generates both.
+Usage: ``python -m tests.tools.screenshots.docs_images [cluster] [failover] [messages]``. "cluster" generates the
+screenshots, "failover" the animation, and "messages" the message diagram. Without arguments, the script generates all.
 
 Where possible, elements are located by structure rather than by label, so that rewording the UI does not break the
 script.
@@ -17,7 +17,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from itertools import pairwise
+from itertools import count, pairwise
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -28,6 +28,7 @@ from playwright.sync_api import Browser, Locator, ViewportSize, sync_playwright
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT, ROOT
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
+from tests.browser.player import wait_for_step
 from tests.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
 from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble
@@ -176,7 +177,7 @@ def capture_cluster(browser: Browser, directory: Path) -> None:
         SampleCluster(ensemble.hosts) as cluster,
         serve(directory / "home", ensemble.hosts) as command,
     ):
-        link = command.link("Operator")
+        link = command.link("Admin")
         page = sign_in(browser, link, "/".join(link.split("/")[:3]))
         capture_overview(page, cluster)
         capture_znodes(page, cluster, directory)
@@ -235,8 +236,22 @@ def capture_failover(browser: Browser, directory: Path) -> None:
     save_animation("failover.gif", frames, tuple(box))
 
 
+def capture_messages(browser: Browser, directory: Path) -> None:
+    """Play "Isolated leader" up to the step in which the majority elects a new leader."""
+    with Demo(directory, node_count=1) as demo:
+        page = sign_in(browser, demo.operator_link, demo.base_url)
+        page.open("/lab").button("Start: Isolated leader").click()
+        for number in count(1):
+            wait_for_step(page, number)
+            if page.find(".messages-arrow[data-tone=join]").count():
+                break
+            page.find(".player-next").click()
+        save(page, "messages.png", page.find(".messages"))
+        page.tab.context.close()
+
+
 def main() -> None:
-    groups = {"cluster": capture_cluster, "failover": capture_failover}
+    groups = {"cluster": capture_cluster, "failover": capture_failover, "messages": capture_messages}
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--disable-lcd-text"])
         for name in sys.argv[1:] or groups:

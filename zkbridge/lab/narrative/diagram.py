@@ -53,10 +53,6 @@ class LabDiagram(DiagramRenderer):
         self._participants: dict[Path, Participant] = {}
         # The events that ended memberships, by znode. A tombstone can outlast the event log.
         self._deletions: dict[Path, Event] = {}
-        # The group that the current scenario acts on, or '' for the main group.
-        self._scenario_group: Path = ""
-        # When the latest scenario started. The diagram omits failovers from before that time.
-        self._scenario_started_at: Ms = 0
         # The traces that the relay reports for nodes, by session. Unlike the proxy's traces, they are not assessed.
         self._traces: dict[str, ClientTrace] = {}
         correlator.log.added.connect(self._on_event)
@@ -88,11 +84,6 @@ class LabDiagram(DiagramRenderer):
     def on_node_traced(self, trace: ClientTrace) -> None:
         put_bounded(self._traces, format_hex(trace.session), trace, _MAX_TRACES)
 
-    def on_scenario(self, group: Path, started_at: Ms) -> None:
-        """Record the start of a scenario that acts on ``group``, which is '' for the main group."""
-        self._scenario_group = group
-        self._scenario_started_at = started_at
-
     def on_classroom(self, value: Classroom) -> bool:
         """Update the classroom participants.
 
@@ -122,11 +113,6 @@ class LabDiagram(DiagramRenderer):
         return sum(group_slots.dismiss(member_id) for group_slots in self._slots) > 0
 
     # Queries
-
-    @property
-    def followed_group(self) -> Path:
-        """The group that the current scenario acts on, if that group exists. Otherwise, the main group."""
-        return self._scenario_group if self._detector.get(self._scenario_group) is not None else self._slots.main.path
 
     @property
     def main_leader(self) -> str:
@@ -172,7 +158,7 @@ class LabDiagram(DiagramRenderer):
     def value(self, path: Path, now: Ms) -> Diagram:
         diagram = super().value(path, now)
         failover = last_failover(self._correlator, diagram.group) if diagram.group == self._slots.main.path else None
-        if failover is None or failover.at < self._scenario_started_at:
+        if failover is None:
             return diagram
         return msgspec.structs.replace(diagram, failover=failover)
 

@@ -11,7 +11,7 @@ A chain becomes *final* when no more events are expected for it, and is then no 
 from __future__ import annotations
 
 import math
-from collections import Counter, deque
+from collections import Counter
 
 import msgspec
 
@@ -35,7 +35,6 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, SentencePart, Summary, SummaryEntry
-from zkbridge.protocol.scenarios import ResultSpan, ScenarioRun, Step
 
 MAX_ENTRIES = 50
 
@@ -147,16 +146,13 @@ class EventChain(msgspec.Struct, eq=False):
     """The related events from which one summary entry is rendered.
 
     ``category`` says what the chain is about. It is usually a node ID, a group's path, 'ensemble', 'ensemble up',
-    'ensemble down', 'znodes', 'initial' or 'scenario'. An event that needs a chain of its own has a unique category.
+    'ensemble down', 'znodes' or 'initial'. An event that needs a chain of its own has a unique category.
     """
 
     id: str
     category: str
     at: Ms
     latest_at: Ms
-    # The scenario step whose result the entry shows. Until the scenario has a result, this is a placeholder step that
-    # contains the scenario's title.
-    step: Step | None = None
     events: list[Event] = []
     # The number of events of each type, including those that were not stored because of `MAX_EVENTS_PER_CHAIN`.
     counts: Counter[type[Event]] = msgspec.field(default_factory=Counter)
@@ -243,9 +239,6 @@ class SummaryBuilder:
         self._chains_by_event: dict[int, EventChain] = {}
         self._is_startup_over = False
         self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
-        # Recent scenario states, as (start time, state). While a scenario is running or resetting, the summary shows
-        # the results of its steps, and events do not start new chains.
-        self._scenario_states: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
         self._names_version = 0
         self.version = 0
 
@@ -255,20 +248,6 @@ class SummaryBuilder:
         outage = self._outage_chain()
         order = sorted(self._chains, key=lambda chain: chain is outage)
         return Summary(entries, [chain.id for chain in order if chain.id in entries])
-
-    def on_scenario(self, run: ScenarioRun | None, now: Ms) -> None:
-        """Add an entry for the latest step result of a running scenario."""
-        state = run.state if run is not None else ""
-        if state != self._scenario_states[-1][1]:
-            self.refresh(now)  # Pending events from the same millisecond belong to the previous state.
-            self._scenario_states.append((now, state))
-        if run is None or state != "running":
-            return
-        results = [step for step in run.steps if step.result]
-        step = results[-1] if results else Step("", run.started_at, spans=[ResultSpan(f"{run.title}.")])
-        chain_id = f"{run.run}-{len(results)}"
-        if self._chains[-1].id != chain_id:
-            self._chains.append(EventChain(chain_id, "scenario", run.started_at, now, step))
 
     def note_skipped_changes(self, since: Ms, until: Ms) -> None:
         """Record that the mirror reread the tree instead of reporting each change in this time range."""
@@ -319,11 +298,6 @@ class SummaryBuilder:
         cause_chain = next((self._chains_by_event[cause_id] for cause_id in cause_ids), None)
         chain = None if cause_chain is None and is_implied(event) else self._choose_chain(event, cause_chain)
         if chain is None:
-            if not isinstance(event, ev.BULK_EVENTS) and self._is_omitted(event):
-                # The event may have changed the state that the newest entry describes, so that entry is reopened.
-                newest = self._chains[-1]
-                newest.latest_at = max(newest.latest_at, event.at)
-                newest.is_final = False
             return
         if chain.add(event):
             self._chains_by_event[event.id] = chain
@@ -350,7 +324,7 @@ class SummaryBuilder:
                 return cause_chain
         # Writes during startup are part of the initial state.
         is_startup_write = isinstance(event, ev.ZnodeEvent) and not self._is_startup_over
-        if is_startup_write or any(map(self._is_omitted, (event, *iter_causes(event)))):
+        if is_startup_write:
             return None if cause_chain is initial else cause_chain
         category = self._categorize(event)
         for chain in reversed(self._chains):
@@ -365,10 +339,6 @@ class SummaryBuilder:
             index -= 1
         self._chains.insert(index, EventChain(f"c{event.id}", category, event.at, event.at))
         return self._chains[index]
-
-    def _is_omitted(self, event: Event) -> bool:
-        state = next((state for since, state in reversed(self._scenario_states) if since <= event.at), "")
-        return state == "running" or (state == "resetting" and not isinstance(event, ev.QuorumLost))
 
     @staticmethod
     def _belongs_to(chain: EventChain, event: Event, category: str) -> bool:
@@ -420,9 +390,9 @@ class SummaryBuilder:
     def _outage_chain(self) -> EventChain | None:
         """Return the chain that reports the current loss of quorum. This is the newest chain about the ensemble.
 
-        Return None if there is a quorum, or if a scenario's result already reports the outage.
+        Return None if there is a quorum.
         """
-        if self._correlator.quorum_loss is None or self._chains[-1].step is not None:
+        if self._correlator.quorum_loss is None:
             return None
         return next((chain for chain in reversed(self._chains) if chain.category.startswith("ensemble")), None)
 
@@ -434,9 +404,6 @@ class SummaryBuilder:
             chain.entry = msgspec.structs.replace(chain.entry, is_ongoing=False, end=chain.latest_at)
             chain.is_final = True
             self.version += 1
-            return
-        if chain.step is not None:
-            self._render_step(chain, chain.step, now)
             return
         if chain.category == "initial":
             is_pending = self._write_initial_state(sentence, chain)
@@ -453,43 +420,6 @@ class SummaryBuilder:
             end = None
         entry = SummaryEntry(chain.id, chain.at, sentence.parts, sentence.marks, is_open, end)
         chain.is_final = not is_open and (chain.category != "initial" or self._is_startup_over)
-        if entry != chain.entry:
-            chain.entry = entry
-            self.version += 1
-
-    def _render_step(self, chain: EventChain, step: Step, now: Ms) -> None:
-        """Render the result of a scenario step. Add a numbered mark wherever the text refers to a logged event."""
-        sentence = Sentence()
-        events = [event for event in reversed(self._correlator.log.sorted_events()) if event.at >= chain.at]
-        for span in step.spans:
-            match span.kind:
-                case "text":
-                    sentence.text(span.text)
-                case "node":
-                    sentence.node(span.ref, span.text)
-                case "server":
-                    sentence.server(span.ref)
-                case "znode":
-                    sentence.znode(span.ref, full_path=True)
-                case "event":
-                    matches = [
-                        event
-                        for event in events
-                        if event.tag == span.event and span.ref in ("*", event.subject, event.path)
-                    ]
-                    if matches:
-                        self._add_mark(sentence, matches[:1] if matches[0].subject == span.ref else matches)
-        mark_times = [mark.at for mark in sentence.marks]
-        # Use the time of the last event as the entry's end time, rather than the time when the step began to wait.
-        end = max(mark_times, default=step.at + (step.duration_ms or 0))
-        entry = SummaryEntry(
-            chain.id,
-            min(step.at, *mark_times, end),
-            sentence.parts,
-            sentence.marks,
-            end=end,
-        )
-        chain.is_final = now - chain.latest_at > SETTLE_MS  # More matching events may still arrive.
         if entry != chain.entry:
             chain.entry = entry
             self.version += 1

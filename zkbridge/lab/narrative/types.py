@@ -343,12 +343,6 @@ class WorkloadUpdated(Event, kw_only=True):
     worker_count: int = 0
 
 
-def _list_event_types(base: type[Event]) -> list[type[Event]]:
-    return [base, *(descendant for child in base.__subclasses__() for descendant in _list_event_types(child))]
-
-
-EVENT_TAGS = frozenset(_tag(event_type.__name__) for event_type in _list_event_types(Event))
-
 # Events that a client can produce in large numbers. The log stores them separately, so they cannot evict other events.
 BULK_EVENTS = (ZnodeEvent, WorkloadUpdated)
 

@@ -8,13 +8,16 @@ from __future__ import annotations
 import asyncio
 import base64
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from io import BytesIO
 from typing import IO, Any, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
+from zkbridge.lab.messages.diagram import ClientCall
+from zkbridge.lab.messages.source import MessageSource
 from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member
@@ -24,7 +27,8 @@ from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Groups, Node, NodeState
 from zkbridge.protocol.lab import Lab
-from zkbridge.protocol.scenarios import ScenarioQuestion
+from zkbridge.protocol.message_diagram import MessageDiagram
+from zkbridge.protocol.scenarios import Picture, ScenarioTable
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.workload import Workload
@@ -54,11 +58,6 @@ async def do_nothing(argument: object) -> None:
     """Return immediately. This is the default for optional hooks."""
 
 
-async def skip_discussion() -> bool:
-    """Return False immediately. This is the default for `ScenarioContext.wait_for_discussion`."""
-    return False
-
-
 class ScenarioContext(msgspec.Struct, frozen=True):
     """The services that the bridge provides to a running scenario.
 
@@ -68,8 +67,6 @@ class ScenarioContext(msgspec.Struct, frozen=True):
         session: Creates a ZooKeeper session without starting it.
         tick_ms: The tickTime of the lab's servers.
         write_record: Appends to the process log, or raises `OSError`.
-        wait_for_votes: Asks the students a question and returns when voting has closed.
-        wait_for_discussion: If an answer was just revealed, waits until the lecturer continues and returns True.
         lock: Acquires the scenario lock (see `zkbridge.lab.client.BridgeLab.lock_scenarios`), and then reads the
             pending records of the process log.
         drop_connection: Drops the connection of a traced client, given its session ID.
@@ -82,10 +79,9 @@ class ScenarioContext(msgspec.Struct, frozen=True):
     members: Callable[[], tuple[Member, ...]]
     tick_ms: int
     write_record: Callable[[ProcessRecord], None]
-    wait_for_votes: Callable[[ScenarioQuestion], Awaitable[None]] = do_nothing
-    wait_for_discussion: Callable[[], Awaitable[bool]] = skip_discussion
     lock: Callable[[], IO[bytes] | None] = BytesIO
     drop_connection: Callable[[Hex], Awaitable[None]] = do_nothing
+    messages: MessageSource | None = None
 
 
 class LabDriver:
@@ -187,6 +183,38 @@ class LabDriver:
         leader = await self.wait_until("the quorum leader is known", lambda: self.ensemble().leader, 15.0)
         followers = [server.id for server in self.ensemble().servers.values() if server.voter and server.id != leader]
         return leader, sorted(followers, key=int, reverse=True)
+
+    # Pictures
+
+    def draw_nodes(self, group: Path = CHAIN.election, *, with_servers: bool = False) -> Picture:
+        """Record a group's nodes as they are now, without the deaths and arrivals from before the scenario."""
+        diagram = self.diagram(group)
+        line = sorted(diagram.nodes.values(), key=lambda node: node.slot)
+        line = [node for node in line if node.state != "dead" or node.since >= self.started_at]
+        line = [replace(node, joined_at=None) if (node.joined_at or 0) < self.started_at else node for node in line]
+        nodes = {node.id: replace(node, slot=slot) for slot, node in enumerate(line)}
+        picture = Picture(self.now, replace(diagram, nodes=nodes))
+        if not with_servers:
+            return picture
+        # The servers' counters are polled, so they would be older than the rest of the picture.
+        ensemble = self.ensemble()
+        servers = {
+            key: replace(server, zxid="", lag=None, connections=None) for key, server in ensemble.servers.items()
+        }
+        return replace(picture, ensemble=replace(ensemble, servers=servers))
+
+    def draw_table(self, title: str, columns: Sequence[str], rows: Sequence[Sequence[object]]) -> Picture:
+        return Picture(self.now, table=ScenarioTable(title, list(columns), [list(map(str, row)) for row in rows]))
+
+    async def draw_messages(
+        self, since: Ms, calls: Sequence[ClientCall] = (), until: Ms | None = None, *, elections: bool = True
+    ) -> MessageDiagram:
+        """Draw the messages of a period: ``calls``, the packets that they caused, and optionally votes and joins.
+
+        The logs also show the writes of earlier ``calls``. Without ``until``, wait briefly for outstanding ACKs.
+        """
+        assert self.context.messages is not None
+        return await self.context.messages.draw(since, calls, until, elections)
 
     # Actions
 

@@ -117,6 +117,13 @@ async def wait_for_failover(
             lambda: len(find_notifications()) >= expected_notifications,
             SHORT_TIMEOUT_SECONDS,
         )
+
+    def is_in_diagram() -> bool:
+        diagram = driver.diagram(old_leader.group)
+        waiting = [node for node in diagram.nodes.values() if node.lab.is_managed and node.state == "alive"]
+        return diagram.leader == election.process_id and all(node.is_leader or node.watches for node in waiting)
+
+    await driver.wait_until("the diagram shows the new leader", is_in_diagram, SHORT_TIMEOUT_SECONDS)
     first_notified_at = min(record.at for record in find_notifications())
     return Failover(
         notifications=tuple(find_notifications()),

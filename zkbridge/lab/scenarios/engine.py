@@ -18,6 +18,7 @@ import msgspec
 
 from zkbridge.lab.records import LabState, ProcessRecord
 from zkbridge.lab.scenarios import (
+    commit,
     herd_effect,
     isolated_leader,
     join_election,
@@ -35,21 +36,21 @@ from zkbridge.lab.scenarios import (
     watch_types,
     znode_types,
 )
-from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioContext, ScenarioError
 from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab
 from zkbridge.lab.scenarios.script import Scenario, Script
 from zkbridge.model.text import format_count
-from zkbridge.protocol import calls
+from zkbridge.protocol import CLI_COMMAND, calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.scenarios import (
     FinishedRun,
+    RunOutcome,
     RunReference,
     RunScenario,
-    RunState,
     ScenarioRun,
     Scenarios,
     ScenarioTarget,
+    ShowStep,
 )
 from zkbridge.protocol.scenarios import Scenario as CatalogEntry
 from zkbridge.protocol.status import SERVED_STATES
@@ -67,7 +68,11 @@ ACTOR = "the scenario, for {user}"
 
 NO_NETWORK_FAULTS = "Requires network faults, which need Linux (for its many loopback addresses) and Java 9 or newer."
 
-MAX_FINISHED_RUNS = 20
+# A run blocks all other scenarios, so it is reset if nobody has changed its step for this long.
+ABANDONED_AFTER_MS = 30 * 60_000.0
+
+# Enough to remember the test of every client in a class.
+MAX_FINISHED_RUNS = 100
 MAX_RECORDS = 20_000
 
 logger = logging.getLogger(__name__)
@@ -104,7 +109,8 @@ class ScenarioEngine:
         self._current_run: ScenarioRun | None = None
         self._script: Script | None = None
         self._task: asyncio.Task[None] | None = None
-        self._is_canceled = False
+        self._reset_requested = asyncio.Event()
+        self._last_used_at: Ms = 0
         # The "scenario-started" record of another bridge's run, until the lab has been reset after that run.
         self._unfinished_record: ProcessRecord | None = None
         # The scenario lock, held during a run.
@@ -117,8 +123,7 @@ class ScenarioEngine:
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.SCENARIO_RUN, self.run)
-        dispatcher.register(calls.SCENARIO_CONTINUE, self.proceed)
-        dispatcher.register(calls.SCENARIO_CANCEL, self.cancel)
+        dispatcher.register(calls.SCENARIO_STEP, self.show_step)
         dispatcher.register(calls.SCENARIO_RESET, self.reset)
 
     @property
@@ -142,8 +147,10 @@ class ScenarioEngine:
         self._is_log_replayed = True
 
     def tick(self) -> None:
-        """Recover from an interrupted run if there is one, and recheck which scenarios can run."""
+        """Reset the lab after an interrupted or abandoned run, and recheck which scenarios can run."""
         now = self._context.clock()
+        if now - self._last_used_at > ABANDONED_AFTER_MS:
+            self._reset_requested.set()
         needs_recovery = self._is_log_replayed and self._unfinished_record is not None and not self.is_running
         if needs_recovery and (lock := self._context.lock()) is not None:
             self._recover(lock)
@@ -157,10 +164,9 @@ class ScenarioEngine:
                     name,
                     scenario.title,
                     scenario.summary,
-                    scenario.requirements,
-                    scenario.conclusion,
                     self._get_blocked_reason(scenario, conditions),
-                    [] if scenario.supports_size(conditions.servers) else scenario.commands,
+                    _find_required_size(scenario, conditions.servers),
+                    max(0, scenario.min_nodes - conditions.nodes) if conditions.live else 0,
                 )
                 for name, scenario in self._scenarios.items()
             }
@@ -193,16 +199,12 @@ class ScenarioEngine:
             )
         if self.is_running:
             assert self._current_run is not None
-            if self._current_run.state == "holding":
-                message = f"The scenario '{self._current_run.title}' has not been reset yet."
-                raise CommandError("invalid-state", message, "Reset it first.")
             message = f"The scenario '{self._current_run.title}' is running."
-            raise CommandError("invalid-state", message, "Wait for it to finish, or cancel it.")
+            raise CommandError("invalid-state", message, "Finish it first.")
         conditions = self._read_conditions()
         blocked_reason = self._get_blocked_reason(scenario, conditions)
         if blocked_reason:
-            hint = "" if scenario.supports_size(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
-            raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {blocked_reason}", hint)
+            raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {blocked_reason}")
         actor = request.actor or "an unknown user"
         driver = LabDriver(self._context, ACTOR.format(user=actor))
         run = ScenarioRun(
@@ -212,8 +214,7 @@ class ScenarioEngine:
             "running",
             actor,
             driver.started_at,
-            subject=scenario.subject,
-            is_guided=request.guided,
+            activity="Preparing",
         )
         initial_state = capture_lab_state(driver)
         lock = self._context.lock()
@@ -240,49 +241,28 @@ class ScenarioEngine:
             raise CommandError(
                 "failed", f"The scenario was not started because it cannot be recorded: {error.strerror}."
             ) from error
-        self._is_canceled = False
+        self._reset_requested.clear()
+        self._last_used_at = driver.started_at
         self._lock = lock
-        self._script = script = Script(
-            driver, run, self._set_current_run, scenario.questions, slow=request.slow, session=request.session
-        )
-        self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state, request.hold))
+        self._script = script = Script(driver, run, self._set_current_run, scenario.questions, request.session)
+        self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state))
         self._publish_if_changed()
-        # Let the task start. If it were canceled before it began to run, it would never reset the lab.
-        await asyncio.sleep(0)
         return RunReference(run.run)
 
-    async def proceed(self, request: ScenarioTarget) -> RunReference:
-        """End the run's wait, if there is one. Two users may press the button at the same time."""
+    async def show_step(self, request: ShowStep) -> RunReference:
+        """Show a step. The request names it, so that two users who press Next at once advance by only one."""
         script = self._require_script(request.name)
-        if script.run.is_waiting:
-            script.release()
+        if script.run.state != "running":
+            raise CommandError("invalid-state", f"The scenario '{script.run.title}' has ended.")
+        self._last_used_at = self._context.clock()
+        script.go_to(request.number)
         return RunReference(script.run.run)
 
-    async def cancel(self, request: ScenarioTarget) -> RunReference:
-        script = self._require_script(request.name)
-        run = script.run
-        if run.state == "holding":
-            # The run has finished and keeps its result. Only the reset remains.
-            script.release()
-        elif run.state == "running" and not self._is_canceled:
-            # Cancel only once, so that an action in progress can finish.
-            self._is_canceled = True
-            assert self._task is not None
-            self._task.cancel()
-        return RunReference(run.run)
-
     async def reset(self, request: ScenarioTarget) -> RunReference:
-        """End the hold. This is idempotent, because two users may press the button at the same time."""
+        """End the run. This is idempotent, because two users may press the button at the same time."""
         script = self._require_script(request.name)
-        run = script.run
-        if run.state == "running":
-            raise CommandError(
-                "invalid-state",
-                f"The scenario '{run.title}' is still running.",
-                "Wait for it to finish, or cancel it.",
-            )
-        script.release()
-        return RunReference(run.run)
+        self._reset_requested.set()
+        return RunReference(script.run.run)
 
     def _require_script(self, name: str) -> Script:
         """Return the current run's script. Raise `CommandError` if there is none, or if ``name`` names another."""
@@ -294,13 +274,20 @@ class ScenarioEngine:
 
     # Execution
 
-    async def _run_and_reset(self, scenario: Scenario, script: Script, initial_state: LabState, hold: bool) -> None:
-        state, message = await self._run_script(scenario, script)
-        script.slow = False
-        if hold and state != "canceled":
-            await script.hold(message)
-        script.update(state="resetting", reset_at=None, is_waiting=False)
-        await self._finish(script, initial_state, state, message)
+    async def _run_and_reset(self, scenario: Scenario, script: Script, initial_state: LabState) -> None:
+        play = asyncio.create_task(self._play(scenario, script))
+        try:
+            await self._reset_requested.wait()
+            script.update(state="resetting", step=None, activity="")
+        finally:
+            play.cancel()
+            await asyncio.wait([play])
+        if failure := _describe_failed_checks(script) if play.cancelled() else play.result():
+            await self._finish(script, initial_state, "failed", failure)
+        elif script.has_shown_last_step:
+            await self._finish(script, initial_state, "passed", f"{format_count(len(script.checks), 'check')} passed.")
+        else:
+            await self._finish(script, initial_state, "canceled", "The scenario was ended before its conclusion.")
 
     def _recover(self, lock: IO[bytes]) -> None:
         """Reset the lab after another bridge's run, unless that bridge has done so in the meantime."""
@@ -321,17 +308,11 @@ class ScenarioEngine:
         self._task = asyncio.create_task(self._finish(script, record.before or LabState(), "failed", message))
         self._publish_if_changed()
 
-    async def _finish(self, script: Script, initial_state: LabState, state: RunState, message: str) -> None:
+    async def _finish(self, script: Script, initial_state: LabState, state: RunOutcome, message: str) -> None:
         """Reset the lab and publish the run's final state."""
-        # The reset runs in its own task, which must be canceled explicitly if the current task is canceled.
-        reset_task = asyncio.create_task(self._reset_lab(script, initial_state))
-        try:
-            errors = await asyncio.shield(reset_task)
-        except asyncio.CancelledError:
-            reset_task.cancel()
-            raise
+        errors = await self._reset_lab(script, initial_state)
         if errors:
-            state = "failed" if state == "passed" else state
+            state = "failed"
             message = " ".join([message, "The reset was incomplete:", *errors])
         script.update(state=state, message=message, ended_at=script.driver.now)
         finished = script.run
@@ -346,6 +327,7 @@ class ScenarioEngine:
                 finished.started_at,
                 finished.ended_at,
                 finished.message,
+                script.session,
             )
         )
         self._script = None
@@ -361,42 +343,26 @@ class ScenarioEngine:
             self._lock.close()
         self._publish_if_changed()
 
-    async def _run_script(self, scenario: Scenario, script: Script) -> tuple[RunState, str]:
+    async def _play(self, scenario: Scenario, script: Script) -> str:
+        """Record all steps, and return why the scenario failed, or ''."""
         try:
             await scenario.play(script)
-            if not script.run.is_guided:  # A learner reads the last answer together with the conclusion.
-                await script.pause()
-        except asyncio.CancelledError:
-            return "canceled", "The scenario was canceled."
+            failure = _describe_failed_checks(script) if script.checks else "The scenario ran no checks."
         except ScenarioError as error:
-            return "failed", str(error)
+            failure = str(error)
         except Exception as error:
             logger.exception("Scenario %s raised an exception", scenario.name)
-            return "failed", f"Internal error in the scenario ({type(error).__name__}). See Zooscope's log for details."
-        failed_checks = [check for check in script.run.checks if not check.passed]
-        if failed_checks:
-            first = failed_checks[0]
-            suffix = f" ({len(failed_checks) - 1} more failed)" if len(failed_checks) > 1 else ""
-            return (
-                "failed",
-                f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}.",
-            )
-        if not script.run.checks:
-            return "failed", "The scenario ran no checks."
-        return "passed", f"{format_count(len(script.run.checks), 'check')} passed."
+            failure = f"Internal error in the scenario ({type(error).__name__}). See Zooscope's log for details."
+        script.conclude(failure or scenario.conclusion, has_passed=not failure)
+        return failure
 
     async def _reset_lab(self, script: Script, initial_state: LabState) -> list[str]:
-        async with script.step("Reset the lab") as result:
-            try:
-                errors = await reset_lab(script.driver, initial_state)
-            except Exception as error:
-                logger.exception("Cannot reset the lab after a scenario")
-                errors = [f"{type(error).__name__}. See Zooscope's log for details."]
-            if errors:
-                result.text = "The reset was incomplete."
-            else:
-                result.text = "Servers, nodes and znodes are back in their initial state."
-        return errors
+        try:
+            await script.audience.dismiss()
+            return await reset_lab(script.driver, initial_state)
+        except Exception as error:
+            logger.exception("Cannot reset the lab after a scenario")
+            return [f"{type(error).__name__}. See Zooscope's log for details."]
 
     def _set_current_run(self, run: ScenarioRun) -> None:
         self._current_run = run
@@ -426,10 +392,10 @@ class ScenarioEngine:
         if not conditions.servers:
             return "The state of the servers is not known yet."
         if not scenario.supports_size(conditions.servers):
-            return (
-                f"Requires {scenario.requirements}, but this lab has {format_count(conditions.servers, 'server')}. "
-                "Run it from a terminal to get a separate lab."
-            )
+            reason = f"Requires {scenario.requirements}, but this lab has {format_count(conditions.servers, 'server')}."
+            if _find_required_size(scenario, conditions.servers) is None:
+                reason += f" Start another with: {CLI_COMMAND} demo --servers {scenario.default_size}"
+            return reason
         if self.is_running:
             return ""
         if self._unfinished_record is not None:
@@ -440,6 +406,21 @@ class ScenarioEngine:
             alive_text = f"{format_count(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
             return f"Requires {scenario.requirements}, but {alive_text}. Add more nodes."
         return conditions.problem
+
+
+def _find_required_size(scenario: Scenario, servers: int) -> int | None:
+    """Return the number of servers to offer, or None if the lab has a suitable number or must not be resized."""
+    # A node knows only the servers that existed when it started. After shrinking to one, it could never fail over.
+    return None if scenario.supports_size(servers) or scenario.default_size == 1 else scenario.default_size
+
+
+def _describe_failed_checks(script: Script) -> str:
+    failed = [check for check in script.checks if not check.passed]
+    if not failed:
+        return ""
+    first = failed[0]
+    suffix = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
+    return f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}."
 
 
 class _LabConditions(msgspec.Struct, frozen=True):
@@ -463,9 +444,7 @@ class _LabConditions(msgspec.Struct, frozen=True):
 SCENARIOS: tuple[Scenario, ...] = tuple(
     module.SCENARIO
     for module in (
-        single_server,
-        quorum,
-        two_leaders,
+        commit,
         znode_types,
         watch_types,
         join_election,
@@ -475,22 +454,15 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
         split_brain,
         network_partition,
         service_registry,
+        quorum,
+        two_leaders,
         stale_read,
         isolated_leader,
         lost_update,
+        single_server,
     )
 )
 
 
 def build_engine(context: ScenarioContext, publish: Callable[[Scenarios], None], *, hidden: bool) -> ScenarioEngine:
-    """Create the engine, and connect it to the `Audience` that votes on the scenarios' questions."""
-    audience = Audience(context.value, context.dispatch)
-
-    def on_change(scenarios: Scenarios) -> None:
-        publish(scenarios)
-        audience.on_run_changed(scenarios.current)
-
-    context = msgspec.structs.replace(
-        context, wait_for_votes=audience.wait_for_votes, wait_for_discussion=audience.wait_for_discussion
-    )
-    return ScenarioEngine((*SCENARIOS, own_client.SCENARIO), context, on_change, hidden=hidden)
+    return ScenarioEngine((*SCENARIOS, own_client.SCENARIO), context, publish, hidden=hidden)

@@ -2,97 +2,84 @@
 
 from __future__ import annotations
 
-import asyncio
-from pathlib import Path
-
-import msgspec
-
-from zkbridge.datadir.files import locate
-from zkbridge.datadir.log_file import LogRecord, read_logs
-from zkbridge.lab.scenarios.clients import LOST, OK, format_zxid, open_experiment
-from zkbridge.lab.scenarios.driver import ScenarioError
-from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS
+from zkbridge.lab.scenarios.clients import LOST, OK, draw_messages, open_two_clients, read_all_servers
+from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.model.text import format_duration
-from zkbridge.zookeeper.four_letter_words import send_word
-from zkbridge.zookeeper.server_settings import parse_fields
+from zkbridge.protocol.scenarios import Picture
 
 OTHER_PATH = f"{SCENARIO_ROOT}/other"
 
-MAX_CONF_BYTES = 65_536
-
-UNKNOWN_OUTCOME = "A connection loss, with no outcome"
+UNKNOWN_OUTCOME = "A connection loss"
 DISCARDED = "It is discarded"
 
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with open_experiment(script, "old") as experiment:
-        a, b = experiment.a, experiment.b
+    async with open_two_clients(script, "old") as (a, b):
         old_leader = a.server
         link = {"from": f"server-{old_leader}", "to": "ensemble"}
         await driver.create(OTHER_PATH)
-        start_zxid = a.session.zxid
-        settings = await send_word(*a.session.hosts.servers[0], b"conf", SHORT_TIMEOUT_SECONDS, MAX_CONF_BYTES)
-        log_dir = Path(parse_fields(settings)["dataLogDir"])
-        await script.ask(leader=old_leader)
-        async with script.step(f"Cut server {old_leader} off from its followers, and send it a write") as result:
-            await driver.call("link.cut", **link)
-            sent_at = driver.now
-            pending_write = asyncio.create_task(a.set("new"))
-            cut_off = await experiment.record({reader.server: "" for reader in experiment.readers})
-            write = await pending_write
-            duration = format_duration(driver.now - sent_at)
-            proposal = format_zxid(await asyncio.to_thread(_find_proposal, log_dir, start_zxid))
-            isolated = {old_leader: f"log has {proposal}, uncommitted"}
-            old_replica = msgspec.structs.replace(cut_off.replicas[old_leader], note=isolated[old_leader])
-            script.update(replicas=cut_off.replicas | {old_leader: old_replica}, clients=[a.state, b.state])
-            result.text = (
-                f"<Server {old_leader}> was cut off [link_partitioned server-{old_leader}]. It logged client A's write "
-                f"as {proposal}, but never acknowledged it. After {duration}, the client got {write}."
-            )
+        script.ask(leader=old_leader)
+        # The rest runs without a pause: an isolated server votes less and less often, which would delay its return.
+        await script.proceed(f"Cutting server {old_leader} off, and sending it a write")
+        cut_at = driver.now
+        await driver.call("link.cut", **link)
+        write = await a.set("new")
+        duration = format_duration(driver.now - cut_at)
+        isolated = await draw_messages(driver, cut_at, a, b, until=driver.now)
+        script.show(
+            f"Server {old_leader} logs the write, but its proposals reach nobody, and after {duration} client A "
+            f"gets {write}.",
+            isolated,
+        )
         script.check("Client A's write", LOST, write, answer=UNKNOWN_OUTCOME)
+        script.check("Servers with an uncommitted write", old_leader, _find_servers(isolated, "proposed"))
+
         # The relay holds data instead of dropping it. If the link healed sooner, the proposal could still be committed.
-        async with script.step("Wait for the majority to elect a quorum leader and commit a write") as result:
-            await driver.wait_until(
-                "the majority elects a quorum leader",
-                lambda: driver.ensemble().leader not in ("", old_leader),
-                2 * EXPIRY_TIMEOUT_SECONDS,
-            )
-            new_leader = driver.ensemble().leader
-            await b.wait_until_connected(driver)
-            majority_write = await b.set("x", path=OTHER_PATH)
-            split = await experiment.record(isolated)
-            split.show(script)
-            result.text = (
-                f"The majority elected <server {new_leader}> [server_leading server-{new_leader}] without ever seeing "
-                f'{proposal}. Client B wrote to another znode and got "{majority_write}".'
-            )
+        script.report("Waiting for the other servers")
+        await driver.wait_until(
+            "the majority elects a quorum leader",
+            lambda: driver.ensemble().leader not in ("", old_leader),
+            2 * EXPIRY_TIMEOUT_SECONDS,
+        )
+        new_leader = driver.ensemble().leader
+        await b.catch_up()
+        script.show(
+            f"The other servers are still a majority, and elect server {new_leader}.",
+            await draw_messages(driver, cut_at, a, b, elections=True),
+        )
+        elected_at = driver.now
+        majority_write = await b.set("x", path=OTHER_PATH)
+        script.show(
+            f"They commit client B's write to another znode, in a new epoch that server {old_leader} knows nothing of.",
+            await draw_messages(driver, elected_at, a, b),
+        )
         script.check("Client B's write", OK, majority_write)
-        script.check("Value on the new quorum leader", "old", split.replicas[new_leader].value)
-        await script.ask(leader=old_leader)
-        async with script.step(f"Heal the partition, and wait for server {old_leader} to rejoin") as result:
-            await driver.call("link.heal", **link)
-            await a.wait_until_connected(driver)
-            await a.get()
-            healed = await experiment.record()
-            healed.show(script)
-            result.text = (
-                f"<Server {old_leader}> rejoined [link_healed server-{old_leader}]. Client A had written "
-                f'"new", but every server held "{healed.values}".'
-            )
-        script.check("Value on every server afterward", "old", healed.values, answer=DISCARDED)
+        script.ask(leader=old_leader)
+
+        script.report(f"Healing the links, and waiting for server {old_leader} to rejoin")
+        healed_at = driver.now
+        await driver.call("link.heal", **link)
+        await a.catch_up()
+        value = await a.get()
+        # This step is about the synchronization, so it begins after the votes.
+        arrows = (await driver.draw_messages(healed_at)).arrows
+        joined_at = next((arrow.sent_at for arrow in arrows if arrow.kind == "join"), healed_at)
+        rejoined = await draw_messages(driver, joined_at, a, b, elections=True)
+        whole_story = await draw_messages(driver, cut_at, a, b)
+        values = await read_all_servers(driver)
+        script.show(f'Server {old_leader} rejoins as a follower, and client A reads "{value}".', rejoined)
+        script.check("Value on every server afterward", "old", values, answer=DISCARDED)
+        script.check("Servers that discarded a write", old_leader, _find_servers(rejoined, "discarded"))
+        script.show("Of the two writes, only the one that reached a majority was acknowledged and kept.", whole_story)
 
 
-def _find_proposal(log_dir: Path, after_zxid: int) -> int:
-    """Return the zxid of client A's write. Only the transaction log has it, because ``srvr`` reports commits."""
-    for record in read_logs(locate(log_dir).logs_after(after_zxid)):
-        if not isinstance(record, LogRecord) or record.transaction.zxid <= after_zxid:
-            continue
-        if any(write.path == SCENARIO_ROOT for write in record.transaction.writes):
-            return record.transaction.zxid
-    raise ScenarioError("The write is not in the log of the isolated server, which may have stepped down too early.")
+def _find_servers(picture: Picture, state: str) -> str:
+    """Return the IDs of the servers whose logs have a write in ``state``."""
+    assert picture.messages is not None
+    return " and ".join(lane.id for lane in picture.messages.lanes if any(write.state == state for write in lane.log))
 
 
 SCENARIO = Scenario(
@@ -119,5 +106,4 @@ SCENARIO = Scenario(
     "discarded, and the client cannot tell which: it has to read before it tries again.",
     sizes=(3, 5, 7),
     needs_network_faults=True,
-    subject="servers",
 )

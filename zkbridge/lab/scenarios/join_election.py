@@ -11,13 +11,13 @@ import msgspec
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS, Candidates, get_candidates
-from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import format_count
 from zkbridge.protocol.groups import Node
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 
-JOINING_NODES = 3
+JOINING_NODES = 2
 
 
 class WatchesByPath(msgspec.Struct, frozen=True):
@@ -29,59 +29,61 @@ class WatchesByPath(msgspec.Struct, frozen=True):
 async def play(script: Script) -> None:
     driver = script.driver
     before = get_candidates(driver, minimum=1)
-    await script.ask(leader=before.leader.name, last=before.nodes[-1].name)
+    script.show(
+        f"Each node has created a numbered znode, and {before.leader.name} leads because it has the lowest number.",
+        change_nodes(driver.draw_nodes(), watches=[]),
+    )
+    script.ask(leader=before.leader.name, last=before.nodes[-1].name)
     for number in range(JOINING_NODES):
         last = get_candidates(driver, minimum=1).nodes[-1]
-        async with script.step("Start a node") as result:
-            new_id = str((await driver.call("node.add"))["id"])
-            node = await driver.wait_until(
-                f"{new_id} joins the election",
-                partial(_find_joined_node, driver, new_id),
-                EXPIRY_TIMEOUT_SECONDS,
-            )
-            watch_records = await driver.wait_until(
-                f"{new_id} reports which znode it watches",
-                partial(driver.find_records, "watching", new_id),
-                SHORT_TIMEOUT_SECONDS,
-            )
-            result.text = (
-                f"<{new_id}> joined at position {node.position} [member_joined {node.znode}]. It watches only its "
-                f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new_id}]."
-            )
+        await script.proceed("Starting a node")
+        new_id = str((await driver.call("node.add"))["id"])
+        node = await driver.wait_until(
+            f"{new_id} joins the election",
+            partial(_find_joined_node, driver, new_id),
+            EXPIRY_TIMEOUT_SECONDS,
+        )
+        watch_records = await driver.wait_until(
+            f"{new_id} reports which znode it watches",
+            partial(driver.find_records, "watching", new_id),
+            SHORT_TIMEOUT_SECONDS,
+        )
+        script.show(
+            f"{new_id} gets the number {node.sequence_number}, and watches only {' and '.join(node.watches)}.",
+            is_key=True,
+        )
         watched = " and ".join(node.watches)
         answer = watched if number == 0 else None  # The quiz question covers only the first new node.
         script.check(f"Node that {new_id} watches, in the diagram", last.name, watched, answer=answer)
         script.check(f"Znode that {new_id} reports watching", last.znode, watch_records[-1].path)
     candidates = get_candidates(driver, minimum=JOINING_NODES + 1)
     script.check("Candidates", len(before.nodes) + JOINING_NODES, len(candidates.nodes))
-    async with script.step("List the watches on every server") as result:
-        watchers_by_path = await _fetch_watchers(driver)
-        names_by_session = {node.session: node.name for node in candidates.nodes}
-        rows = []
-        for node in candidates.nodes:
-            diagram_watchers = sorted(other.name for other in candidates.nodes if node.id in other.watches)
-            server_watchers = sorted(
-                names_by_session[session]
-                for session in watchers_by_path.get(node.znode, ())
-                if session in names_by_session
-            )
-            rows.append(
-                [
-                    node.znode,
-                    node.name,
-                    " and ".join(diagram_watchers) or "none",
-                    " and ".join(server_watchers) or "none",
-                ]
-            )
-        max_watchers = max(
-            len(watchers_by_path.get(node.znode, set()) & names_by_session.keys()) for node in candidates.nodes
+    await script.proceed("Listing the watches on every server")
+    watchers_by_path = await _fetch_watchers(driver)
+    names_by_session = {node.session: node.name for node in candidates.nodes}
+    rows = []
+    for node in candidates.nodes:
+        diagram_watchers = sorted(other.name for other in candidates.nodes if node.id in other.watches)
+        server_watchers = sorted(
+            names_by_session[session] for session in watchers_by_path.get(node.znode, ()) if session in names_by_session
         )
-        result.text = (
-            f"The servers confirmed that each of the {len(candidates.nodes)} candidates was watched by at most "
-            f"{format_count(max_watchers, 'other node')}."
+        rows.append(
+            [
+                node.znode,
+                node.name,
+                " and ".join(diagram_watchers) or "none",
+                " and ".join(server_watchers) or "none",
+            ]
         )
-    script.table(
-        "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows
+    max_watchers = max(
+        len(watchers_by_path.get(node.znode, set()) & names_by_session.keys()) for node in candidates.nodes
+    )
+    script.show(
+        "The servers' own lists confirm that each candidate is watched by at most "
+        f"{format_count(max_watchers, 'other node')}.",
+        driver.draw_table(
+            "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows
+        ),
     )
     confirmed_count = sum(in_diagram == on_servers for _, _, in_diagram, on_servers in rows)
     script.check("Watches confirmed by the servers", len(rows), confirmed_count)
@@ -128,7 +130,7 @@ async def _fetch_watchers(driver: LabDriver) -> dict[str, set[str]]:
 SCENARIO = Scenario(
     "chain",
     "Joining the election",
-    "Three nodes join the election, one at a time. Which znode does each one watch? The servers' own watch lists "
+    "Two nodes join the election, one at a time. Which znode does each one watch? The servers' own watch lists "
     "confirm the answer.",
     play,
     questions=(
@@ -137,7 +139,7 @@ SCENARIO = Scenario(
             ("{leader}", "{last}", "every node ahead of it"),
             "A node cannot become the leader before its predecessor is gone, so that is the only znode it needs to "
             "watch.",
-            introduction="{leader} is the leader, and {last} is last in line. A new node joins.",
+            introduction="A new node will join.",
         ),
     ),
     conclusion="Each candidate creates an ephemeral sequential znode, and the lowest number leads. Every other "

@@ -15,8 +15,8 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_exit,
     wait_for_failover,
 )
-from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
+from zkbridge.model.text import format_duration
 
 
 async def play(script: Script) -> None:
@@ -27,24 +27,24 @@ async def play(script: Script) -> None:
 async def _stop_leader(script: Script) -> float:
     """Stop the leader gracefully and return the failover time in milliseconds."""
     driver = script.driver
-    async with script.step("Identify the leader") as result:
-        before = get_candidates(driver, minimum=3)
-        result.text = f"<{before.leader.name}> is the leader. {len(before.nodes) - 1} other nodes are waiting in line."
+    before = get_candidates(driver, minimum=3)
+    script.show(
+        f"{before.leader.name} is the leader, and {len(before.nodes) - 1} other nodes are candidates.",
+        change_nodes(driver.draw_nodes(), position=None),
+    )
     leader = before.leader
-    await script.ask(leader=leader.name, successor=before.successor.name, last=before.nodes[-1].name)
-    async with script.step(f"Stop {leader.name} with SIGTERM, so that it closes its session") as result:
-        await driver.call("node.stop", id=leader.id)
-        stop_records = await driver.wait_until(
-            "the leader closes its session", lambda: driver.find_records("stopping", leader.id), SHORT_TIMEOUT_SECONDS
-        )
-        failover = await wait_for_failover(driver, before, stop_records[-1].at)
-        failover_ms = failover.detection_ms + failover.election_ms
-        result.text = (
-            f"<{leader.name}> closed its session [process_stopping {leader.id}]. {format_duration(failover_ms)} later, "
-            f"<{failover.leader}> took over [leader_elected {failover.leader}]. "
-            f"{format_count(len(failover.notifications), 'client')} got a notification."
-        )
-    script.highlight(stop_records[-1].at)
+    script.ask(leader=leader.name, successor=before.successor.name, last=before.nodes[-1].name)
+    await script.proceed(f"Stopping {leader.name}")
+    await driver.call("node.stop", id=leader.id)
+    stop_records = await driver.wait_until(
+        "the leader closes its session", lambda: driver.find_records("stopping", leader.id), SHORT_TIMEOUT_SECONDS
+    )
+    failover = await wait_for_failover(driver, before, stop_records[-1].at)
+    await wait_for_exit(driver, leader)
+    failover_ms = failover.detection_ms + failover.election_ms
+    script.show(
+        f"{leader.name} closes its session, and {failover.leader} takes over {format_duration(failover_ms)} later."
+    )
     script.check("Leader after the graceful stop", before.successor.name, failover.leader, answer=failover.leader)
     earliest_expiry_ms, _ = get_expiry_window(driver, leader)
     script.check(
@@ -63,27 +63,23 @@ async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
     before = get_candidates(driver)
     leader = before.leader
     bounds = get_expiry_window(driver, leader)
-    await script.ask(leader=leader.name)
-    async with script.step(f"Kill {leader.name} with SIGKILL, so that its session stays open") as result:
-        await driver.call("node.kill", id=leader.id)
-        exited_at = await wait_for_exit(driver, leader)
-        await driver.wait_until(
-            "its session stays open without heartbeats",
-            lambda: driver.get_node_in_state(leader.id, "unresponsive"),
-            SHORT_TIMEOUT_SECONDS,
-        )
-        result.text = (
-            f"<{leader.name}> was killed [process_killed {leader.id}]. Its session expires only after "
-            f"{leader.timeout_ms / 1000:g} s without a heartbeat, so <{before.successor.name}> has to wait."
-        )
+    script.ask(leader=leader.name)
+    await script.proceed(f"Killing {leader.name}")
+    await driver.call("node.kill", id=leader.id)
+    exited_at = await wait_for_exit(driver, leader)
+    await driver.wait_until(
+        "its session stays open without heartbeats",
+        lambda: driver.get_node_in_state(leader.id, "unresponsive"),
+        SHORT_TIMEOUT_SECONDS,
+    )
+    script.show(f"{leader.name} is dead, but its session and its znode are still there, so nobody is notified.")
     script.check("Leader until the session expires", leader.name, driver.diagram().leader)
-    async with script.step("Wait for its session to expire") as result:
-        failover = await wait_for_failover(driver, before, exited_at)
-        result.text = (
-            f"{format_duration(failover.detection_ms + failover.election_ms)} after the kill "
-            f"[process_killed {leader.id}], <{failover.leader}> took over [leader_elected {failover.leader}]. "
-            f"After a graceful stop, the failover took only {format_duration(graceful_failover_ms)}."
-        )
+    script.report("Waiting for a new leader")
+    failover = await wait_for_failover(driver, before, exited_at)
+    script.show(
+        f"{failover.leader} takes over {format_duration(failover.detection_ms + failover.election_ms)} after "
+        f"the kill, compared with {format_duration(graceful_failover_ms)} after the graceful stop."
+    )
     script.check("Leader after the kill", before.successor.name, failover.leader)
     script.check(
         "Time from the kill to the watch event",
@@ -100,8 +96,7 @@ ON_EXPIRY_OPTION = "when {leader}'s session expires"
 SCENARIO = Scenario(
     "kill-leader",
     "Kill the leader",
-    "One leader stops gracefully and closes its session. The next one is killed and cannot. How long does each "
-    "failover take, and how many clients are notified?",
+    "One leader stops gracefully, and the next one is killed. Who takes over, and how soon?",
     play,
     questions=(
         Question(
@@ -115,7 +110,7 @@ SCENARIO = Scenario(
             ("immediately", ON_EXPIRY_OPTION, "when {leader} restarts"),
             "ZooKeeper cannot distinguish a crashed client from a slow one. It waits for the session timeout before "
             "it deletes the client's ephemeral znodes.",
-            introduction="Now {leader} is the leader. It will be killed, so it cannot close its session.",
+            introduction="Now {leader} is the leader. It will be killed with kill -9.",
         ),
     ),
     conclusion="Failover starts when the leader's ephemeral znode is deleted. A closed session deletes it at once. "

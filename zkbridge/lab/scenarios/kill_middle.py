@@ -21,56 +21,43 @@ from zkbridge.model.text import format_duration
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with script.step("Choose a node in the middle of the line") as result:
-        before = get_candidates(driver, minimum=4)
-        index = len(before.nodes) // 2
-        predecessor, middle, successor = before.nodes[index - 1 : index + 2]
-        result.text = f"<{middle.name}> watches <{predecessor.name}>, and <{successor.name}> watches <{middle.name}>."
+    before = get_candidates(driver, minimum=4)
+    index = len(before.nodes) // 2
+    predecessor, middle, successor = before.nodes[index - 1 : index + 2]
+    script.show(f"{middle.name} is waiting in the middle of the line.")
     script.check(f"Node that {successor.name} watches", middle.name, " and ".join(successor.watches))
-    await script.ask(
-        middle=middle.name, successor=successor.name, predecessor=predecessor.name, leader=before.leader.name
+    script.ask(middle=middle.name, successor=successor.name, predecessor=predecessor.name, leader=before.leader.name)
+    await script.proceed(f"Killing {middle.name}")
+    await driver.call("node.kill", id=middle.id)
+    exited_at = await wait_for_exit(driver, middle)
+    script.show(f"{middle.name} is dead, but its znode stays until its session expires.")
+    script.report("Waiting for its session to expire")
+    fired_records = await driver.wait_until(
+        f"{successor.name}'s watch fires",
+        lambda: driver.find_records("fired", path=middle.znode),
+        EXPIRY_TIMEOUT_SECONDS,
     )
-    async with script.step(f"Kill {middle.name}") as result:
-        await driver.call("node.kill", id=middle.id)
-        exited_at = await wait_for_exit(driver, middle)
-        result.text = (
-            f"<{middle.name}> was killed [process_killed {middle.id}]. Its znode stays until its session expires."
-        )
-    async with script.step("Wait for its session to expire") as result:
-        fired_records = await driver.wait_until(
-            f"{successor.name}'s watch fires",
-            lambda: driver.find_records("fired", path=middle.znode),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        fired = fired_records[0]
-        result.text = (
-            f"{format_duration(fired.at - exited_at)} after the kill, "
-            f"<{middle.name}>'s session expired [session_ended {middle.id}] "
-            f"and <{fired.process_id}>'s watch fired [watch_fired {fired.process_id}]."
-        )
-    async with script.step("Wait for the new watch") as result:
-        await driver.wait_until(
-            f"{successor.name} watches {predecessor.name}",
-            lambda: driver.find_records("watching", successor.id, predecessor.znode, exited_at),
-            SHORT_TIMEOUT_SECONDS,
-        )
-        await driver.wait_until(
-            "the diagram shows the new watch",
-            lambda: driver.node(successor.id).watches == [predecessor.id],
-            SHORT_TIMEOUT_SECONDS,
-        )
-        after = get_candidates(driver)
-        election_count = len(driver.find_records("elected"))
-        result.text = (
-            f"With <{middle.name}> gone, <{successor.name}> watched its new predecessor, "
-            f"<{predecessor.name}> [watch_set {successor.id}]. "
-            f"There was {election_count or 'no'} election, and <{after.leader.name}> stayed the leader."
-        )
+    fired = fired_records[0]
+    await driver.wait_until(
+        f"{successor.name} watches {predecessor.name}",
+        lambda: driver.find_records("watching", successor.id, predecessor.znode, exited_at),
+        SHORT_TIMEOUT_SECONDS,
+    )
+    await driver.wait_until(
+        "the diagram shows the new watch",
+        lambda: driver.node(successor.id).watches == [predecessor.id],
+        SHORT_TIMEOUT_SECONDS,
+    )
+    after = get_candidates(driver)
+    election_count = len(driver.find_records("elected"))
+    script.show(
+        f"After {format_duration(fired.at - exited_at)}, {successor.name} is notified and watches "
+        f"{predecessor.name} instead, while {after.leader.name} stays the leader."
+    )
     previous_watches = {node.id: node.watches for node in before.without(middle, successor)}
     changed_nodes = [
         node.name for node in after.nodes if node.id in previous_watches and node.watches != previous_watches[node.id]
     ]
-    script.highlight(fired.at)
     script.check("Leader", before.leader.name, after.leader.name)
     script.check("Elections", 0, election_count)
     script.check(

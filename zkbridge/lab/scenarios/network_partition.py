@@ -33,47 +33,49 @@ async def play(script: Script) -> None:
     driver = script.driver
     before = get_candidates(driver, minimum=3)
     leader = before.leader
-    async with script.step(f"Add {LATENCY_MS} ms of latency each way to the leader, {leader.name}") as result:
-        await driver.call("link.slow", **{"from": leader.id, "to": "ensemble", "latency": LATENCY_MS})
-        await asyncio.sleep(SLOW_LINK_SECONDS)
-        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
-        has_same_session = driver.node(leader.id).session == leader.session
-        result.text = (
-            f"For {SLOW_LINK_SECONDS:g} s, "
-            f"<{leader.name}> had {LATENCY_MS} ms of extra latency [link_slowed {leader.id}]. Its "
-            f"session {'survived' if has_same_session else 'expired'}."
-        )
+    script.show(
+        f"{leader.name} leads, and keeps its session alive by sending heartbeats to a server.",
+        driver.draw_nodes(with_servers=True),
+    )
+    await script.proceed(f"Slowing down {leader.name}'s link")
+    await driver.call("link.slow", **{"from": leader.id, "to": "ensemble", "latency": LATENCY_MS})
+    await asyncio.sleep(SLOW_LINK_SECONDS)
+    slowed = driver.draw_nodes(with_servers=True)
+    await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+    has_same_session = driver.node(leader.id).session == leader.session
+    script.show(
+        f"With {LATENCY_MS} ms of extra latency each way, {leader.name} "
+        f"{'keeps' if has_same_session else 'loses'} its session.",
+        slowed,
+    )
     script.check("Session after the added latency", leader.session, driver.node(leader.id).session)
     script.check("Elections", 0, len(driver.find_records("elected")))
 
     outage_ms = leader.timeout_ms * SHORT_PARTITION_FRACTION
-    await script.ask(leader=leader.name, successor=before.successor.name)
-    async with script.step(
-        f"Partition the leader for {format_duration(outage_ms)}, half of its session timeout"
-    ) as result:
-        partitioned_at = driver.now
-        await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
-        await asyncio.sleep(outage_ms / 1000)
-        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
-        healed_at = driver.now
-        await driver.wait_until(
-            f"{leader.name} is connected",
-            lambda: (
-                driver.node(leader.id).lab.connection == "connected" and driver.get_node_in_state(leader.id, "alive")
-            ),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        # Wait until the latest time at which the partition could have expired the session, so that no effect is missed.
-        _, max_expiry_ms = get_expiry_window(driver, leader)
-        remaining_ms = max_expiry_ms - (driver.now - partitioned_at)
-        await asyncio.sleep(max(0.0, remaining_ms / 1000))
-        has_same_session = driver.node(leader.id).session == leader.session
-        result.text = (
-            f"<{leader.name}> was partitioned for {format_duration(healed_at - partitioned_at)} "
-            f"[link_partitioned {leader.id}]. Its session "
-            f"{'survived' if has_same_session else 'expired'}, "
-            f"and <{driver.node(driver.diagram().leader).name}> was the leader."
-        )
+    script.ask(leader=leader.name, successor=before.successor.name)
+    await script.proceed(f"Cutting {leader.name} off for {format_duration(outage_ms)}")
+    partitioned_at = driver.now
+    await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
+    await asyncio.sleep((partitioned_at + outage_ms - driver.now) / 1000)
+    script.show(f"{leader.name} is cut off, so its heartbeats reach no server.", driver.draw_nodes(with_servers=True))
+    script.report("Healing the link")
+    await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+    healed_at = driver.now
+    await driver.wait_until(
+        f"{leader.name} is connected",
+        lambda: driver.node(leader.id).lab.connection == "connected" and driver.get_node_in_state(leader.id, "alive"),
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    # Wait until the latest time at which the partition could have expired the session, so that no effect is missed.
+    _, max_expiry_ms = get_expiry_window(driver, leader)
+    remaining_ms = max_expiry_ms - (driver.now - partitioned_at)
+    await asyncio.sleep(max(0.0, remaining_ms / 1000))
+    has_same_session = driver.node(leader.id).session == leader.session
+    script.show(
+        f"The link heals after {format_duration(healed_at - partitioned_at)}, and {leader.name} has "
+        f"{'the same' if has_same_session else 'a new'} session.",
+        driver.draw_nodes(with_servers=True),
+    )
     script.check("Session after the short partition", leader.session, driver.node(leader.id).session)
     leader_name = driver.node(driver.diagram().leader).name
     script.check("Leader after the short partition", leader.name, leader_name, answer=leader_name)
@@ -85,15 +87,23 @@ async def _run_long_partition(script: Script) -> None:
     driver = script.driver
     before = get_candidates(driver, minimum=3)
     leader = before.leader
-    async with script.step(f"Partition {leader.name} for longer than its session timeout") as result:
-        partitioned_at = driver.now
-        await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
-        failover = await wait_for_failover(driver, before, partitioned_at)
-        duration = format_duration(failover.detection_ms + failover.election_ms)
-        result.text = (
-            f"<{leader.name}> was partitioned from the ensemble [link_partitioned {leader.id}]. {duration} later, "
-            f"<{failover.leader}> took over [leader_elected {failover.leader}]."
+    await script.proceed(f"Cutting {leader.name} off for longer")
+    partitioned_at = driver.now
+    await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
+    failover = await wait_for_failover(driver, before, partitioned_at)
+    with contextlib.suppress(ScenarioError):
+        await driver.wait_until(
+            "the node reports a lost connection",
+            lambda: driver.node(leader.id).lab.connection != "connected",
+            SHORT_TIMEOUT_SECONDS,
         )
+    duration = format_duration(failover.detection_ms + failover.election_ms)
+    script.show(
+        f"{duration} into a longer partition, {failover.leader} takes over, and {leader.name} cannot know that "
+        "its session has expired.",
+        driver.draw_nodes(with_servers=True),
+        is_key=True,
+    )
     script.check("Leader after the long partition", before.successor.name, failover.leader)
     script.check(
         "Time from the partition to the watch event",
@@ -101,12 +111,6 @@ async def _run_long_partition(script: Script) -> None:
         format_duration(failover.detection_ms),
         is_in_expiry_window(driver, leader, failover.detection_ms),
     )
-    with contextlib.suppress(ScenarioError):
-        await driver.wait_until(
-            "the node reports a lost connection",
-            lambda: driver.node(leader.id).lab.connection != "connected",
-            SHORT_TIMEOUT_SECONDS,
-        )
     connection_state = driver.node(leader.id).lab.connection
     explanation = ": it cannot know that its session has expired"
     script.check(
@@ -119,27 +123,27 @@ async def _run_long_partition(script: Script) -> None:
         node = driver.get_node_in_state(leader.id, "alive")
         return node if node is not None and node.znode != leader.znode else None
 
-    async with script.step("Heal the partition") as result:
-        healed_at = driver.now
-        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
-        loss_records = await driver.wait_until(
-            f"{leader.name} reports LOST",
-            lambda: driver.find_records("lost", leader.id, since=healed_at),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        rejoined = await driver.wait_until(f"{leader.name} rejoins", find_rejoined, EXPIRY_TIMEOUT_SECONDS)
-        result.text = (
-            f"{format_duration(loss_records[0].at - healed_at)} after the partition healed, "
-            f"<{leader.name}> finally learned that its session had expired [session_loss_noticed {leader.id}]. "
-            f"It rejoined with a new session, at position {rejoined.position}."
-        )
-    script.check(
-        "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session
+    await script.proceed("Healing the partition")
+    healed_at = driver.now
+    await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+    await driver.wait_until(
+        f"{leader.name} reports LOST",
+        lambda: driver.find_records("lost", leader.id, since=healed_at),
+        EXPIRY_TIMEOUT_SECONDS,
     )
+    rejoined = await driver.wait_until(f"{leader.name} rejoins", find_rejoined, EXPIRY_TIMEOUT_SECONDS)
     await driver.wait_until(
         "it acknowledges the new leader",
         lambda: driver.node(leader.id).lab.known_leader == failover.leader,
         SHORT_TIMEOUT_SECONDS,
+    )
+    script.show(
+        f"Only after the partition heals does {leader.name} learn of the expiry, and it rejoins at position "
+        f"{rejoined.position}.",
+        driver.draw_nodes(with_servers=True),
+    )
+    script.check(
+        "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session
     )
     script.check("Final leader", failover.leader, driver.diagram().leader)
 

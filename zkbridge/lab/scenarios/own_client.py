@@ -37,66 +37,63 @@ NOTIFICATION_WAIT_SECONDS = 1.0
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with script.step("Find the client") as result:
-        client = _read_client(driver, script.session)
-        group = client.group
-        if not group or client.disconnected_at is not None:
-            raise ScenarioError(f"{_format_name(client)} is not in an election. Let it join one, and test it again.")
-        script.show_group(group)
-        result.text = _format_verdict(client)
+    client = _read_client(driver, script.session)
+    group = client.group
+    if not group or client.disconnected_at is not None:
+        raise ScenarioError(f"{_format_name(client)} is not in an election. Let it join one, and test it again.")
+    script.show(_describe("In the election", client), driver.draw_nodes(group))
     async with AsyncExitStack() as cleanup:
         others: list[tuple[Path, AsyncExitStack]] = []
-        async with script.step(f"Add {OTHER_CANDIDATES} candidates and expire the client's session") as result:
-            for number in range(1, OTHER_CANDIDATES + 1):
-                others.append(await _join(driver, group, f"other-{number}", cleanup))
-            expired_at = driver.now
-            await driver.call("session.expire", id=client.session)
-            result.text = "If the client rejoins, it will be last in line."
+        await script.proceed(f"Adding {OTHER_CANDIDATES} candidates, and expiring the client's session")
+        for number in range(1, OTHER_CANDIDATES + 1):
+            others.append(await _join(driver, group, f"other-{number}", cleanup))
+        expired_at = driver.now
+        await driver.call("session.expire", id=client.session)
         client = await _wait_for_rejoin(script, client, expired_at)
 
-        async with script.step("Remove its predecessor") as result:
-            removed_path, _ = others[-1]
-            _require_predecessor(driver, client, removed_path)
-            changed_at = await _leave(driver, others, index=-1)
-            client = await _wait_for_verdict(driver, client, changed_at)
-            result.text = _format_verdict(client)
+        script.report("Removing its predecessor")
+        removed_path, _ = others[-1]
+        _require_predecessor(driver, client, removed_path)
+        changed_at = await _leave(driver, others, index=-1)
+        client = await _wait_for_verdict(driver, client, changed_at)
+        script.show(_describe("After its predecessor left", client), driver.draw_nodes(group))
         predecessor_path, _ = others[-1]
         predecessor = name_of(predecessor_path)
         script.check("Watch after its predecessor left", predecessor, _format_watches(client, removed_path))
 
-        async with script.step("Remove a candidate in the middle") as result:
-            changed_at = await _leave(driver, others, index=1)
-            await asyncio.sleep(NOTIFICATION_WAIT_SECONDS)
-            notifications = [
-                step
-                for step in _read_client(driver, client.session).steps
-                if step.at >= changed_at and step.operation.startswith("event:")
-            ]
-            outcome = "was notified" if notifications else "was not notified"
-            result.text = f"A candidate in the middle left, and {_format_name(client)} {outcome}."
+        script.report("Removing a candidate in the middle")
+        changed_at = await _leave(driver, others, index=1)
+        await asyncio.sleep(NOTIFICATION_WAIT_SECONDS)
+        notifications = [
+            step
+            for step in _read_client(driver, client.session).steps
+            if step.at >= changed_at and step.operation.startswith("event:")
+        ]
+        outcome = "was notified" if notifications else "was not notified"
+        script.show(f"A candidate in the middle left, and {_format_name(client)} {outcome}.", driver.draw_nodes(group))
         script.check("When an unrelated candidate left", "was not notified", outcome)
 
-        async with script.step("Drop its connection") as result:
-            changed_at = driver.now
-            await driver.context.drop_connection(client.session)
-            await driver.wait_until(
-                "the client reconnects",
-                lambda: _has_reconnected(_read_client(driver, client.session), changed_at),
-                EXPIRY_TIMEOUT_SECONDS,
-            )
-            client = await _wait_for_verdict(driver, client, changed_at)
-            result.text = _format_verdict(client)
+        script.report("Dropping its connection")
+        changed_at = driver.now
+        await driver.context.drop_connection(client.session)
+        await driver.wait_until(
+            "the client reconnects",
+            lambda: _has_reconnected(_read_client(driver, client.session), changed_at),
+            EXPIRY_TIMEOUT_SECONDS,
+        )
+        client = await _wait_for_verdict(driver, client, changed_at)
+        script.show(_describe("After its connection dropped", client), driver.draw_nodes(group))
         script.check("Watch after reconnecting", predecessor, _format_watches(client, removed_path))
 
-        async with script.step("Remove the remaining added candidates") as result:
-            # Its predecessor leaves last, so that the client has to react only once.
-            while others:
-                changed_at = await _leave(driver, others, index=0)
-            client = await _wait_for_verdict(driver, client, changed_at)
-            result.text = _format_verdict(client)
-            if client.position != 1:
-                result.text += " Taking over was not tested, because other candidates were ahead."
+        script.report("Removing the remaining added candidates")
+        # Its predecessor leaves last, so that the client has to react only once.
+        while others:
+            changed_at = await _leave(driver, others, index=0)
+        client = await _wait_for_verdict(driver, client, changed_at)
+        script.show(_describe("After the added candidates left", client), driver.draw_nodes(group))
         script.check("Final verdict", "right", client.verdict)
+        if client.position != 1:
+            script.show("Taking over was not tested, because other candidates were ahead.", driver.draw_nodes(group))
 
 
 def _read_client(driver: LabDriver, session: Hex) -> TracedClient:
@@ -143,15 +140,17 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
                 return traced
         return None
 
-    async with script.step("Wait for the client to rejoin") as result:
-        try:
-            client = await driver.wait_until("the client rejoins", find_rejoined, REACTION_TIMEOUT_SECONDS)
-            outcome = "rejoined"
-        except ScenarioError:
-            result.text = "The client did not rejoin. Restart it now."
-            client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
-            outcome = "needed a restart"
-        result.text = _format_verdict(client)
+    script.report("Waiting for the client to rejoin")
+    try:
+        client = await driver.wait_until("the client rejoins", find_rejoined, REACTION_TIMEOUT_SECONDS)
+        outcome = "rejoined"
+    except ScenarioError:
+        script.report("The client did not rejoin. Restart it now")
+        client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
+        outcome = "needed a restart"
+    script.session = client.session
+    client = await _wait_for_verdict(driver, client, expired_at)
+    script.show(_describe("After its session expired", client), driver.draw_nodes(client.group))
     script.check("After its session expired", "rejoined", outcome)
     return client
 
@@ -184,9 +183,8 @@ def _format_watches(client: TracedClient, removed_path: Path) -> str:
     return " and ".join(map(name_of, paths)) or "nothing"
 
 
-def _format_verdict(client: TracedClient) -> str:
-    """Quote the verdict, because the step's result stays on screen after the znodes that it names are gone."""
-    return f"The verdict on {_format_name(client)} was: “{client.message}”"
+def _describe(situation: str, client: TracedClient) -> str:
+    return f"{situation}, the verdict on {_format_name(client)} is: “{client.message}”"
 
 
 def _format_name(client: TracedClient) -> str:
@@ -200,4 +198,5 @@ SCENARIO = Scenario(
     "and its connection. See how it handles each failure.",
     play,
     questions=(),
+    conclusion="The client handled an expired session, a dropped connection and the departures of other candidates.",
 )

@@ -4,19 +4,13 @@ from __future__ import annotations
 
 import asyncio
 
-from zkbridge.lab.scenarios.clients import LOST, OK, open_client
+from msgspec.structs import replace
+
+from zkbridge.lab.scenarios.clients import LOST, OK, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_count
-
-SIZES = (3, 4, 5)
-
-# The ensemble sizes at which the audience is asked a question. The first question is about a failure that the quorum
-# survives, and the second is about a failure that causes a loss of quorum.
-ASK_WITH_QUORUM_AT_SIZE = 3
-ASK_WITHOUT_QUORUM_AT_SIZE = 4
 
 SUCCEEDS = "It succeeds"
 NOT_ACKNOWLEDGED = "It is never acknowledged"
@@ -28,84 +22,106 @@ SERVER_START_TIMEOUT_SECONDS = 90.0
 async def play(script: Script) -> None:
     driver = script.driver
     await driver.create(SCENARIO_ROOT)
-    rows = [await _measure_tolerance(script, size) for size in SIZES]
-    tolerated = [measured_tolerance for _, _, _, measured_tolerance, _ in rows]
-    async with script.step("Compare the three ensembles") as result:
-        result.text = (
-            f"An ensemble of 3 tolerates {format_count(int(tolerated[0]), 'failure')}, "
-            f"an ensemble of 4 tolerates {tolerated[1]}, and "
-            f"an ensemble of 5 tolerates {tolerated[2]}."
-        )
-    columns = ["Servers", "Quorum", "Tolerates", "Down, writes succeed", "One more down"]
-    script.table("Fault tolerance by ensemble size", columns, rows, shown=True)
-    script.check("Failures that four servers tolerate", tolerated[0], tolerated[1])
-    script.check("Failures that five servers tolerate", int(tolerated[0]) + 1, int(tolerated[2]))
+    await _play_three_servers(script)
+    await _play_four_servers(script)
+    await _play_five_servers(script)
+    # The checks have confirmed each row.
+    rows = [[size, size // 2 + 1, f"{(size - 1) // 2} down", f"{(size + 1) // 2} down"] for size in (3, 4, 5)]
+    columns = ["Servers", "Majority", "Writes succeed with", "Writes stop with"]
+    script.show(
+        "Four servers tolerate no more failures than three.",
+        driver.draw_table("Fault tolerance by ensemble size", columns, rows),
+    )
 
 
-async def _measure_tolerance(script: Script, size: int) -> list[str]:
-    """Kill the followers of an ensemble of ``size`` servers until writes fail, and return a results table row."""
+async def _play_three_servers(script: Script) -> None:
+    leader, (first, second) = await script.driver.wait_for_roles()
+    async with open_client(script.driver, leader) as client:
+        response = await _kill_and_write(script, client, [], "a", "With all 3 servers up", hides_majority=True)
+        script.check("Write with all servers up", OK, response)
+        script.ask()
+        await script.proceed(f"Killing server {first}")
+        response = await _kill_and_write(script, client, [first], "b", "With 1 of 3 servers down")
+        script.check("Write with 1 of 3 servers down", OK, response, answer=SUCCEEDS)
+        await script.proceed(f"Killing server {second}")
+        response = await _kill_and_write(script, client, [second], "c", "With 2 of 3 servers down")
+        script.check("Write with 2 of 3 servers down", LOST, response)
+
+
+async def _play_four_servers(script: Script) -> None:
     driver = script.driver
-    if len(driver.ensemble().servers) < size:
-        async with script.step("Add a server to the ensemble") as result:
-            await driver.call("server.add")
-            await _wait_until_all_serving(driver, size)
-            result.text = f"A server joined, bringing the ensemble to {size}."
-    quorum_size = size // 2 + 1
-    tolerance = size - quorum_size  # The number of servers that can fail without losing the quorum.
-    # The newest servers are killed first, because the lab's nodes can connect only to the original three.
-    leader, followers = await driver.wait_for_roles()
-    *tolerated, last = victims = followers[: tolerance + 1]
+    leader, (first, second, _) = await _grow(script, 4)
     async with open_client(driver, leader) as client:
-        if size == ASK_WITH_QUORUM_AT_SIZE:
-            await script.ask()
-        async with script.step(f"Kill {tolerance} of {size} servers, and write") as result:
-            await _kill(driver, tolerated)
-            with_quorum = await client.set("first")
-            script.update(clients=[client.state])
-            result.text = (
-                f"With {tolerance} of {size} servers down{_format_kill_events(tolerated)}, a client wrote to "
-                f'<server {leader}> and got "{with_quorum}".'
-            )
-        answer = SUCCEEDS if size == ASK_WITH_QUORUM_AT_SIZE else None
-        script.check(f"Write with {tolerance} of {size} servers down", OK, with_quorum, answer=answer)
-        if size == ASK_WITHOUT_QUORUM_AT_SIZE:
-            await script.ask()
-        async with script.step(f"Kill one more, server {last}, and write") as result:
-            await _kill(driver, [last])
-            # The leader steps down within a tick, which usually leaves enough time for the write to reach it.
-            attempt = "sent a write" if client.session.connected else "was dropped before it could write,"
-            without_quorum = await client.set("second")
-            script.update(clients=[client.state])
-            await driver.wait_until(
-                "the ensemble loses its quorum", lambda: not driver.ensemble().quorum.has_quorum, EXPIRY_TIMEOUT_SECONDS
-            )
-            result.text = (
-                f"With {tolerance + 1} of {size} servers down{_format_kill_events(victims)}, the client {attempt} "
-                f"and got {without_quorum}. Consensus needs a quorum of {quorum_size}."
-            )
-        answer = NOT_ACKNOWLEDGED if size == ASK_WITHOUT_QUORUM_AT_SIZE else None
-        script.check(f"Write with {tolerance + 1} of {size} servers down", LOST, without_quorum, answer=answer)
-        async with script.step(f"Restart {format_count(tolerance + 1, 'server')}, and read") as result:
-            await asyncio.gather(*(driver.call("server.start", id=victim) for victim in victims))
-            await _wait_until_all_serving(driver, size)
-            await client.wait_until_connected(driver)
-            await client.sync()
-            value = await client.get()
-            script.update(clients=[client.state])
-            # If the leader logged the write before it stepped down and is elected again, it commits the write.
-            fate = {"first": "had not taken effect", "second": "had taken effect after all"}.get(value, "is unknown")
-            result.text = (
-                f"With all {size} servers up again [process_started server-{last}], the client read the znode. Its "
-                f"unacknowledged write {fate}."
-            )
-        script.check("Value after the restart", "first or second", value, value in ("first", "second"))
-    return [
-        str(size),
-        str(quorum_size),
-        str(tolerance),
-        str(tolerance) if with_quorum == OK else "fewer",
-        without_quorum,
-    ]
+        situation = "In an ensemble of 4 with 1 server down"
+        response = await _kill_and_write(script, client, [first], "d", situation, hides_majority=True)
+        script.check("Write with 1 of 4 servers down", OK, response)
+        script.ask()
+        await script.proceed(f"Killing server {second}")
+        since = driver.now
+        response = await _kill_and_write(script, client, [second], "e", "With 2 of 4 servers down")
+        script.check("Write with 2 of 4 servers down", LOST, response, answer=NOT_ACKNOWLEDGED)
+
+        script.report(f"Restarting server {second}")
+        await driver.call("server.start", id=second)
+        await client.catch_up()
+        value = await client.get()
+        # The leader steps down within a tick of losing its majority. Rarely, that is before the write arrives.
+        script.show(
+            f'When server {second} returns, the unacknowledged "e" is committed after all: it was still in two logs, '
+            "the most recent log wins the election, and the winner commits everything in it."
+            if value == "e"
+            else f'Server {leader} stepped down before it could log "e", which would otherwise be committed now: the '
+            "most recent log wins the election, and the winner commits everything in it.",
+            await draw_messages(driver, since, client),
+        )
+        script.check("Value after the restart", "d or e", value, value in ("d", "e"))
+
+
+async def _play_five_servers(script: Script) -> None:
+    leader, (first, second, third, _) = await _grow(script, 5)
+    async with open_client(script.driver, leader) as client:
+        response = await _kill_and_write(
+            script, client, [first, second], "f", "In an ensemble of 5 with 2 servers down"
+        )
+        script.check("Write with 2 of 5 servers down", OK, response)
+        await script.proceed(f"Killing server {third}")
+        response = await _kill_and_write(script, client, [third], "g", "With 3 of 5 servers down")
+        script.check("Write with 3 of 5 servers down", LOST, response)
+
+
+async def _grow(script: Script, size: int) -> tuple[str, list[str]]:
+    """Restart the killed servers and add one. Return the quorum leader, and the followers in the order to kill them.
+
+    The newest servers come first, because the lab's nodes can connect only to the original three.
+    """
+    driver = script.driver
+    await script.proceed(f"Growing the ensemble to {size} servers")
+    for server in driver.ensemble().servers.values():
+        if "start" in server.actions:
+            await driver.call("server.start", id=server.id)
+    await _wait_until_all_serving(driver, size - 1)
+    await driver.call("server.add")
+    await _wait_until_all_serving(driver, size)
+    return await driver.wait_for_roles()
+
+
+async def _kill_and_write(
+    script: Script, client: Client, victims: list[str], value: str, situation: str, *, hides_majority: bool = False
+) -> str:
+    """Record a step in which the client writes just after ``victims`` have died, and return the response.
+
+    Set ``hides_majority`` if a question follows, which the size of the majority would answer.
+    """
+    driver = script.driver
+    since = driver.now
+    await _kill(driver, victims)
+    response = await client.set(value)
+    picture = await draw_messages(driver, since, client)
+    if hides_majority and picture.messages is not None:
+        picture = replace(picture, messages=replace(picture.messages, notes=[]))
+    outcome = "is committed" if response == OK else f"finds no majority, and the client gets {response}"
+    script.show(f'{situation}, the write of "{value}" {outcome}.', picture)
+    return response
 
 
 async def _kill(driver: LabDriver, victims: list[str]) -> None:
@@ -117,11 +133,6 @@ async def _kill(driver: LabDriver, victims: list[str]) -> None:
         lambda: all(driver.find_records("exited", f"server-{victim}", since=killed_at) for victim in victims),
         EXPIRY_TIMEOUT_SECONDS,
     )
-
-
-def _format_kill_events(victims: list[str]) -> str:
-    """Return result markup that refers to the servers' kill events."""
-    return "".join(f" [process_killed server-{victim}]" for victim in victims)
 
 
 async def _wait_until_all_serving(driver: LabDriver, size: int) -> None:
@@ -151,11 +162,10 @@ SCENARIO = Scenario(
             (SUCCEEDS, NOT_ACKNOWLEDGED, "It succeeds, but only on the quorum leader"),
             "Consensus needs more than half of the servers. If half were enough, a network partition could cause "
             "split brain.",
-            introduction="1 of 4 servers is down, and a second one will be killed.",
+            introduction="A second server will be killed.",
         ),
     ),
     conclusion="A write is committed once a majority of the servers has logged it. 2f + 1 servers tolerate f "
     "failures, so a fourth server adds no tolerance, and a fifth does.",
     sizes=(3,),
-    subject="servers",
 )

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-import base64
+import asyncio
+import re
+
+from msgspec.structs import replace
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
@@ -18,66 +21,69 @@ from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.groups import Node
+from zkbridge.protocol.scenarios import Picture, PicturedZnode
 from zkbridge.protocol.znodes import Children, ChildRow
 
 
 async def play(script: Script) -> None:
     driver = script.driver
-    script.show_group(CHAIN.registry)
-    async with script.step(f"Look up the workers in {CHAIN.registry}") as result:
-        before = get_candidates(driver, minimum=3)
-        workers = before.without(before.leader)
-        entries = await driver.wait_until(
-            "every worker is registered", lambda: _find_worker_entries(driver, workers), SHORT_TIMEOUT_SECONDS
-        )
-        worker = workers[-1]
-        entry = entries[worker.id]
-        address = await _read_address(driver, entry)
-        result.text = (
-            f"{format_count(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
-        )
+    before = get_candidates(driver, minimum=3)
+    workers = before.without(before.leader)
+    entries = await driver.wait_until(
+        "every worker is registered", lambda: _find_worker_entries(driver, workers), SHORT_TIMEOUT_SECONDS
+    )
+    worker = workers[0]  # Its row is visible however many workers there are.
+    entry = entries[worker.id]
+    znodes = [await _read_entry(driver, entries[node.id], node.name) for node in workers]
+    script.show(
+        f"Each of {format_count(len(workers), 'worker')} has put its address into a znode, where a client looks it up.",
+        Picture(driver.now, znodes=await _try_addresses(znodes)),
+    )
     script.check("Registry entries owned by the leader", 0, len(_entries_owned_by(driver, before.leader)))
-    await script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
-    async with script.step(f"Kill {worker.name} and immediately start a new node") as result:
-        await driver.call("node.kill", id=worker.id)
-        exited_at = await wait_for_exit(driver, worker)
-        new_id = str((await driver.call("node.add"))["id"])
-        registrations = await driver.wait_until(
-            f"{new_id} is registered", lambda: driver.find_records("registered", new_id), EXPIRY_TIMEOUT_SECONDS
-        )
-        registered = registrations[-1]
-        overlap_state = await driver.wait_until(
-            "its entry appears in the tree",
-            lambda: _describe_overlap(driver, entry, registered.path),
-            SHORT_TIMEOUT_SECONDS,
-        )
-        entry_count = len(_list_entries(driver))
-        new_address = await _read_address(driver, registered.path.rpartition("/")[2])
-        result.text = (
-            f"<{worker.name}> was killed [process_killed {worker.id}], but clients still find its address, {address}, "
-            f"until its session expires. <{new_id}> registered at {new_address} [member_joined {registered.path}]."
-        )
+    script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
+    await script.proceed(f"Killing {worker.name}, and starting a new node")
+    await driver.call("node.kill", id=worker.id)
+    exited_at = await wait_for_exit(driver, worker)
+    new_id = str((await driver.call("node.add"))["id"])
+    registrations = await driver.wait_until(
+        f"{new_id} is registered", lambda: driver.find_records("registered", new_id), EXPIRY_TIMEOUT_SECONDS
+    )
+    registered = registrations[-1]
+    overlap_state = await driver.wait_until(
+        "its entry appears in the tree",
+        lambda: _describe_overlap(driver, entry, registered.path),
+        SHORT_TIMEOUT_SECONDS,
+    )
+    entry_count = len(_list_entries(driver))
+    new_entry = await _read_entry(driver, registered.path.rpartition("/")[2], new_id)
+    stale = replace(znodes[0], owner_state="killed")
+    znodes = await _try_addresses([stale, *znodes[1:], new_entry])
+    script.show(
+        f"{new_id} has registered, but the client still finds the address of the dead {worker.name}.",
+        Picture(driver.now, znodes=znodes),
+        is_key=True,
+    )
     script.check("Entries before the old session expires", "the old and the new one", overlap_state)
-    script.check("Address of the new worker", f"not {address}", new_address, new_address != address)
-    async with script.step("Wait for the old session to expire") as result:
-        await driver.wait_until(
-            "the old entry is deleted", lambda: entry not in _list_entries(driver), EXPIRY_TIMEOUT_SECONDS
-        )
-        deleted_at = _get_deletion_time(driver, entry)
-        result.text = (
-            f"<{worker.name}> was killed [process_killed {worker.id}], and its stale address stayed in the registry "
-            f"for {format_duration(deleted_at - exited_at)}, "
-            f"until its session expired [ephemeral_deleted {CHAIN.registry}/{entry}]."
-        )
+    script.check("Entries during the overlap", len(workers) + 1, entry_count, answer=entry_count)
+    unreachable = " and ".join(znode.owner for znode in znodes if not znode.is_reachable)
+    script.check("Workers that the client cannot reach", worker.name, unreachable)
+    script.report("Waiting for the old session to expire")
+    await driver.wait_until(
+        "the old entry is deleted", lambda: entry not in _list_entries(driver), EXPIRY_TIMEOUT_SECONDS
+    )
+    deleted_at = _get_deletion_time(driver, entry)
+    deleted = replace(stale, state="deleted", owner_state="ended")
+    script.show(
+        f"{format_duration(deleted_at - exited_at)} after the kill, {worker.name}'s session expires, and the "
+        "stale address disappears.",
+        Picture(driver.now, znodes=[deleted, *znodes[1:]]),
+    )
     script.check(
         "Time from the kill to the deletion of the entry",
         format_window(get_expiry_window(driver, worker)),
         format_duration(deleted_at - exited_at),
         is_in_expiry_window(driver, worker, deleted_at - exited_at),
     )
-    # This check reveals the answer to the question, which may start a long discussion in class. It therefore comes
-    # after the steps whose timing matters.
-    script.check("Entries during the overlap", len(workers) + 1, entry_count, answer=entry_count)
     script.check("Entries at the end", len(workers), len(_list_entries(driver)))
     overlap_ms = deleted_at - registered.at
     script.check("Time with both entries", "more than 0 ms", format_duration(overlap_ms), overlap_ms > 0)
@@ -112,9 +118,28 @@ def _get_deletion_time(driver: LabDriver, entry: str) -> float:
     return deletion.at
 
 
-async def _read_address(driver: LabDriver, entry: str) -> str:
-    data = (await driver.read(f"{CHAIN.registry}/{entry}")).data
-    return data.decode("utf-8", "replace") if isinstance(data, bytes) else base64.b64decode(data).decode()
+async def _read_entry(driver: LabDriver, entry: str, owner: str) -> PicturedZnode:
+    path = f"{CHAIN.registry}/{entry}"
+    # Any client can write to the registry, so accept only what a worker writes.
+    match = re.fullmatch(rb"http://(127\.0\.0\.1:\d{1,5})", (await driver.read(path)).data)
+    if match is None:
+        raise ScenarioError(f"{path} does not hold the address of a worker.")
+    return PicturedZnode(path, match[1].decode(), owner=owner)
+
+
+async def _try_addresses(znodes: list[PicturedZnode]) -> list[PicturedZnode]:
+    """Connect to each address, as a client of the service would."""
+    return [replace(znode, is_reachable=await _is_reachable(znode.label)) for znode in znodes]
+
+
+async def _is_reachable(address: str) -> bool:
+    host, _, port = address.partition(":")
+    try:
+        _, writer = await asyncio.wait_for(asyncio.open_connection(host, int(port)), SHORT_TIMEOUT_SECONDS)
+    except OSError:
+        return False
+    writer.close()
+    return True
 
 
 SCENARIO = Scenario(

@@ -20,63 +20,54 @@ async def play(script: Script) -> None:
 
 async def _kill_and_restart(script: Script, server: str, client: Client) -> None:
     driver = script.driver
-    async with script.step("Check that all clients are connected and that writes succeed") as result:
-        before = get_candidates(driver, minimum=2)
-        node_ids = {node.id for node in before.nodes}
-        await driver.create(SCENARIO_ROOT)
-        result.text = f"All {len(before.nodes)} nodes are connected to <server {server}>, and writes succeed."
-    await script.ask(nodes=len(before.nodes))
-    async with script.step(f"Kill server {server}, the only server") as result:
-        await driver.call("server.kill", id=server, force=True)
-        exit_records = await driver.wait_until(
-            "the server process exits", lambda: driver.find_records("exited", f"server-{server}"), SHORT_TIMEOUT_SECONDS
-        )
-        exited = exit_records[-1]
-        await driver.wait_until(
-            "all nodes report that they are suspended",
-            lambda: _find_processes_that_logged(driver, "suspended") >= node_ids,
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        result.text = (
-            f"<Server {server}> was killed [process_killed server-{server}]. All {len(before.nodes)} nodes lost their "
-            "connections [client_suspended *]."
-        )
-    async with script.step("Try to write") as result:
-        await driver.wait_until(
-            "all servers are down", lambda: driver.ensemble().quorum.up == 0, EXPIRY_TIMEOUT_SECONDS
-        )
-        response = await client.set("first")
-        script.update(clients=[client.state])
-        result.text = (
-            f"With the only server down [process_killed server-{server}], a client had nowhere to send its write, "
-            f"and got {response}."
-        )
+    before = get_candidates(driver, minimum=2)
+    node_ids = {node.id for node in before.nodes}
+    await driver.create(SCENARIO_ROOT)
+    script.show(
+        f"All {len(before.nodes)} nodes are connected to server {server}, the only one.",
+        driver.draw_nodes(with_servers=True),
+    )
+    script.ask(nodes=len(before.nodes))
+    await script.proceed(f"Killing server {server}")
+    await driver.call("server.kill", id=server, force=True)
+    exit_records = await driver.wait_until(
+        "the server process exits", lambda: driver.find_records("exited", f"server-{server}"), SHORT_TIMEOUT_SECONDS
+    )
+    exited = exit_records[-1]
+    await driver.wait_until(
+        "all nodes report that they are suspended",
+        lambda: _find_processes_that_logged(driver, "suspended") >= node_ids,
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    await driver.wait_until("all servers are down", lambda: driver.ensemble().quorum.up == 0, EXPIRY_TIMEOUT_SECONDS)
+    response = await client.set("first")
+    script.show(
+        f"With the only server down, all nodes lose their connections, and a write gets {response}.",
+        driver.draw_nodes(with_servers=True),
+    )
     script.check("Suspended nodes", len(before.nodes), len(_find_processes_that_logged(driver, "suspended")))
     script.check("Write during the outage", LOST, response)
     script.check("Servers up", 0, driver.ensemble().quorum.up)
     script.check("Elections", 0, len(driver.find_records("elected")))
-    async with script.step(f"Restart server {server}") as result:
-        restarted_at = driver.now
-        await driver.call("server.start", id=server)
-        await driver.wait_until(
-            "Zooscope reconnects", lambda: driver.status().state == "live", EXPIRY_TIMEOUT_SECONDS * 2
-        )
-        await driver.wait_until(
-            "all nodes reconnect",
-            lambda: _find_processes_that_logged(driver, "connected", since=exited.at) >= node_ids,
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        downtime = format_duration(driver.now - restarted_at)
-        await client.wait_until_connected(driver)
-        response = await client.set("second")
-        script.update(clients=[client.state])
-        sessions = {node.id: node.session for node in before.nodes}
-        survivors = [node for node in driver.nodes("alive") if sessions.get(node.id) == node.session]
-        result.text = (
-            f"<Server {server}> restarted [process_started server-{server}]. After {downtime}, "
-            f"{len(survivors)} of {len(sessions)} nodes had reconnected with the same session [client_reconnected *], "
-            f'and a write got "{response}".'
-        )
+    script.report(f"Restarting server {server}")
+    restarted_at = driver.now
+    await driver.call("server.start", id=server)
+    await driver.wait_until("Zooscope reconnects", lambda: driver.status().state == "live", EXPIRY_TIMEOUT_SECONDS * 2)
+    await driver.wait_until(
+        "all nodes reconnect",
+        lambda: _find_processes_that_logged(driver, "connected", since=exited.at) >= node_ids,
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    downtime = format_duration(driver.now - restarted_at)
+    await driver.wait_for_roles()
+    await client.catch_up()
+    response = await client.set("second")
+    sessions = {node.id: node.session for node in before.nodes}
+    survivors = [node for node in driver.nodes("alive") if sessions.get(node.id) == node.session]
+    script.show(
+        f"{downtime} after the restart, {len(survivors)} of {len(sessions)} nodes are back with the same session.",
+        driver.draw_nodes(with_servers=True),
+    )
     script.check("Write after the restart", OK, response)
     # The sessions survive because a restarted server resets the timeout of every session that it recovers from disk.
     script.check("Sessions that survived the outage", len(before.nodes), len(survivors), answer=len(survivors))
@@ -90,7 +81,7 @@ def _find_processes_that_logged(driver: LabDriver, kind: RecordKind, since: Ms =
 
 SCENARIO = Scenario(
     "single-point",
-    "Single point of failure",
+    "A single server",
     "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
     play,
     questions=(
@@ -105,5 +96,4 @@ SCENARIO = Scenario(
     "sessions are on disk, so they survive a restart.",
     sizes=(1,),
     min_nodes=2,
-    subject="servers",
 )

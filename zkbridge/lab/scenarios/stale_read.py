@@ -4,81 +4,69 @@ from __future__ import annotations
 
 import asyncio
 
-import msgspec
-
-from zkbridge.lab.scenarios.clients import OK, open_experiment
+from zkbridge.lab.scenarios.clients import OK, draw_messages, open_two_clients
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
 
 # How long the link stays cut after the sync was sent. On a healthy link, a sync takes a few milliseconds.
 SYNC_WAIT_SECONDS = 0.3
 
-SYNC_WAITED = 'It waited for the link, then read "new"'
+SYNC_WAITS = "It waits for the link"
 
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with open_experiment(script, "old") as experiment:
-        a, b = experiment.a, experiment.b
+    async with open_two_clients(script, "old") as (a, b):
         link = {"from": f"server-{a.server}", "to": f"server-{b.server}", "bidirectional": False}
-        await script.ask(follower=b.server)
-        # A follower that receives nothing from the leader for syncLimit (4 s) drops its clients. The whole experiment
-        # therefore runs in this step, and its second half is shown afterward.
-        async with script.step(f"Cut the link to server {b.server}, write, and read") as result:
-            await driver.call("link.cut", **link)
-            write = await a.set("new")
-            stale_value = await b.get()
-            b.state = msgspec.structs.replace(b.state, is_problem=stale_value != "new")
-            lagging = await experiment.record({b.server: "link was cut"})
-            synced_at = driver.now
-            sync = asyncio.create_task(b.sync())
-            _, waiting = await asyncio.wait([sync], timeout=SYNC_WAIT_SECONDS)
-            await driver.call("link.heal", **link)
-            await sync
-            sync_duration = format_duration(driver.now - synced_at)
-            synced_value = await b.get()
-            synced = await experiment.record()
-            lagging.show(script)
-            result.text = (
-                f"While <server {a.server}>'s link to <server {b.server}> was cut "
-                f'[link_partitioned server-{a.server}], client A wrote "new" and got "{write}". '
-                f'Then client B read "{stale_value}".'
-            )
+        script.ask(follower=b.server)
+        await script.proceed(f"Cutting the link to server {b.server}")
+        # A follower that receives nothing from the leader for syncLimit (4 s) drops its clients, so draw afterward.
+        since = driver.now
+        await driver.call("link.cut", **link)
+        write = await a.set("new")
+        stale_value = await b.get()
+        b.calls[-1].is_problem = stale_value != "new"
+        read_at = b.calls[-1].answered_at
+        sync = asyncio.create_task(b.sync())
+        _, waiting = await asyncio.wait([sync], timeout=SYNC_WAIT_SECONDS)
+        await driver.call("link.heal", **link)
+        await sync
+        synced_value = await b.get()
+        synced = await draw_messages(driver, since, a, b)
+
+        script.show(
+            f'Client A writes "new" and gets "{write}", and after that client B still reads "{stale_value}".',
+            await draw_messages(driver, since, a, b, until=read_at),
+        )
         script.check("Client A's write", OK, write)
-        script.check("Value on the quorum leader", "new", lagging.replicas[a.server].value)
         script.check("Client B's read", "old", stale_value, answer="old")
-        await script.ask()
-        async with script.step("Show the read after sync()") as result:
-            synced.show(script)
-            outcome = "waited until the link was healed" if waiting else "returned before the link was healed"
-            result.text = f'Client B\'s sync() {outcome} ({sync_duration}). Its next read returned "{synced_value}".'
-        script.check("Value on every server afterward", "new", synced.values)
-        observed = f'It {"waited" if waiting else "did not wait"} for the link, then read "{synced_value}"'
-        script.check("Client B after sync()", SYNC_WAITED, observed, answer=SYNC_WAITED)
+        script.ask()
+        outcome = "only after" if waiting else "before"
+        script.show(f'sync() returns {outcome} the link has healed, and client B then reads "{synced_value}".', synced)
+        script.check("When sync() returned, relative to the healing", "only after", outcome, answer=SYNC_WAITS)
+        script.check("Client B's read after sync()", "new", synced_value)
 
 
 SCENARIO = Scenario(
     "stale-read",
-    "Stale read",
-    "A follower falls behind. One client's write is acknowledged, and then another client reads from that follower. "
-    "What does it get?",
+    "Reading from a follower",
+    "A follower briefly loses its link to the quorum leader. One client writes, and another reads. What does it get?",
     play,
     questions=(
         Question(
             'Client A writes "new" and gets "ok". What does client B read next?',
             ("old", "new", "an error"),
             "A write needs only a majority. Each server answers reads from its own copy, without asking the others.",
-            introduction="Client B uses server {follower}, which will briefly lose its link to the quorum leader.",
+            introduction="The link from the quorum leader to server {follower} will be cut.",
         ),
         Question(
-            "Client B called sync() and read again, with the link still cut. What happened?",
-            (SYNC_WAITED, 'It read "old" at once', 'It read "new" at once'),
+            "What does sync() do if client B calls it while the link is cut?",
+            (SYNC_WAITS, "It returns at once", "It asks another follower"),
             "sync() goes through the quorum leader, and returns only when the client's server has caught up.",
         ),
     ),
-    conclusion="Writes are linearizable, but reads are not: a client never goes back in time, yet it can lag behind "
-    "others. To see another client's acknowledged write, call sync() before the read.",
+    conclusion="This is a stale read: writes are linearizable, but reads can lag. Calling sync() first almost always "
+    "helps, but is no strict guarantee: it asks no majority, so a deposed quorum leader can still answer it "
+    "(ZOOKEEPER-1675).",
     sizes=(3, 5, 7),
     needs_network_faults=True,
-    subject="servers",
 )

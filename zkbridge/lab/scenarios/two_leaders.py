@@ -2,144 +2,77 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import NamedTuple
-
-from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
+from zkbridge.lab.scenarios.clients import draw_messages
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, get_candidates
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
-from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble
 from zkbridge.protocol.groups import Node
-
-# How long to wait for the followers to report that they have caught up with the leader.
-CATCH_UP_TIMEOUT_SECONDS = 15.0
-
-
-class Vote(NamedTuple):
-    """A server's vote for itself in a leader election. Votes compare field by field, and the highest one wins."""
-
-    epoch: int
-    zxid: int
-    server_id: int
 
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with script.step("Identify the application leader and the quorum leader") as result:
-        ensemble = await driver.wait_until(
-            "the ensemble has a leader with a known epoch",
-            lambda: _with_known_leader(driver.ensemble()),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        nodes = get_candidates(driver, minimum=2).nodes
-        leader = nodes[0]
-        server = ensemble.leader
-        epoch = ensemble.epoch or 0
-        result.text = (
-            f"<{leader.name}> leads the application. <Server {server}> is the quorum leader, in epoch {epoch}."
-        )
-    async with script.step(
-        "Predict the next quorum leader: the highest epoch wins, then the highest zxid, then the highest ID"
-    ) as result:
-        votes = await driver.wait_until(
-            "the zxids of all servers are known", lambda: _read_votes(driver.ensemble()), CATCH_UP_TIMEOUT_SECONDS
-        )
-        remaining_votes = {server_id: vote for server_id, vote in votes.items() if server_id != server}
-        predicted = max(remaining_votes, key=remaining_votes.__getitem__)
-        highest_zxid = max(vote.zxid for vote in remaining_votes.values())
-        is_tie = sum(vote.zxid == highest_zxid for vote in remaining_votes.values()) > 1
-        reason = "the zxids are equal and it has the highest ID" if is_tie else "it has the highest zxid"
-        result.text = f"Prediction: <server {predicted}> will win, because {reason}."
-    await script.ask(server=server, leader=leader.name, successor=nodes[1].name)
+    before = await driver.wait_until(
+        "the ensemble has a leader with a known epoch",
+        lambda: _with_known_leader(driver.ensemble()),
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    nodes = get_candidates(driver, minimum=2).nodes
+    leader = nodes[0]
+    server = before.leader
+    script.show(
+        f"{leader.name} leads the application, and server {server} is the quorum leader.",
+        driver.draw_nodes(with_servers=True),
+    )
+    script.ask(server=server, leader=leader.name, successor=nodes[1].name)
 
     def find_new_epoch() -> Ensemble | None:
         current = _with_known_leader(driver.ensemble())
-        return current if current is not None and current.leader != server and current.epoch != epoch else None
+        return current if current is not None and current.leader != server and current.epoch != before.epoch else None
 
-    async with script.step(f"Kill server {server}, the quorum leader") as result:
-        killed_at = driver.now
-        await driver.call("server.kill", id=server)
-        after = await driver.wait_until(
-            "another server is elected in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS
-        )
-        result.text = (
-            f"<Server {server}> was killed [process_killed server-{server}]. "
-            f"After {format_duration(driver.now - killed_at)}, "
-            f"<server {after.leader}> was elected [server_leading server-{after.leader}] in epoch {after.epoch}."
-        )
-    async with script.step("Wait for all clients to reconnect") as result:
-        await driver.wait_until(
-            "every node reconnects",
-            lambda: all(
-                node.lab.connection == "connected" and node.server != server for node in _refresh_nodes(driver, nodes)
-            ),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        leader_now = driver.node(leader.id)
-        application_leader = driver.node(driver.diagram().leader)
-        verb = "still led" if application_leader.id == leader.id else "led"
-        connected = driver.find_records("connected", application_leader.id, since=killed_at)
-        reconnect_note = f" It only had to reconnect [client_reconnected {application_leader.id}]." if connected else ""
-        result.text = (
-            f"<Server {after.leader}> replaced <server {server}> as the quorum leader [server_leading "
-            f"server-{after.leader}], but <{application_leader.name}> {verb} the application.{reconnect_note}"
-        )
+    def has_reconnected(node: Node) -> bool:
+        return node.lab.connection == "connected" and node.server != server
 
-    def describe_outcome(server_id: str) -> str:
-        if server_id == server:
-            return "killed"
-        if server_id == predicted:
-            return "predicted and elected" if server_id == after.leader else "predicted"
-        return "elected" if server_id == after.leader else ""
-
-    script.table(
-        "Votes in the leader election",
-        ["Server", "Epoch", "Zxid", "ID", "Outcome"],
-        [
-            [server_id, vote.epoch, f"0x{vote.zxid:x}", vote.server_id, describe_outcome(server_id)]
-            for server_id, vote in votes.items()
-        ],
+    await script.proceed(f"Killing server {server}")
+    killed_at = driver.now
+    await driver.call("server.kill", id=server)
+    after = await driver.wait_until("another server is elected in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS)
+    script.show(
+        f"The remaining servers vote for the highest epoch, then zxid, then ID, so server {after.leader} wins and "
+        f"starts epoch {after.epoch}.",
+        await draw_messages(driver, killed_at, elections=True),
     )
-    script.check("New quorum leader", f"server {predicted}", f"server {after.leader}")
-    script.check("Epoch", f"higher than {epoch}", after.epoch, (after.epoch or 0) > epoch)
+    script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
+    script.report("Waiting for the nodes")
+    await driver.wait_until(
+        "every node reconnects",
+        lambda: not driver.diagram().leaderless and all(has_reconnected(driver.node(node.id)) for node in nodes),
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    await driver.wait_until(
+        "the remaining servers report their roles",
+        lambda: all(other.role in SERVING_ROLES for other in driver.ensemble().servers.values() if other.id != server),
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+    leader_now = driver.node(leader.id)
+    application_leader = driver.node(driver.diagram().leader)
+    script.show(
+        f"The nodes have reconnected, and {application_leader.name} leads the application.",
+        driver.draw_nodes(with_servers=True),
+    )
     script.check("Application leader", leader.id, application_leader.id, answer=application_leader.name)
     script.check("Its session", leader.session, leader_now.session)
     script.check("Its candidate znode", leader.znode, leader_now.znode)
     script.check("Elections in the application", 0, len(driver.find_records("elected")))
 
 
-def _refresh_nodes(driver: LabDriver, nodes: Iterable[Node]) -> list[Node]:
-    return [driver.node(node.id) for node in nodes]
-
-
 def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
     return ensemble if ensemble.leader and ensemble.epoch is not None else None
 
 
-def _read_votes(ensemble: Ensemble) -> dict[str, Vote] | None:
-    """Return each voter's vote, or None until all zxids are known and the followers have caught up."""
-    voters = [server for server in ensemble.servers.values() if server.voter]
-    if not all(server.zxid for server in voters) or any(server.lag for server in voters):
-        return None
-    # The servers are polled at different times. If a follower seems ahead of the leader, the other zxids are outdated.
-    zxids = {server.id: int(server.zxid, 16) for server in voters}
-    if zxids.get(ensemble.leader) != max(zxids.values(), default=0):
-        return None
-    try:
-        return {
-            server.id: Vote(epoch=int(server.zxid, 16) >> 32, zxid=int(server.zxid, 16), server_id=int(server.id))
-            for server in sorted(voters, key=lambda server: server.id)
-        }
-    except ValueError:
-        raise ScenarioError("The server IDs are unknown.") from None
-
-
 SCENARIO = Scenario(
     "two-leaders",
-    "Quorum leader and application leader",
-    "The servers elect a leader of their own for ZAB, their atomic broadcast protocol. That server is killed. Which "
-    "one takes over, and does the application's leader change?",
+    "Kill the quorum leader",
+    "The server that orders all writes is killed. Which one takes over, and what happens to the application?",
     play,
     questions=(
         Question(
@@ -154,5 +87,4 @@ SCENARIO = Scenario(
     "application elects its own leader through znodes. Either can change without the other.",
     sizes=(3, 5, 7),
     min_nodes=2,
-    subject="servers",
 )

@@ -13,6 +13,7 @@ from zkbridge.model.observations import WatchEvent
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.base import Path
+from zkbridge.protocol.scenarios import Picture
 
 WATCH_KINDS: tuple[WatchKind, ...] = ("exists", "getData", "getChildren")
 NO_EVENT = "–"
@@ -59,22 +60,21 @@ async def play(script: Script) -> None:
 async def _measure_matrix(script: Script, client: Watcher) -> dict[WatchKind, list[str]]:
     observed: dict[WatchKind, list[str]] = {kind: [""] * len(CHANGES) for kind in WATCH_KINDS}
 
-    def show() -> None:
+    def draw() -> Picture:
         rows = [[kind, *observed[kind]] for kind in WATCH_KINDS]
-        script.table("Events by watch type and operation", ["Watch", *CHANGES], rows, shown=True)
+        return script.driver.draw_table("Events by watch type and operation", ["Watch", *CHANGES], rows)
 
-    show()
+    script.show("A client can set a watch with three kinds of read, and six operations might trigger it.", draw())
     for kind in WATCH_KINDS:
         if kind == "getChildren":
-            await script.ask()
-        async with script.step(f"Set a watch with {kind} and try each operation") as result:
-            for column, change in enumerate(CHANGES):
-                observed[kind][column] = await _measure_cell(script.driver, client, kind, change)
-                show()
-            triggers = [
-                change for change, cell in zip(CHANGES, observed[kind], strict=True) if cell in EVENT_LABELS.values()
-            ]
-            result.text = f"A watch set with {kind} fires on: {', '.join(triggers)}."
+            script.ask()
+        await script.proceed(f"Trying each operation on a watch set with {kind}")
+        for column, change in enumerate(CHANGES):
+            observed[kind][column] = await _measure_cell(script.driver, client, kind, change)
+        triggers = [
+            change for change, cell in zip(CHANGES, observed[kind], strict=True) if cell in EVENT_LABELS.values()
+        ]
+        script.show(f"A watch set with {kind} fires on: {', '.join(triggers)}.", draw(), is_key=True)
     return observed
 
 
@@ -107,18 +107,27 @@ def _build_operations(driver: LabDriver, path: Path) -> dict[str, Callable[[], A
 
 async def _show_one_time_trigger(script: Script, client: Watcher) -> None:
     """Show that a watch fires only once, even if there are several changes."""
+    driver = script.driver
     path = f"{SCENARIO_ROOT}/once"
-    await script.ask()
-    async with script.step("Set a watch once and write twice") as result:
-        await script.driver.create(path)
+    script.ask()
+    await script.proceed("Writing twice")
+    await driver.create(path)
+    await client.catch_up(path)
+    client.events.clear()
+    await client.watch("getData", path)
+    rows = [["getData, with a watch", NO_EVENT]]
+    for action in ("first set", "second set"):
+        seen_count = len(client.events)
+        await driver.set(path, action.encode())
         await client.catch_up(path)
-        client.events.clear()
-        await client.watch("getData", path)
-        for data in (b"1", b"2"):
-            await script.driver.set(path, data)
-        await client.catch_up(path)
-        event_count = format_count(len(client.events), "event")
-        result.text = f"After two writes, the client received {event_count}, because a watch is a one-time trigger."
+        rows.append(
+            [action, " and ".join(EVENT_LABELS[event.kind] for event in client.events[seen_count:]) or NO_EVENT]
+        )
+    event_count = format_count(len(client.events), "event")
+    script.show(
+        f"After two writes, the client has received {event_count}.",
+        driver.draw_table("One watch, two writes", ["Action", "Event"], rows),
+    )
     script.check("Events for two writes and one watch", 1, len(client.events), answer=len(client.events))
 
 
@@ -131,40 +140,37 @@ async def _show_rewatching(script: Script, client: Watcher) -> None:
     path = f"{SCENARIO_ROOT}/again"
     event_counts: list[int] = []
     stale_count = 0
-    async with script.step(
-        f"Set the watch again after each event, and write twice quickly, {WRITE_PAIRS} times"
-    ) as result:
-        await driver.create(path)
+    await script.proceed(f"Writing twice in quick succession, {WRITE_PAIRS} times")
+    await driver.create(path)
+    await client.catch_up(path)
+    seen_version = 0
+
+    def on_reply(value: bytes | None, error: int) -> None:
+        nonlocal seen_version
+        if value is not None and not error:
+            seen_version = unpack(value).version
+
+    def rewatch(_: WatchEvent) -> None:
+        client.session.send(WatchRequest("getData", client.session.hosts.to_absolute(path)), on_reply)
+
+    client.received.connect(rewatch)
+    await client.watch("getData", path)
+    for pair in range(1, WRITE_PAIRS + 1):
+        client.events.clear()
+        await asyncio.gather(driver.set(path, b"a"), driver.set(path, b"b"))
+        # The first call waits for all events. Each event triggers a read, which the second call waits for.
         await client.catch_up(path)
-        seen_version = 0
-
-        def on_reply(value: bytes | None, error: int) -> None:
-            nonlocal seen_version
-            if value is not None and not error:
-                seen_version = unpack(value).version
-
-        def rewatch(_: WatchEvent) -> None:
-            client.session.send(WatchRequest("getData", client.session.hosts.to_absolute(path)), on_reply)
-
-        client.received.connect(rewatch)
-        await client.watch("getData", path)
-        for pair in range(1, WRITE_PAIRS + 1):
-            client.events.clear()
-            await asyncio.gather(driver.set(path, b"a"), driver.set(path, b"b"))
-            # The first call waits for all events. Each event triggers a read, which the second call waits for.
-            await client.catch_up(path)
-            await client.catch_up(path)
-            event_counts.append(len(client.events))
-            if seen_version != 2 * pair:
-                stale_count += 1
-        client.received.disconnect(rewatch)
-        result.text = (
-            f"The client set its watch again after each event. It received two events for {event_counts.count(2)} of "
-            f"{WRITE_PAIRS} pairs of quick writes, and only one for {event_counts.count(1)}. It "
-            f"{'did not always' if stale_count else 'always'} read the latest value."
-        )
-    rows = [[number, event_counts.count(number)] for number in sorted({1, 2, *event_counts})]
-    script.table("Events for two quick writes", ["Events", "Pairs"], rows)
+        await client.catch_up(path)
+        event_counts.append(len(client.events))
+        if seen_version != 2 * pair:
+            stale_count += 1
+    client.received.disconnect(rewatch)
+    rows = [[format_count(number, "event"), event_counts.count(number)] for number in sorted({1, 2, *event_counts})]
+    script.show(
+        "A client that sets its watch again after each event can miss a write, but it "
+        f"{'does not always read' if stale_count else 'always reads'} the latest value.",
+        driver.draw_table(f"{WRITE_PAIRS} pairs of quick writes", ["The client received", "Pairs"], rows),
+    )
     script.check(
         "Events per pair of writes",
         "1 or 2",

@@ -1,135 +1,124 @@
-"""A scenario that compares persistent, ephemeral and sequential znodes.
-
-It shows who owns each type of znode, which types can have children, and how to predict the next sequence number.
-"""
+"""Scenario: compare persistent, ephemeral and sequential znodes, and what a connection and a session mean for them."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from typing import Literal
 
-from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
+from msgspec.structs import replace
+
+from zkbridge.lab.scenarios.driver import LabDriver
+from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.protocol.znodes import Stat, get_sequence_number
+from zkbridge.lab.scenarios.watcher import Watcher, open_watcher
+from zkbridge.protocol.editing import OPEN_ACL
+from zkbridge.protocol.scenarios import Picture, PicturedZnode
+from zkbridge.zookeeper.requests import CreateRequest
+
+# The client stays away for at least half of this time.
+RECONNECT_DELAY_SECONDS = 4.0
+
+NONE = "None of them"
 
 
 async def play(script: Script) -> None:
     driver = script.driver
-    async with script.step(
-        f"Create the persistent znode {SCENARIO_ROOT} and the ephemeral znode {SCENARIO_ROOT}/e"
-    ) as result:
-        await driver.create(SCENARIO_ROOT)
-        await driver.create(f"{SCENARIO_ROOT}/e", kind="ephemeral")
-        persistent = await _read_stat(driver, SCENARIO_ROOT)
-        ephemeral = await _read_stat(driver, f"{SCENARIO_ROOT}/e")
-        result.text = (
-            f"<{SCENARIO_ROOT}/e> is ephemeral and owned by Zooscope's session, {ephemeral.owner}. "
-            f"<{SCENARIO_ROOT}> is persistent, so it has no owner ({persistent.owner})."
+    await driver.create(SCENARIO_ROOT)
+    async with open_watcher(driver) as client, open_watcher(driver) as observer:
+        session = client.session
+        session_id = session.id
+        znodes = [await _create(client, "config", "persistent"), await _create(client, "worker", "ephemeral")]
+        script.show("A client creates a persistent znode and an ephemeral one.", Picture(driver.now, znodes=znodes))
+        script.ask()
+
+        await script.proceed("Creating a child")
+        child = f"{znodes[1].path}/child"
+        error = await driver.try_call("znode.create", path=child)
+        script.show(
+            f"ZooKeeper {'rejects' if error else 'creates'} a child of the ephemeral znode.",
+            Picture(driver.now, znodes=[*znodes, PicturedZnode(child, "child", "rejected" if error else "exists")]),
         )
-    _show_types(script, persistent, ephemeral, persistent_child="", ephemeral_child="")
-    script.check("Owner of a persistent znode", "0x0", persistent.owner)
-    script.check("Owner of an ephemeral znode", driver.status().session, ephemeral.owner)
-    await script.ask()
-    async with script.step("Create a child under each") as result:
-        ephemeral_error = await driver.try_call("znode.create", path=f"{SCENARIO_ROOT}/e/child")
-        persistent_error = await driver.try_call("znode.create", path=f"{SCENARIO_ROOT}/child")
-        ephemeral_outcome = "rejected" if ephemeral_error else "created"
-        persistent_outcome = "rejected" if persistent_error else "created"
-        result.text = (
-            f"A child of the ephemeral znode was {ephemeral_outcome}. "
-            f"A child of the persistent one was {persistent_outcome}."
+        script.check("Error for a child of an ephemeral znode", "ephemeral-parent", error, answer="no")
+
+        await script.proceed("Creating sequential znodes")
+        znodes = [
+            *znodes,
+            await _create(client, "n_", "ephemeral", sequential=True),
+            await _create(client, "n_", "persistent", sequential=True),
+        ]
+        script.show(
+            'Either type can be sequential: the client asks for "n_" twice, and ZooKeeper appends a growing number.',
+            Picture(driver.now, znodes=znodes),
         )
-    _show_types(script, persistent, ephemeral, persistent_outcome, ephemeral_outcome)
-    script.check(
-        "Child of an ephemeral znode",
-        "rejected: ephemeral-parent",
-        f"rejected: {ephemeral_error}" if ephemeral_error else "created",
-        answer="no" if ephemeral_error else "yes",
+        script.check("Second name", f"after {znodes[2].path}", znodes[3].path, znodes[3].path > znodes[2].path)
+        script.ask()
+
+        await script.proceed("Dropping the connection")
+        session.drop_connection("the scenario dropped it", retry_delay_seconds=RECONNECT_DELAY_SECONDS)
+        await driver.wait_until("the connection is closed", lambda: not session.connected, EXPIRY_TIMEOUT_SECONDS)
+        picture = await _observe(driver, observer, znodes, "disconnected")
+        script.show("The connection is gone, but the session is still open, and every znode stays.", picture)
+        script.check("Znodes deleted with the connection", [], _list_deleted(picture), answer=NONE)
+        script.report("Waiting for the client to reconnect")
+        await driver.wait_until("the client reconnects", lambda: session.connected, EXPIRY_TIMEOUT_SECONDS)
+        picture = await _observe(driver, observer, znodes, "connected")
+        script.show("The client reconnects within its session timeout, and continues the same session.", picture)
+        script.check("Session after reconnecting", hex(session_id), hex(session.id))
+        script.check("Znodes deleted in the meantime", [], _list_deleted(picture))
+
+        await script.proceed("Ending the session")
+        await session.close()
+        picture = await _observe(driver, observer, znodes, "ended")
+        script.show("The session ends, and ZooKeeper deletes its ephemeral znodes.", picture)
+        ephemerals = [znode.path for znode in znodes if znode.owner]
+        script.check("Znodes deleted with the session", ephemerals, _list_deleted(picture))
+
+
+async def _create(
+    client: Watcher, name: str, kind: Literal["persistent", "ephemeral"], *, sequential: bool = False
+) -> PicturedZnode:
+    path, _ = await client.session.request(
+        CreateRequest(f"{SCENARIO_ROOT}/{name}", b"", OPEN_ACL, kind, sequential=sequential)
     )
-    script.check(
-        "Child of a persistent znode", "created", f"rejected: {persistent_error}" if persistent_error else "created"
+    return PicturedZnode(
+        path, f"{kind} sequential" if sequential else kind, owner="Client" if kind == "ephemeral" else ""
     )
-    predictions: list[list[str]] = []
-    for when, prepare in (
-        ("initially", None),
-        ("a second time", None),
-        ("after deleting a child", _delete_child),
-        ("after creating a non-sequential child", _create_plain_child),
-        ("after changing a child's data", _set_child_data),
-    ):
-        predictions.append(await _predict_sequence_number(script, when, prepare))
-        script.table(
-            f"Next sequence number under {SCENARIO_ROOT}: (cversion + children) / 2",
-            ["When", "cversion", "Children", "Predicted", "Actual"],
-            predictions,
-            shown=True,
-        )
-    total = len(predictions)
-    correct_count = sum(predicted == actual for *_, predicted, actual in predictions)
-    script.check("Sequence numbers predicted", f"{total} of {total}", f"{correct_count} of {total}")
 
 
-def _show_types(script: Script, persistent: Stat, ephemeral: Stat, persistent_child: str, ephemeral_child: str) -> None:
-    """Show a table that compares the two znodes.
-
-    ``persistent_child`` and ``ephemeral_child`` are the outcomes of creating a child under each znode. They are empty
-    until the scenario has tried to create the children.
-    """
-    rows = [
-        [SCENARIO_ROOT, "persistent", f"{persistent.owner} (none)", persistent_child],
-        [f"{SCENARIO_ROOT}/e", "ephemeral", ephemeral.owner, ephemeral_child],
-    ]
-    script.table("Znode types", ["Znode", "Type", "Owner", "Child"], rows, shown=True)
-
-
-async def _predict_sequence_number(
-    script: Script, when: str, prepare: Callable[[LabDriver], Awaitable[None]] | None
-) -> list[str]:
-    driver = script.driver
-    async with script.step(f"Predict the next sequence number {when}") as result:
-        if prepare is not None:
-            await prepare(driver)
-        stat = await _read_stat(driver, SCENARIO_ROOT)
-        expected = (stat.cversion + stat.children) // 2
-        created = await driver.create(f"{SCENARIO_ROOT}/n_", sequential=True)
-        number = get_sequence_number(created.path)
-        result.text = (
-            f"Add cversion and children, and divide by 2: ({stat.cversion} + {stat.children}) / 2 = {expected}. The "
-            f"server created <{created.path}>."
-        )
-    return [when, str(stat.cversion), str(stat.children), f"{expected:010d}", f"{number:010d}"]
+async def _observe(
+    driver: LabDriver,
+    observer: Watcher,
+    znodes: list[PicturedZnode],
+    owner_state: Literal["connected", "disconnected", "ended"],
+) -> Picture:
+    """Record which of the znodes another client finds."""
+    await observer.catch_up(SCENARIO_ROOT)
+    observed = []
+    for znode in znodes:
+        exists = await observer.watch("getData", znode.path)
+        observed.append(replace(znode, state="exists" if exists else "deleted", owner_state=owner_state))
+    return Picture(driver.now, znodes=observed)
 
 
-async def _delete_child(driver: LabDriver) -> None:
-    await driver.delete(f"{SCENARIO_ROOT}/child")
-
-
-async def _create_plain_child(driver: LabDriver) -> None:
-    await driver.create(f"{SCENARIO_ROOT}/plain")
-
-
-async def _set_child_data(driver: LabDriver) -> None:
-    await driver.set(f"{SCENARIO_ROOT}/plain", b"x")
-
-
-async def _read_stat(driver: LabDriver, path: str) -> Stat:
-    stat = (await driver.read(path)).stat
-    if stat is None:
-        raise ScenarioError(f"{path} does not exist.")
-    return stat
+def _list_deleted(picture: Picture) -> list[str]:
+    return [znode.path for znode in picture.znodes if znode.state == "deleted"]
 
 
 SCENARIO = Scenario(
     "kinds",
     "Znode types",
-    "Persistent, ephemeral and sequential znodes are created. Which can have children, and what number does the next "
-    "sequential znode get?",
+    "A client creates persistent, ephemeral and sequential znodes. How do they differ, and how long does each last?",
     play,
     questions=(
         Question(
             "Can an ephemeral znode have children?",
             ("yes", "no", "only ephemeral ones"),
-            "An ephemeral znode must be deleted when its session ends, and a znode with children cannot be deleted.",
+            "ZooKeeper must be able to delete an ephemeral znode, and a znode with children cannot be deleted.",
+        ),
+        Question(
+            "Which znodes are deleted if the client's connection drops for a few seconds?",
+            (NONE, "The ephemeral ones", "The sequential ones"),
+            "An ephemeral znode belongs to a session, which can outlast many connections.",
         ),
     ),
     conclusion="A persistent znode stays until it is deleted. An ephemeral one lasts as long as its session, and has "

@@ -3,7 +3,6 @@
 export {
   hideAnswers,
   isQuestionOpen,
-  renderFeaturedTables,
   renderFollowBar,
   renderProjectorView,
   renderQuestionPanel,

@@ -1,12 +1,11 @@
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
-import { ClassParticipation, LecturerSync, QuestionDialog, RECENT_RUN_MS } from "../../features/classroom";
-import type { Classroom, Scenarios } from "../../live/protocol";
+import { ClassParticipation, LecturerSync, QuestionDialog } from "../../features/classroom";
+import type { Classroom } from "../../live/protocol";
 import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
 import { ConfirmDialog } from "../confirm_dialog";
-import type { Navigation } from "../navigation";
 import { formatRoute, parseRoute, type Route } from "../router";
 
 const MAX_DRIFT_MS = 700;
@@ -35,17 +34,10 @@ class SharedPlayback {
   }
 }
 
-/** Allows for error in the estimate of the backend's clock. */
-const CLOCK_TOLERANCE_MS = 500;
-
-/** The diagram shows one group of clients, such as an election. This path lets the backend choose the group. */
-const DEFAULT_GROUP_PATH = "";
-
 const WORKLOAD_LABELS = { start: "Start the workload", stop: "Stop the workload", clear: "Delete the workload" };
 
 interface LabControllerOptions {
   services: Services;
-  navigation: Navigation;
   timeTravel: TimeTravel;
   isLecturer: () => boolean;
   getServerNow: () => number;
@@ -62,9 +54,6 @@ export class LabController {
   /** Publishes the lecturer's URL, or navigates to it if the user is a student who follows the lecturer. */
   readonly following: LecturerSync;
   private readonly sharedPlayback = new SharedPlayback();
-  private hideRunTimer: ReturnType<typeof setTimeout> | undefined;
-  /** The start time of the current scenario run, or 0 if there is none. Undefined until the first update arrives. */
-  private lastRunStartedAt: number | undefined;
   private hasClass = false;
 
   constructor(private readonly options: LabControllerOptions) {
@@ -79,9 +68,7 @@ export class LabController {
     const { services, onChange } = this.options;
     const { store } = services;
     store.subscribe("lab", onChange);
-    store.subscribe("scenario", (scenarios) => this.renderAndScheduleHidingRun(scenarios));
-    // `store` follows the displayed time, while `store.live` has the current values even during time travel.
-    store.live.subscribe("scenario", (scenarios) => this.showGroupOfNewRun(scenarios));
+    store.subscribe("scenario", onChange);
     store.subscribe("classroom", (classroom) => this.loadParticipationOnClassStart(classroom));
     // Use the live value, so that a student still follows the lecturer during time travel.
     store.live.subscribe("classroom", (classroom) => this.followLecturer(classroom));
@@ -125,26 +112,6 @@ export class LabController {
     const now = Math.round(this.options.getServerNow());
     this.sharedPlayback.update(route.at, speed, now);
     return { ...route, ...this.sharedPlayback.routeFields };
-  }
-
-  /** Renders the page. A finished run stays visible for `RECENT_RUN_MS`, so another render is scheduled to hide it. */
-  private renderAndScheduleHidingRun(scenarios: Scenarios | null): void {
-    const { onChange } = this.options;
-    clearTimeout(this.hideRunTimer);
-    if (scenarios?.current?.ended_at) this.hideRunTimer = setTimeout(onChange, RECENT_RUN_MS + CLOCK_TOLERANCE_MS);
-    onChange();
-  }
-
-  /** When a scenario starts, switches the diagram to the default group, which is then the scenario's group. */
-  private showGroupOfNewRun(scenarios: Scenarios | null): void {
-    if (!scenarios) return;
-    const { navigation, timeTravel } = this.options;
-    const startedAt = scenarios.current?.started_at ?? 0;
-    // A run in the first update began before the page was loaded, so it does not count as new.
-    const isNewRun = this.lastRunStartedAt !== undefined && startedAt > this.lastRunStartedAt;
-    const showsOtherGroup = navigation.group.path !== DEFAULT_GROUP_PATH;
-    if (isNewRun && showsOtherGroup && timeTravel.isLive) navigation.switchGroup(DEFAULT_GROUP_PATH);
-    this.lastRunStartedAt = startedAt;
   }
 
   /** Loads the user's own state in the class when a class begins. */

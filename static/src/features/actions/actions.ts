@@ -4,10 +4,10 @@ import type { ActionMethod } from "../../api/client";
 import { overviewHooks } from "../../live/overview";
 import type { Problem } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { icon, severityMeter } from "../../ui/icons";
+import { icon } from "../../ui/icons";
+import { renderActionButton } from "./action_button";
 
-/** How serious an action is. A "cosmetic" action changes only what Zooscope displays. */
-type ActionImpact = "cosmetic" | "reversible" | "destructive";
+type ActionImpact = "reversible" | "destructive";
 
 /** Something that an operator can do to a node, a server, a network link or the whole demo lab. */
 export interface Action {
@@ -25,13 +25,19 @@ function defineAction(method: ActionMethod, label: string, icon: string, impact:
   return { method, label, icon, impact, needsConfirmation: impact === "destructive" };
 }
 
+// A node is a sample process that can be started again, so ending it needs no confirmation.
+export const KILL_NODE: Action = {
+  ...defineAction("node.kill", "Kill", "i-x", "destructive"),
+  needsConfirmation: false,
+};
+
 export const NODE_ACTIONS: readonly Action[] = [
   defineAction("node.pause", "Pause", "i-pause"),
   defineAction("node.resume", "Resume", "i-play"),
   defineAction("node.start", "Start", "i-play"),
-  defineAction("node.stop", "Stop", "i-stop", "destructive"),
-  defineAction("node.kill", "Kill", "i-x", "destructive"),
-  defineAction("node.dismiss", "Dismiss", "i-check", "cosmetic"),
+  { ...defineAction("node.stop", "Stop", "i-stop", "destructive"), needsConfirmation: false },
+  KILL_NODE,
+  defineAction("node.dismiss", "Dismiss", "i-check"),
 ];
 
 export const SERVER_ACTIONS: readonly Action[] = [
@@ -52,15 +58,14 @@ export const LINK_ACTIONS: readonly Action[] = [
 
 const SCENARIO_ACTIONS: readonly Action[] = [
   { ...defineAction("scenario.run", "Run", "i-play", "destructive"), needsConfirmation: false },
-  { ...defineAction("scenario.continue", "Continue", "i-play"), permission: "scenario.run" },
-  { ...defineAction("scenario.cancel", "Cancel", "i-stop"), permission: "scenario.run" },
+  { ...defineAction("scenario.step", "Show a step of", "i-play"), permission: "scenario.run" },
   { ...defineAction("scenario.reset", "Reset", "i-undo"), permission: "scenario.run" },
 ];
 
 export const ADD_NODE = defineAction("node.add", "Add node", "i-plus");
 export const ADD_SERVER = defineAction("server.add", "Add server", "i-plus");
 export const HEAL_ALL = defineAction("lab.heal", "Heal everything", "i-heal");
-const ACCEPT_ENSEMBLE = defineAction("ensemble.accept", "Accept current state", "i-check", "cosmetic");
+const ACCEPT_ENSEMBLE = defineAction("ensemble.accept", "Accept current state", "i-check");
 export const ROLLING_RESTART: Action = {
   ...defineAction("ensemble.restart", "Rolling restart", "i-wipe"),
   needsConfirmation: true,
@@ -90,42 +95,34 @@ export function isAvailable(action: Action, availableVerbs: readonly string[] = 
   return availableVerbs.includes(action.method.slice(action.method.indexOf(".") + 1));
 }
 
-/** `severity` is the level of the small meter in front of a group's title. */
-const IMPACT_GROUPS: readonly { impact: ActionImpact; title: string; severity: number }[] = [
-  { impact: "cosmetic", title: "Affects only the diagram", severity: 0 },
-  { impact: "reversible", title: "Reversible", severity: 1 },
-  { impact: "destructive", title: "Terminates the process", severity: 2 },
-];
-
 /**
- * Renders the actions that the user is allowed to run on a node or server, grouped by impact.
+ * Renders a button for each action that applies to a node or server now, and that the user is allowed to run.
  *
- * `availableVerbs` names the actions that currently apply to the target, such as "stop" for "node.stop". The other
- * actions are disabled, and a group without any available action is omitted.
- *
- * `describe` returns the text next to a button: the effect of an available action, or why an action is unavailable.
+ * `availableVerbs` is as for `isAvailable`. `describe` returns an action's effect, for its tooltip.
  */
 export function renderActionList(
   view: ViewState,
-  targetId: string,
+  id: string,
   actions: readonly Action[],
-  availableVerbs: readonly string[],
+  availableVerbs: readonly string[] | undefined,
   describe: (action: Action) => string,
-): TemplateResult {
-  const groups = IMPACT_GROUPS.map(({ impact, title, severity }) => {
-    const permittedActions = actions.filter(
-      (action) => action.impact === impact && view.permissions.has(action.method),
+): TemplateResult[] {
+  return actions
+    .filter((action) => view.permissions.has(action.method) && isAvailable(action, availableVerbs))
+    .map((action) =>
+      renderActionButton(
+        view,
+        {
+          method: action.method,
+          id,
+          className: action.impact === "destructive" ? "btn-line is-destructive" : "btn-line",
+          ariaLabel: `${action.label} ${id}`,
+          // The effect could reveal the answer to a classroom question.
+          tooltip: overviewHooks.hidesExplanations(view) ? "" : describe(action),
+        },
+        html`${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}`,
+      ),
     );
-    if (!permittedActions.some((action) => isAvailable(action, availableVerbs))) return nothing;
-    const rows = permittedActions.map((action) =>
-      renderAction(view, targetId, action, isAvailable(action, availableVerbs), describe(action)),
-    );
-    return html`<div class="action-group" data-impact=${impact === "destructive" ? "destructive" : nothing}>
-      <h3>${severityMeter(severity)}${title}</h3>
-      ${rows}
-    </div>`;
-  });
-  return html`${groups}`;
 }
 
 /** Renders the button that accepts the ensemble's state after it has lost data, if that is the given problem. */
@@ -139,34 +136,4 @@ export function renderAcceptButton(view: ViewState, problem: Problem | undefined
   >
     ${icon(ACCEPT_ENSEMBLE.icon)}${label}
   </button>`;
-}
-
-function renderAction(
-  view: ViewState,
-  targetId: string,
-  action: Action,
-  isApplicable: boolean,
-  description: string,
-): TemplateResult {
-  const isOffline = view.connection.stale;
-  const isBusy = view.runningActions.has(`${action.method} ${targetId}`);
-  // A busy button stays enabled, because a disabled button would lose the focus.
-  const isDisabled = !isApplicable || isOffline;
-  // The description is hidden during a classroom question, because it could reveal the answer.
-  const explanation = overviewHooks.hidesExplanations(view) ? nothing : description;
-  const run = (): void => {
-    if (!isBusy) view.dispatch({ type: "run-action", method: action.method, id: targetId });
-  };
-  return html`<div class="action-row" aria-disabled=${isDisabled || isBusy}>
-    <button
-      class="btn-line"
-      aria-label="${action.label} ${targetId}"
-      ?disabled=${isDisabled}
-      aria-busy=${isBusy}
-      @click=${run}
-    >
-      ${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}
-    </button>
-    <span>${isOffline && isApplicable ? "Unavailable while offline." : explanation}</span>
-  </div>`;
 }

@@ -1,10 +1,10 @@
+export { isActionRunning, type LabAction, NO_TARGET, renderActionButton } from "./action_button";
 export {
   type Action,
   ADD_NODE,
   ADD_SERVER,
   findAction,
   HEAL_ALL,
-  isAvailable,
   LINK_ACTIONS,
   NODE_ACTIONS,
   renderAcceptButton,
@@ -12,11 +12,6 @@ export {
   ROLLING_RESTART,
   SERVER_ACTIONS,
 } from "./actions";
-export {
-  describeNodeAction,
-  describeNodeKill,
-  describeNodeStop,
-  dismissNodes,
-  renderDismissButton,
-} from "./node_actions";
+export { canAddServer, isAddingServer, MAX_SERVERS, renderAddServerButton } from "./add_server";
+export { describeNodeAction, dismissNodes, renderDismissButton, renderKillLeaderButton } from "./node_actions";
 export { describeServerAction, forecastQuorum, getConfirmationParagraphs, getRemovalBlocker } from "./server_actions";

@@ -1,48 +1,38 @@
 // Explains what an action would do to a node, and dismisses exited nodes, which otherwise stay in the diagram.
 //
-// `diagram.leaderless` means that the ensemble has no leader, so no session can expire. `node.is_leader` and
-// `node.position` refer to the nodes' own election, in which the first position is 1.
+// `diagram.leaderless` means that the ensemble has no leader, so no session can expire.
 import { html, nothing, type TemplateResult } from "lit";
 import type { ApiClient } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
-import { formatOrdinal } from "../../format/numbers";
 import { formatDuration, formatDurationRange } from "../../format/times";
 import { isPausedWithoutSession, isRunningWithoutSession } from "../../live/nodes";
 import { hasApplicationList } from "../../live/overview";
 import type { Diagram, Node } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import type { ToastQueue } from "../../ui/toasts";
-import { type Action, isAvailable } from "./actions";
+import { icon } from "../../ui/icons";
+import { renderActionButton } from "./action_button";
+import { type Action, isAvailable, KILL_NODE } from "./actions";
 
-const NO_QUORUM_CONSEQUENCE =
-  "There is no quorum, so its session cannot expire. " +
-  "Its znodes stay until there is a quorum again and the session times out.";
-
-/** Returns the line next to an action's button: what the action would do, or why it is unavailable. */
+/** Returns what an available action would do. */
 export function describeNodeAction(action: Action, node: Node, diagram: Diagram): string {
-  const available = isAvailable(action, node.lab?.actions);
   switch (action.method) {
     case "node.pause":
-      if (!available) return node.state === "paused" ? "It is already paused." : "Only for a running node.";
       if (isRunningWithoutSession(node)) return "Pauses the process. Its session has already expired.";
       return node.timeout_ms
         ? `Pauses the process. After ${formatDuration(node.timeout_ms)} its session expires.`
         : "Pauses the process. Its session expires after its timeout.";
     case "node.resume":
-      if (!available) return "Only for a paused node.";
       return isPausedWithSession(node, diagram)
         ? "Resumes the process. Its session is still alive."
         : "Resumes the process. It will find that its session has expired.";
     case "node.start":
-      if (available) return "Restarts it with the same name and a new session.";
-      return hasExited(node) ? "Available after its session has expired." : "It is still running.";
+      return "Restarts it with the same name and a new session.";
     case "node.stop":
-      if (!available) return explainUnavailable(node, "stopped");
       if (node.state === "dead") return "Stops the process. Its znodes are already deleted.";
       if (diagram.leaderless) return "Stops the process. Its session and its znodes stay until there is a quorum.";
       return "Closes its session. Its znodes are deleted immediately.";
     case "node.kill": {
-      if (!available) return explainUnavailable(node, "killed");
       if (isPausedWithoutSession(node)) return "Kills the paused process. Its znodes are already deleted.";
       if (node.state === "dead") return "Kills the process. Its znodes are already deleted.";
       if (diagram.leaderless) return "Its session and its znodes stay until there is a quorum.";
@@ -56,49 +46,9 @@ export function describeNodeAction(action: Action, node: Node, diagram: Diagram)
   }
 }
 
-/** Returns the text of the dialog that confirms killing a node. */
-export function describeNodeKill(node: Node, diagram: Diagram): string {
-  if (node.state === "dead") {
-    const target = isPausedWithoutSession(node) ? "paused process" : "process";
-    return `Its session has expired and its znodes are deleted. This kills the ${target}.`;
-  }
-  const expiryRange = formatExpiryRange(diagram);
-  const lifetime = expiryRange ? `for ${expiryRange}` : "until it times out";
-  const consequence = diagram.leaderless
-    ? `The process is killed. ${NO_QUORUM_CONSEQUENCE}`
-    : "The process is killed without closing its session. " +
-      `Its session stays alive ${lifetime}. Then its znodes are deleted.`;
-  return `${consequence} ${describeSuccession(node, diagram)}`.trim();
-}
-
-/** Returns the text of the dialog that confirms stopping a node. */
-export function describeNodeStop(node: Node, diagram: Diagram): string {
-  if (node.state === "dead") return "Its session has expired and its znodes are deleted. This stops the process.";
-  const consequence = diagram.leaderless
-    ? `The process exits. ${NO_QUORUM_CONSEQUENCE}`
-    : "It closes its session, so its znodes are deleted immediately. Then the process exits.";
-  return `${consequence} ${describeSuccession(node, diagram)}`.trim();
-}
-
 /** Returns how long the session of a killed node survives, such as "2.7–6 s", or "" if that is unknown. */
 function formatExpiryRange(diagram: Diagram): string {
   return diagram.max_detection_ms ? formatDurationRange(diagram.min_detection_ms ?? 0, diagram.max_detection_ms) : "";
-}
-
-function explainUnavailable(node: Node, verb: "stopped" | "killed"): string {
-  // A paused process can never be stopped. It can be killed only if the lab has started it.
-  if (node.state === "paused" || isPausedWithoutSession(node)) return `A paused process cannot be ${verb}.`;
-  return node.state === "starting" ? "It is still starting." : "Its process has exited.";
-}
-
-/** Explains how losing the node affects the election. Returns "" if the node is neither the leader nor a candidate. */
-function describeSuccession(node: Node, diagram: Diagram): string {
-  if (!node.position) return node.is_leader ? "It is the leader." : "";
-  if (!node.is_leader) return `It is ${formatOrdinal(node.position)} in line. The leader does not change.`;
-  const successor = diagram.successor ? diagram.nodes[diagram.successor] : undefined;
-  return successor
-    ? `It is the leader. ${successor.name} is next in line and will take over.`
-    : "It is the leader and has no successor.";
 }
 
 /** Returns whether a paused node still has its session: either the expiry is pending, or no session can expire. */
@@ -106,8 +56,23 @@ function isPausedWithSession(node: Node, diagram: Diagram): boolean {
   return node.state === "paused" && (node.expires_at !== undefined || Boolean(diagram.leaderless));
 }
 
-function hasExited(node: Node): boolean {
-  return node.lab?.exited_at !== undefined && node.lab?.pid === undefined;
+/** Renders the button that kills the diagram's leader. It stays in place during a failover, but is disabled. */
+export function renderKillLeaderButton(view: ViewState): TemplateResult | typeof nothing {
+  const { method } = KILL_NODE;
+  const nodes = Object.values(view.diagram?.nodes ?? {});
+  if (!view.permissions.has(method) || !nodes.some((node) => node.lab?.is_managed)) return nothing;
+  const leader = nodes.find((node) => node.is_leader && isAvailable(KILL_NODE, node.lab?.actions));
+  return renderActionButton(
+    view,
+    {
+      method,
+      id: leader?.id ?? "",
+      className: "btn-line is-destructive kill-leader",
+      tooltip: leader ? `Kills ${leader.id}, the application’s leader` : "No running node of the lab is the leader",
+      disabled: !leader,
+    },
+    html`${icon(KILL_NODE.icon)}Kill leader`,
+  );
 }
 
 /** Returns the nodes whose session has ended (the state "dead"), except paused ones, which can still be resumed. */

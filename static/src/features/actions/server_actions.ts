@@ -1,5 +1,5 @@
-// Predicts whether the ensemble keeps its quorum after an action on a server, and explains that next to the action's
-// button and in its confirmation dialog.
+// Predicts whether the ensemble keeps its quorum after an action on a server, and explains that in the action's
+// tooltip and in its confirmation dialog.
 import { pluralize } from "../../format/numbers";
 import {
   countVoters,
@@ -11,7 +11,7 @@ import {
 } from "../../format/quorum";
 import { isServing } from "../../format/servers";
 import type { Ensemble, Server } from "../../live/protocol";
-import { type Action, isAvailable } from "./actions";
+import type { Action } from "./actions";
 
 const GERUNDS: Record<string, string> = {
   "server.stop": "Stopping",
@@ -125,29 +125,19 @@ function describeSpareVoters(spareVoters: number): string {
 
 const WIPE_CONSEQUENCE = "It starts empty and syncs a snapshot from the leader.";
 
-/** Returns the text next to an action's button: what the action would do, or why it is unavailable. */
+/** Returns what an available action would do. */
 export function describeServerAction(action: Action, server: Server, ensemble: Ensemble): string {
   const { method } = action;
   if (method === "server.remove") return describeRemoval(server, ensemble);
-  if (!isAvailable(action, server.actions)) return describeUnavailableAction(method, server);
   if (method === "server.resume") return "Resumes the process. It looks for the leader again.";
   if (method === "server.start") return describeStart(server, ensemble);
   return describeOutage(method, server, ensemble);
 }
 
-function describeUnavailableAction(method: string, server: Server): string {
-  const isPaused = server.process === "paused";
-  if (method === "server.resume") return "Only for a paused server.";
-  if (method === "server.start") return isPaused ? "It is paused. Resume it instead." : "It is running.";
-  // The remaining actions are stop, kill, pause and wipe.
-  if (!isPaused) return "It is not running.";
-  return method === "server.pause" ? "It is already paused." : "A paused process cannot be stopped.";
-}
-
 function describeRemoval(server: Server, ensemble: Ensemble): string {
   if (server.voter === false) return "It leaves the ensemble, and its process exits. The quorum is not affected.";
   const voterCount = countVoters(ensemble);
-  return getRemovalBlocker(server, ensemble) || `Leaves ${describeVoterChange(voterCount, voterCount - 1)}.`;
+  return `Leaves ${describeVoterChange(voterCount, voterCount - 1)}.`;
 }
 
 /** Returns the reason why a server cannot be removed from the ensemble now, or "" if it can. */

@@ -27,7 +27,7 @@ export function needsAttention(group: Group): boolean {
 
 /** Returns whether the applications' states are current. Without a connection or a quorum, they may be outdated. */
 export function areStatesCurrent({ connection }: ViewState): boolean {
-  return ["LIVE", "READ-ONLY", "CATCHING UP", "DATA DIRECTORY"].includes(connection.state);
+  return ["LIVE", "READ-ONLY", "CATCHING UP", "ON DEMAND", "DATA DIRECTORY"].includes(connection.state);
 }
 
 /** Returns the display name. A group with an unrecognized layout is named after its path. */

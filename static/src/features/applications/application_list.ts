@@ -5,6 +5,7 @@ import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
 import { formatCount } from "../../format/numbers";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import type { Group } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -65,6 +66,7 @@ export class ApplicationList extends AppComponent {
       this.expandedLayouts,
       this.rowOrder.isFrozen,
       isTreeLoaded,
+      isOnDemand(this.view),
       this.hasLeaderHistory,
       this.view.store.problem("groups"),
     ];
@@ -83,7 +85,7 @@ export class ApplicationList extends AppComponent {
   protected override render(): TemplateResult {
     const { view, groups } = this;
     const leaderBarHours = getLeaderBarHours(view.groups?.leader_history ?? {}, view.now);
-    if (!groups.length) return this.renderEmptyState();
+    if (!groups.length || isOnDemand(view)) return this.renderEmptyState();
     const leaderBarTitle = html`<span class="leader-bar-title">Leadership, last ${leaderBarHours} h</span>`;
     return html`<section
       class="applications ${this.rows.length > MAX_TALL_ROWS ? "is-compact" : ""}"
@@ -123,7 +125,7 @@ export class ApplicationList extends AppComponent {
       : reason;
     return html`<section class="applications" aria-label="Applications">
       <header class="status-header"><h2>Applications</h2></header>
-      <p class="applications-note">${message}</p>
+      <p class="applications-note">${isOnDemand(this.view) ? explainNeedsMirror("Application monitoring") : message}</p>
     </section>`;
   }
 

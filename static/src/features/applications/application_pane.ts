@@ -8,6 +8,7 @@ import { nameOf } from "../../format/paths";
 import { formatAge, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { getLeaderQualifier } from "../../live/nodes";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import type { Group, Groups, Leadership, Member } from "../../live/protocol";
 import type { Selection } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
@@ -52,7 +53,9 @@ export class ApplicationPane extends AppComponent {
     const group = view.groups?.groups[path];
     if (!group) {
       return html`<h2 class="title">${escapeInvisible(path)}</h2>
-        <p class="explanation">${explainAbsence(view.groups)}</p>`;
+        <p class="explanation">
+          ${isOnDemand(view) ? explainNeedsMirror("Application monitoring") : explainAbsence(view.groups)}
+        </p>`;
     }
     const history = view.groups?.leader_history?.[path] ?? [];
     const isLayoutRecognized = Boolean(group.kind);

@@ -1,6 +1,5 @@
 import type { ApiClient, Outcome } from "../../api/client";
 import type { Participation } from "../../live/view";
-import { fetchInviteUrl } from "../../ui/invite";
 
 /**
  * The current user's part in the classroom, where students join an election from their phones and answer questions.
@@ -29,7 +28,10 @@ export class ClassParticipation implements Participation {
       this.phone = value.name ?? "";
       this.setAnswer(value.question ?? "", value.answer ?? "");
     }
-    if (isLecturer && !this.address) this.address = (await fetchInviteUrl()).url;
+    if (isLecturer && !this.address) {
+      const invite = await this.api.request("POST", "/api/invite");
+      if (invite.ok) this.address = invite.value.url;
+    }
     this.onChange();
   }
 

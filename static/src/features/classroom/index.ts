@@ -5,13 +5,4 @@ export { ClassParticipation } from "./class_participation";
 export { LecturerSync, renderFollowBar } from "./following";
 export { hideAnswers, isQuestionOpen, QuestionDialog, renderQuestionPanel } from "./questions";
 export { renderProjectorView } from "./projector_view";
-export {
-  describeRun,
-  getRecentRun,
-  getScenarios,
-  isRunActive,
-  isScenarioActive,
-  RECENT_RUN_MS,
-  renderFeaturedTables,
-  renderScenarioTable,
-} from "./scenario_run";
+export { countVotes } from "./question_text";

@@ -278,7 +278,10 @@ function renderQuestionResult(question: Question | undefined, answer: string): T
     answer === question.correct
       ? html`<b>You were right.</b>`
       : html`${answer ? "Not quite. " : nothing}The answer: <b>${question.options[question.correct]}</b>.`;
-  return html`<p class="phone-result" role="status">${verdict} ${question.explanation}</p>`;
+  const outcome = answer === question.correct ? "right" : "wrong";
+  return html`<p class="phone-result" data-verdict=${answer ? outcome : nothing} role="status">
+    ${verdict} ${question.explanation}
+  </p>`;
 }
 
 function renderMessage(heading: string, detail: unknown): TemplateResult {

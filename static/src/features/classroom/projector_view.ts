@@ -1,7 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
-import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { Classroom, SentencePart } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
@@ -17,7 +16,6 @@ import { describeLatestEvent } from "./latest_event";
 import { renderQuestionPanel } from "./questions";
 import { getQueue, hasClassEnded, hasRecentlyDeparted } from "./queue";
 import { renderQueueDiagram } from "./queue_diagram";
-import { describeRun, getRecentRun, renderFeaturedTables } from "./scenario_run";
 import "./projector_view.css";
 
 /**
@@ -52,11 +50,8 @@ export function renderClassroom(view: ViewState): TemplateResult {
   // During a vote, the sentence and its numbers are hidden, because they could reveal the answer.
   const visibleSteps = isVoting ? new Map<string, number>() : latestEvent.steps;
 
-  // While a scripted scenario shows tables of results, the page is about that scenario instead of the election.
-  const scenarioTables = renderFeaturedTables(view);
-  const scenarioRun = scenarioTables ? getRecentRun(view) : null;
-  const summary = scenarioRun ? escapeInvisible(describeRun(scenarioRun)) : latestEvent.parts.map(renderSentencePart);
-  const mainContent = scenarioTables ?? renderDiagram(view, classroom, visibleSteps);
+  const summary = latestEvent.parts.map(renderSentencePart);
+  const mainContent = renderDiagram(view, classroom, visibleSteps);
 
   // The QR code fills the main area until there is something else to show. It then moves to the sidebar.
   const qrCode = renderQrCode(view, classroom);

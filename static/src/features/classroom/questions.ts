@@ -13,9 +13,7 @@ import { FormController } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
-import "./prediction_panel";
 import { countVotes, getQuestionText } from "./question_text";
-import { getGuidedRun, getPendingQuestion } from "./scenario_run";
 import "./questions.css";
 
 /** Returns the question on which the students are voting right now, even if the page is replaying an earlier time. */
@@ -24,8 +22,8 @@ function getOpenQuestion(view: ViewState): Question | null {
   return classroom?.question?.open ? classroom.question : null;
 }
 
-/** Whether the class is voting, or a guided run awaits a prediction. */
-export const isQuestionOpen = (view: ViewState): boolean => Boolean(getOpenQuestion(view) ?? getPendingQuestion(view));
+/** Whether the class is voting. */
+export const isQuestionOpen = (view: ViewState): boolean => getOpenQuestion(view) !== null;
 
 /** Removes what could reveal the answer to an open question: the summary, the election order and the quorum size. */
 export function hideAnswers<View extends ViewState>(view: View): View {
@@ -75,10 +73,10 @@ type QuestionAccess = "moderate" | "vote" | "read";
  * A compact panel shares the page with other content, and lists the options only while the user can choose one.
  */
 export function renderQuestionPanel(view: ViewState, { isCompact = false } = {}): TemplateResult | typeof nothing {
-  if (getGuidedRun(view)) return html`<zs-prediction-panel></zs-prediction-panel>`;
   // Even while the page shows an earlier time, a question that is open right now takes precedence over a recorded one.
   const question = getOpenQuestion(view) ?? view.classroom?.question;
-  if (!question) return nothing;
+  // A scenario shows its own questions.
+  if (!question || question.source === "scenario") return nothing;
   const access = getAccess(view);
   const isChoicePending = question.open || (access === "moderate" && needsCorrectAnswer(question));
   const showsOptions = !isCompact || isChoicePending;
@@ -121,9 +119,9 @@ function getAccess(view: ViewState): QuestionAccess {
   return view.role === "viewer" ? "vote" : "moderate";
 }
 
-/** Whether the lecturer still has to mark the correct answer. A scenario marks the answer to its own question. */
-function needsCorrectAnswer({ open, correct, source }: Question): boolean {
-  return !open && !correct && source !== "scenario";
+/** Whether the lecturer still has to mark the correct answer. */
+function needsCorrectAnswer({ open, correct }: Question): boolean {
+  return !open && !correct;
 }
 
 /** Renders the progress or the result of the vote. `question.answers` maps each option's ID to its number of votes. */
@@ -138,7 +136,7 @@ function renderStatus(question: Question): unknown {
     return html`<span class="nowrap"
       >${formatCount(voteCount)} of ${formatCount(participantCount)} have answered.</span
     >`;
-  return question.source === "scenario" ? "Now watch what happens." : "Voting is closed.";
+  return "Voting is closed.";
 }
 
 function renderOption(view: ViewState, question: Question, optionId: string, access: QuestionAccess): TemplateResult {
@@ -163,25 +161,19 @@ function renderVoteBar(question: Question, optionId: string): TemplateResult {
   return html`<span class="vote-bar"><s style=${styles({ width })}></s><b>${pluralize(votes, "vote")}</b></span>`;
 }
 
-function renderLecturerControls(view: ViewState, question: Question): TemplateResult | typeof nothing {
-  const { open, correct, source } = question;
-  const isWaitingForScenarioResult = source === "scenario" && !open && !correct;
-  if (isWaitingForScenarioResult) return nothing;
-  const renderButton = (action: "close" | "skip", className: string, content: unknown, tooltip?: string) =>
+function renderLecturerControls(view: ViewState, question: Question): TemplateResult {
+  const { open, correct } = question;
+  const renderButton = (action: "close" | "skip", className: string, content: unknown) =>
     html`<button
       type="button"
       class=${className}
-      data-tooltip=${tooltip ?? nothing}
       ?disabled=${view.connection.stale}
       @click=${() => view.dispatch({ type: "classroom-action", act: `question/${action}` })}
     >
       ${content}
     </button>`;
   // The action "skip" dismisses the question, whether or not it was answered.
-  const dismissButton =
-    correct && source === "scenario"
-      ? renderButton("skip", "question-primary", html`${icon("i-play")}Continue`, "Continue the scenario")
-      : renderButton("skip", "btn-quiet", correct ? "Close" : "Skip question");
+  const dismissButton = renderButton("skip", "btn-quiet", correct ? "Close" : "Skip question");
   return html`<div class="question-actions">
     ${open ? renderButton("close", "question-primary", html`${icon("i-play")}Close voting`) : nothing}
     ${needsCorrectAnswer(question) ? html`<span>Select the correct answer.</span>` : nothing} ${dismissButton}

@@ -1,5 +1,4 @@
-// Draws the band below the nodes: a box for each server, a caption and the state of the quorum. During a scenario about
-// consistency, each box shows the server's copy of a znode, and the scenario's clients stand below their servers.
+// Draws the band below the nodes: a box for each server, a caption and the state of the quorum.
 import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
@@ -7,41 +6,36 @@ import { formatZxid, pluralize } from "../../format/numbers";
 import { isQuorumLost } from "../../format/quorum";
 import { formatRole, formatRoleDuration, formatServerAddress, sortServers } from "../../format/servers";
 import { overviewHooks } from "../../live/overview";
-import type { Ensemble, Replica, ScenarioClient, Server } from "../../live/protocol";
+import type { Ensemble, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
+import { renderAddServerButton } from "../actions";
 import { type LocatedStep, renderSteps } from "../summary";
 import "./ensemble_band.css";
 
 export function renderEnsembleBand(view: ViewState, steps: readonly LocatedStep[]): TemplateResult {
   const { ensemble } = view;
-  const run = overviewHooks.getRun(view);
   const servers = sortServers(ensemble?.servers ?? {});
   const selectedId = view.selection?.kind === "server" ? view.selection.id : "";
   // Only one server is a tab stop. The arrow keys lead to the others.
   const tabStopId = ensemble?.servers[selectedId] ? selectedId : servers[0]?.id;
   const renderColumn = (server: Server): TemplateResult => {
     const { id } = server;
-    const replica = run?.replicas?.[id];
     const status = getServerStatus(server, view.now);
     const label = [`server ${escapeInvisible(id)}`, formatRole(server), ...status].filter(Boolean).join(", ");
-    // Both ends of a link report its fault, whereas a scenario's note names the server that was cut off.
-    const isCutOff = replica ? replica.note : server.link_fault;
-    const clients = (run?.clients ?? []).filter((client) => client.server === id);
     return html`<div class="server-column">
       <button
-        class="diagram-button server-box is-${server.role} ${isCutOff ? "has-link-fault" : ""}"
+        class="diagram-button server-box is-${server.role} ${server.link_fault ? "has-link-fault" : ""}"
         tabindex=${id === tabStopId ? 0 : -1}
-        aria-label=${replica ? `${label}, value ${replica.value || "unknown"}` : label}
+        aria-label=${label}
         aria-pressed=${id === selectedId}
         data-tooltip=${formatServerAddress(server)}
         @click=${() => view.dispatch({ type: "select", selection: { kind: "server", id } })}
       >
         <bdi class="server-name">server ${escapeInvisible(id)}</bdi>
         <span class="role">${server.role === "leading" ? FLAG : nothing}${formatRole(server)}</span>
-        ${replica ? renderReplica(replica) : status.map((text) => html`<span class="server-line">${text}</span>`)}
+        ${status.map((text) => html`<span class="server-line">${text}</span>`)}
       </button>
       ${renderSteps(steps, "server", id)}
-      ${run?.clients?.length ? html`<div class="server-clients">${clients.map(renderClient)}</div>` : nothing}
     </div>`;
   };
   // The caption is hidden while a class votes on a question, because it could reveal the answer.
@@ -51,8 +45,8 @@ export function renderEnsembleBand(view: ViewState, steps: readonly LocatedStep[
     <div class="band-title">
       <h2>The ensemble</h2>
       ${renderSteps(steps, "ensemble", "")}
-      <p class="band-note">${run?.replicas && note ? "Values and zxids are as recorded at the last step." : note}</p>
-      ${ensemble && ensemble.has_responded !== false ? renderQuorum(ensemble) : nothing}
+      <p class="band-note">${note}</p>
+      ${ensemble && ensemble.has_responded !== false ? renderQuorum(ensemble) : nothing} ${renderAddServerButton(view)}
     </div>
   </div>`;
 }
@@ -77,20 +71,6 @@ export function getServerStatus(server: Server, now: number): [string, string] {
   return [connections === undefined ? "" : pluralize(connections, "connection"), progress];
 }
 
-function renderReplica({ value, zxid, note, is_stale: isStale }: Replica): TemplateResult {
-  return html`<b class="replica-value ${isStale ? "is-stale" : ""} ${value ? "" : "is-unknown"}"
-      >${value || "unknown"}</b
-    >
-    <span class="replica-zxid">last zxid <b>${zxid || "unknown"}</b></span>
-    <span class="replica-note">${note || (isStale ? "stale" : "")}</span>`;
-}
-
-function renderClient({ name, request, response, is_problem: isProblem }: ScenarioClient): TemplateResult {
-  return html`<p class="scenario-client ${isProblem ? "is-problem" : ""}">
-    <b>${name}</b> <span><code>${request}</code>${response ? html` → <strong>${response}</strong>` : nothing}</span>
-  </p>`;
-}
-
 /** Returns the caption that follows the title "The ensemble". */
 function describeEnsemble(ensemble: Ensemble | null): string {
   if (!ensemble || ensemble.has_responded === false) return "has not responded yet.";
@@ -101,7 +81,7 @@ function describeEnsemble(ensemble: Ensemble | null): string {
   if (quorum.uncertain) return "may have a quorum: too few servers are reachable to confirm it.";
   if (!quorum.has_quorum) return "has no quorum leader, so nothing can be written.";
   if (!leader) return "has a quorum leader, but Zooscope cannot identify it.";
-  return "elects its quorum leader separately. All writes go through it.";
+  return "elects its own leader, which orders all writes.";
 }
 
 function renderQuorum({ quorum }: Ensemble): TemplateResult {

@@ -8,10 +8,76 @@ import "./links.css";
 
 export interface Link {
   node: Node;
-  /** The horizontal positions of the upper and the lower end, as fractions of the diagram's width. */
+  /** The index of the box at the lower end. */
+  target: number;
+  write: FencedWrite | undefined;
+}
+
+/** The nodes' columns divide the width equally, and so do the boxes below them. */
+interface Layout {
+  widthPx: number;
+  columns: number;
+  targetCount: number;
+}
+
+/** A line runs down at `from`, sideways on its `track` (0 is the highest), and down again at `to`. Both are in px. */
+interface Route {
+  link: Link;
   from: number;
   to: number;
-  write: FencedWrite | undefined;
+  track: number;
+}
+
+/** The heights of the drawing and of its part above the band. The style sheet scales them with the font. */
+const HEIGHT_PX = 56;
+const TRACKS_HEIGHT_PX = 45;
+const CORNER_RADIUS_PX = 7;
+const LINE_SPACING_PX = 12;
+
+/**
+ * Routes the lines as in a wiring diagram: they cross only at right angles, and share no segment unless a box is too
+ * narrow for all its lines. `links` must be in the order of their nodes.
+ */
+export function routeLinks(links: readonly Link[], { widthPx, columns, targetCount }: Layout): Route[] {
+  const routes = links.map((link) => {
+    const from = ((link.node.slot + 0.5) / columns) * widthPx;
+    return { link, from, to: from, track: 0 };
+  });
+  const boxWidth = widthPx / targetCount;
+  const reach = 0.36 * boxWidth;
+  for (let target = 0; target < targetCount; target++) {
+    const center = (target + 0.5) * boxWidth;
+    // A node that stands above its box keeps its straight line. The others take the nearest free position.
+    const bent = routes.filter(({ link, from }) => link.target === target && Math.abs(from - center) > reach);
+    const free: number[] = [];
+    for (let x = center - reach; x <= center + reach; x += LINE_SPACING_PX)
+      if (routes.every(({ from }) => Math.abs(from - x) >= LINE_SPACING_PX / 2)) free.push(x);
+    for (const route of bent) if (route.from < center) route.to = free.shift() ?? center;
+    for (const route of bent.toReversed()) if (route.from > center) route.to = free.pop() ?? center;
+  }
+  // Of two lines in the same direction, the one that starts further ahead runs higher, so that they need not cross.
+  const rightward = routes.filter(({ from, to }) => to > from).toReversed();
+  const leftward = routes.filter(({ from, to }) => to < from);
+  const placed: Route[] = [];
+  for (const route of [...rightward, ...leftward]) {
+    while (placed.some((other) => other.track === route.track && overlaps(route, other))) route.track++;
+    placed.push(route);
+  }
+  return routes;
+}
+
+function overlaps(a: Route, b: Route): boolean {
+  const isLeftOf = (left: Route, right: Route): boolean =>
+    Math.max(left.from, left.to) + LINE_SPACING_PX < Math.min(right.from, right.to);
+  return !isLeftOf(a, b) && !isLeftOf(b, a);
+}
+
+/** Returns the SVG path of a route, as far as the upper edge of the band. */
+function formatPath({ from, to, track }: Route, trackCount: number): string {
+  const y = Math.round((TRACKS_HEIGHT_PX * (track + 1)) / (trackCount + 1));
+  const radius = Math.min(CORNER_RADIUS_PX, Math.abs(to - from) / 2, y, TRACKS_HEIGHT_PX - y);
+  const dx = Math.sign(to - from) * radius;
+  return `M${from} 0V${y - radius}q0 ${radius} ${dx} ${radius}H${to - dx}q${dx} 0 ${dx} ${radius}V${TRACKS_HEIGHT_PX}`;
 }
 
 /** A client sends a heartbeat after a third of its session timeout. The lab's timeout is 4 s. */
@@ -20,23 +86,38 @@ const HEARTBEAT_SECONDS = 1.333;
 const HEARTBEAT_STAGGER_SECONDS = 0.31;
 
 /** Renders the strip between the nodes and the band. With `animatesHeartbeats`, a dot travels along each healthy line. */
-export function renderLinks(links: readonly Link[], selection: Selection, animatesHeartbeats: boolean): TemplateResult {
-  const renderLink = (link: Link): unknown => {
-    const { node } = link;
-    const [from, to] = [link.from * 100, link.to * 100];
-    const path = `M${from} 0C${from} 6 ${to} 4 ${to} 10`;
-    const state = getLinkState(link);
-    const isSelected = selection?.kind === "node" && selection.id === node.id;
+export function renderLinks(
+  links: readonly Link[],
+  layout: Layout,
+  selection: Selection,
+  animatesHeartbeats: boolean,
+): TemplateResult {
+  const routes = routeLinks(links, layout);
+  const trackCount = 1 + Math.max(0, ...routes.map(({ track }) => track));
+  const renderLink = (route: Route): unknown => {
+    const { node } = route.link;
+    const upperPath = formatPath(route, trackCount);
+    const path = `${upperPath}V${HEIGHT_PX}`;
+    const state = getLinkState(route.link);
+    const isSelected =
+      (selection?.kind === "node" && selection.id === node.id) ||
+      (selection?.kind === "server" && selection.id === node.server);
     const heartbeat = svg`<path class="heartbeat" d="M0 0h0.001">
       <animateMotion path=${path} dur="${HEARTBEAT_SECONDS}s" repeatCount="indefinite"
         begin="-${(node.slot * HEARTBEAT_STAGGER_SECONDS).toFixed(2)}s"></animateMotion>
     </path>`;
     return svg`<g class="link ${state} ${isSelected ? "selected" : ""}">
+      <path class="casing" d=${upperPath}></path>
       <path d=${path}></path>${animatesHeartbeats && state === "healthy" ? heartbeat : nothing}
     </g>`;
   };
-  return html`<svg class="links" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
-    ${repeat(links, ({ node }) => node.id, renderLink)}
+  return html`<svg
+    class="links"
+    viewBox="0 0 ${layout.widthPx} ${HEIGHT_PX}"
+    preserveAspectRatio="none"
+    aria-hidden="true"
+  >
+    ${repeat(routes, ({ link }) => link.node.id, renderLink)}
   </svg>`;
 }
 

@@ -10,8 +10,8 @@ import {
   type Action,
   describeNodeAction,
   describeServerAction,
-  isAvailable,
   NODE_ACTIONS,
+  renderActionList,
   SERVER_ACTIONS,
 } from "../actions";
 import { getClockIntervalMs } from "../../live/nodes";
@@ -26,7 +26,8 @@ interface ToolbarTarget {
   id: string;
   name: string;
   status: string;
-  availableActions: Action[];
+  actions: readonly Action[];
+  availableVerbs: string[] | undefined;
   describe: (action: Action) => string;
 }
 
@@ -50,12 +51,10 @@ export class NodeBar extends AppComponent {
 export function renderNodeBar(view: ViewState): TemplateResult | typeof nothing {
   const target = view.presentationMode ? getTarget(view) : null;
   if (!target) return nothing;
-  const actions = target.availableActions.filter(
-    ({ method }) => view.permissions.has(method) && !OMITTED_METHODS.has(method),
-  );
+  const actions = target.actions.filter(({ method }) => !OMITTED_METHODS.has(method));
   return html`<div class="node-bar" role="toolbar" aria-label="Actions for ${target.name}">
     <p><b>${target.name}</b> <span>${target.status}</span></p>
-    ${actions.map((action) => renderButton(view, target, action))}
+    ${renderActionList(view, target.id, actions, target.availableVerbs, target.describe)}
     <button
       class="icon-btn"
       aria-label="Close"
@@ -67,20 +66,6 @@ export function renderNodeBar(view: ViewState): TemplateResult | typeof nothing 
   </div>`;
 }
 
-function renderButton(view: ViewState, { id, describe }: ToolbarTarget, action: Action): TemplateResult {
-  const isBusy = view.runningActions.has(`${action.method} ${id}`);
-  return html`<button
-    class="btn-line"
-    data-impact=${action.impact}
-    data-tooltip=${describe(action)}
-    ?disabled=${view.connection.stale}
-    aria-busy=${isBusy}
-    @click=${() => isBusy || view.dispatch({ type: "run-action", method: action.method, id })}
-  >
-    ${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}
-  </button>`;
-}
-
 function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTarget | null {
   const node = selection?.kind === "node" ? diagram?.nodes[selection.id] : undefined;
   if (diagram && node)
@@ -90,7 +75,8 @@ function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTar
       status: getNodeStatusLines(node, diagram, now)
         .map(({ text }) => text)
         .join(", "),
-      availableActions: NODE_ACTIONS.filter((action) => isAvailable(action, node.lab?.actions)),
+      actions: NODE_ACTIONS,
+      availableVerbs: node.lab?.actions,
       describe: (action) => describeNodeAction(action, node, diagram),
     };
   const server = selection?.kind === "server" ? ensemble?.servers[selection.id] : undefined;
@@ -99,7 +85,8 @@ function getTarget({ selection, diagram, ensemble, now }: ViewState): ToolbarTar
       id: server.id,
       name: `server ${escapeInvisible(server.id)}`,
       status: formatRole(server),
-      availableActions: SERVER_ACTIONS.filter((action) => isAvailable(action, server.actions)),
+      actions: SERVER_ACTIONS,
+      availableVerbs: server.actions,
       describe: (action) => describeServerAction(action, server, ensemble),
     };
   return null;

@@ -20,6 +20,7 @@ import { renderExpireAction } from "../sessions";
 import { describeNode, formatNodeRole, getSelfReport, type SentencePart } from "./node_description";
 
 const MAX_LISTED_EPHEMERALS = 8;
+const UNMANAGED_NOTE = html`<p class="pane-note">Zooscope did not start this process, so it cannot signal it.</p>`;
 
 /**
  * Shows the details of a node: its state according to the tree of znodes, what the node reports about itself, and the
@@ -47,9 +48,10 @@ export function renderNodePane(view: ViewState, nodeId: string): TemplateResult 
     <h2 class="title" data-tooltip=${escapeInvisible(node.name)}>
       ${truncateName(node.name)} <span>${formatNodeRole(node)}</span>
     </h2>
+    ${renderActions(view, node, diagram)}
     <p class="explanation">${describeNode(node, diagram, view.now).map((part) => renderSentencePart(view, part))}</p>
     <zs-subject-problems kind="session" .subject=${node.session ?? ""}></zs-subject-problems>
-    ${renderFacts(view, node, diagram)} ${view.permissions.size ? renderActions(view, node, diagram) : nothing}
+    ${renderFacts(view, node, diagram)} ${view.permissions.size && !node.lab?.is_managed ? UNMANAGED_NOTE : nothing}
   `;
 }
 
@@ -156,11 +158,11 @@ function renderActions(view: ViewState, node: Node, diagram: Diagram): TemplateR
   const isRunning = node.lab?.pid !== undefined;
   const processActions = wasStartedByLab
     ? [
-        renderActionList(view, node.id, NODE_ACTIONS, node.lab?.actions ?? [], describe),
+        renderActionList(view, node.id, NODE_ACTIONS, node.lab?.actions, describe),
         isRunning ? overviewHooks.renderNodeActions(view, node) : nothing,
       ]
-    : html`<p class="pane-note">Zooscope did not start this process, so it cannot signal it.</p>`;
-  return html`${processActions} ${renderExpireAction(view, node)}`;
+    : nothing;
+  return html`<div class="pane-actions">${processActions}${renderExpireAction(view, node)}</div>`;
 }
 
 /** Explains why the negotiated session timeout differs from the requested one. Returns "" if no reason is known. */

@@ -2,12 +2,12 @@
 //
 // The style sheets place and scale everything. This code only chooses the number of columns.
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement } from "lit/decorators.js";
+import { customElement, property } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { sortServers } from "../../format/servers";
 import { getClockIntervalMs } from "../../live/nodes";
 import { overviewHooks } from "../../live/overview";
-import type { Node } from "../../live/protocol";
+import type { Node, Picture } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -26,30 +26,33 @@ import "./panel.css";
 
 const MOVE_DURATION_MS = 1_200;
 
+const LEGEND = html`<p class="diagram-legend">An arc is a watch. A dotted arc is a watch that has fired.</p>`;
+
 /** The diagram of an application's nodes and the ZooKeeper ensemble. */
 @customElement("zs-diagram")
 export class DiagramPanel extends AppComponent {
+  /** A scenario's recorded picture, to draw instead of the current state. */
+  @property({ attribute: false }) picture: Picture | undefined;
+
   /** The slot that each node's element had after the previous render. */
   private readonly previousSlots = new WeakMap<Element, number>();
 
   constructor() {
     super();
-    new ClockController(this, () => getClockIntervalMs(this.view));
+    new ClockController(this, () => (this.picture ? 0 : getClockIntervalMs(this.view)));
   }
 
   protected override render(): TemplateResult {
-    const { view } = this;
-    const run = overviewHooks.getRun(view);
-    // A scenario that records the servers' data has clients of its own, and the nodes play no part in it.
-    const showsNodes = Object.keys(run?.replicas ?? {}).length === 0;
+    const { picture } = this;
+    const view = picture ? getRecordedView(this.view, picture) : this.view;
     const stage = sized(
       { width: view.width, height: 0 },
       () => ({}),
-      ({ width }) => renderStage(view, width, showsNodes),
+      ({ width }) => renderStage(view, width, picture),
     );
-    return html`<div class="diagram" data-subject=${run?.subject ?? "nodes"}>
-      ${showsNodes ? renderDiagramHeading(view) : nothing}
-      <div class="diagram-stage" @keydown=${handleArrowKey}>${stage}</div>
+    return html`<div class="diagram" ?data-recorded=${Boolean(picture)}>
+      ${picture ? LEGEND : renderDiagramHeading(view)}
+      <div class="diagram-stage" @keydown=${picture ? nothing : handleArrowKey}>${stage}</div>
     </div>`;
   }
 
@@ -62,6 +65,12 @@ export class DiagramPanel extends AppComponent {
       if (previousSlot !== slot && allowsMotion()) animateMove(element, previousSlot, slot);
     }
   }
+}
+
+/** Returns a view in which time stands still at the picture, and nothing can be selected or changed. */
+function getRecordedView(view: ViewState, { at, diagram, ensemble }: Picture): ViewState {
+  const recorded = { now: at, frozen: true, diagram: diagram ?? null, ensemble: ensemble ?? null };
+  return { ...view, ...recorded, summary: null, selection: null, permissions: new Set(), dispatch: () => {} };
 }
 
 const allowsMotion = (): boolean => matchMedia("(prefers-reduced-motion: no-preference)").matches;
@@ -91,7 +100,7 @@ export function countColumns(nodeCount: number, widthPx: number): number {
   return Math.min(maxColumns, COLUMN_STEPS.find((step) => step * rows >= nodeCount) ?? maxColumns);
 }
 
-function renderStage(view: ViewState, widthPx: number, showsNodes: boolean): TemplateResult {
+function renderStage(view: ViewState, widthPx: number, picture: Picture | undefined): TemplateResult {
   const { diagram, ensemble } = view;
   if (!diagram && !ensemble) {
     const message = view.connection.state === "LIVE" ? "Loading the cluster." : "No data from the cluster yet.";
@@ -101,20 +110,18 @@ function renderStage(view: ViewState, widthPx: number, showsNodes: boolean): Tem
   // An open question takes the place of the summary, whose steps the markers refer to.
   const entry = overviewHooks.hidesExplanations(view) ? null : getSelectedEntry(view.summary, view.eventChainId);
   const steps = locateSteps(entry, diagram, view.timeline, serverIds);
-  if (!showsNodes) return renderEnsembleBand(view, steps);
 
   const nodes = Object.values(diagram?.nodes ?? {}).toSorted((a, b) => a.slot - b.slot);
   const columns = countColumns(nodes.length, widthPx);
   const rows = Math.max(1, Math.ceil(nodes.length / columns));
 
   // In the scenario about fencing, the nodes write to an external storage, which takes the place of the servers.
-  const allWrites = overviewHooks.getRun(view)?.writes ?? [];
+  const allWrites = picture?.writes ?? [];
   const writes = nodes.flatMap((node) => allWrites.filter((write) => write.node === node.id));
   const targets = writes.length ? writes.map((write) => write.node) : serverIds;
   const getLink = (node: Node): Link[] => {
     const index = targets.indexOf(writes.length ? node.id : (node.server ?? ""));
-    const [from, to] = [(node.slot + 0.5) / columns, (index + 0.5) / targets.length];
-    return index < 0 ? [] : [{ node, from, to, write: writes[index] }];
+    return index < 0 ? [] : [{ node, target: index, write: writes[index] }];
   };
   // With several rows, the lines would cross other nodes.
   const links = rows === 1 ? nodes.flatMap(getLink) : [];
@@ -134,8 +141,8 @@ function renderStage(view: ViewState, widthPx: number, showsNodes: boolean): Tem
     >
       ${nodes.length ? line : html`<p class="diagram-empty">${getEmptyMessage(view)}</p>`}
     </div>
-    ${renderLinks(links, view.selection, animatesHeartbeats)}
-    ${writes.length ? renderStorage(writes) : renderEnsembleBand(view, steps)}`;
+    ${renderLinks(links, { widthPx, columns, targetCount: targets.length }, view.selection, animatesHeartbeats)}
+    ${writes.length ? renderStorage(writes) : picture && !ensemble ? nothing : renderEnsembleBand(view, steps)}`;
 }
 
 function getEmptyMessage({ diagram, status }: ViewState): string {

@@ -1,6 +1,7 @@
 import type { ApiClient, Outcome } from "../../api/client";
 import type { WriteResult } from "../../api/endpoints";
 import type { AclEntry } from "../../format/acl";
+import { getUnreadReason } from "../../live/on_demand";
 import type { ErrorInfo, Znode } from "../../live/protocol";
 import {
   isLaterZxid,
@@ -103,7 +104,7 @@ export class EditSession {
   /** Handles an update from the subscription to the znode. */
   handleUpdate(znode: Znode | null, nowMs: number): void {
     const { newestLoaded } = this;
-    if (!znode || !newestLoaded || this.phase === "saved") return;
+    if (!znode || getUnreadReason(znode) || !newestLoaded || this.phase === "saved") return;
     if (znode.exists) this.trackChange(znode, newestLoaded, nowMs);
     else this.markDeleted();
     this.onChange();

@@ -5,7 +5,7 @@ import { formatPointInTime } from "../../format/times";
 import type { ServerConfiguration, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { type Column, renderTable } from "../../ui/table";
-import { renderMissingSource } from "./missing_metrics";
+import { renderMissingSource } from "../../ui/charts/missing_metrics";
 import "./configuration_table.css";
 
 type Configurations = NonNullable<Servers["configurations"]>;

@@ -5,9 +5,10 @@ import { overviewHooks } from "../../live/overview";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
+import { canAddServer, renderAddServerButton } from "../actions";
 import { renderConfiguration } from "./configuration_table";
 import { renderLeaderHistory } from "./leader_history";
-import "./metric_charts";
+import "../../ui/charts/metric_charts";
 import { renderQuorumSummary } from "./quorum_summary";
 import { canReconfigure } from "./reconfig_dialog";
 import { renderRollingRestart, renderRollingRestartButton } from "./rolling_restart";
@@ -52,11 +53,16 @@ export class ServersPage extends AppComponent {
   }
 
   private renderActions(): TemplateResult {
+    const addAction = html`<div class="ensemble-action">
+      ${renderAddServerButton(this.view)}
+      <p>Start another server, which joins the ensemble once it is in sync.</p>
+    </div>`;
+    const verbs = this.view.status?.lab ? "Remove" : "Add or remove";
     const reconfigAction = html`<div class="ensemble-action">
       <zs-reconfig-button></zs-reconfig-button>
-      <p>Add or remove servers, or change their roles. A preview shows the effect on the quorum.</p>
+      <p>${verbs} servers, or change their roles. A preview shows the effect on the quorum.</p>
     </div>`;
     return html`${renderRollingRestartButton(this.view, this.servers.value?.restart)}
-    ${canReconfigure(this.view) ? reconfigAction : nothing}`;
+    ${canAddServer(this.view) ? addAction : nothing} ${canReconfigure(this.view) ? reconfigAction : nothing}`;
   }
 }

@@ -133,6 +133,8 @@ export class ReconfigDialog extends Dialog {
     const onEdit = (editedDraft: ReconfigDraft) => this.edit(editedDraft);
     // The form shows the error of a failed submission itself, and one error is enough.
     const rejectionNote = this.form.problem ? nothing : problemNote(this.rejection);
+    // This form needs a server that is already running. The lab has its own button, which also starts one.
+    const newServer = this.view.status?.lab ? nothing : renderNewServer(draft, preview, onEdit);
     const fields = html`<h2 id="dialog-title">${TITLE}</h2>
       <p class="reconfig-version">
         Configuration version <span class="mono">${escapeInvisible(draft.version)}</span>. Your change is rejected if
@@ -141,8 +143,7 @@ export class ReconfigDialog extends Dialog {
       <ul class="reconfig-members">
         ${draft.members.map((member) => renderMember(member, draft, preview, onEdit))}
       </ul>
-      ${renderNewServer(draft, preview, onEdit)}
-      ${draft.hasChanges && draft.isValid ? this.renderPreview(preview) : nothing} ${rejectionNote}
+      ${newServer} ${draft.hasChanges && draft.isValid ? this.renderPreview(preview) : nothing} ${rejectionNote}
       ${this.renderRecoveryOptions(draft)}`;
     return this.form.render(fields, { label: draft.describe() });
   }

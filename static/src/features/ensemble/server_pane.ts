@@ -12,7 +12,7 @@ import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
-import { describeServerAction, renderActionList, SERVER_ACTIONS } from "../actions";
+import { describeServerAction, getRemovalBlocker, renderActionList, SERVER_ACTIONS } from "../actions";
 import "../health";
 
 /** The details pane for a ZooKeeper server: its role, its metrics and, in the demo lab, actions such as killing it. */
@@ -47,6 +47,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
   const hidesExplanations = overviewHooks.hidesExplanations(view);
   return html`
     <h2 class="title">server ${escapeInvisible(server.id)} <span>${formatRole(server, ROLE_LABELS)}</span></h2>
+    ${renderLabActions(view, server, ensemble)}
     ${
       hidesExplanations
         ? nothing
@@ -56,7 +57,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
     ${reasonNote ? html`<p class="pane-note">${escapeInvisible(reasonNote)}</p>` : nothing}
     ${renderServerFacts(server, detail, ensemble, view.now)}
     ${isCritical ? html`<p class="pane-note">If it fails, the quorum is lost.</p>` : nothing}
-    ${detail.missing_sources?.map(renderMissingMetricsNote)} ${renderLabActions(view, server, ensemble)}
+    ${detail.missing_sources?.map(renderMissingMetricsNote)}
   `;
 }
 
@@ -111,10 +112,13 @@ function renderMissingMetricsNote({ reason, setting }: MissingMetrics): Template
 
 function renderLabActions(view: ViewState, server: Server, ensemble: Ensemble): unknown {
   if (!view.permissions.size || !view.status?.lab) return nothing;
-  const processActions = renderActionList(view, server.id, SERVER_ACTIONS, server.actions ?? [], (action) =>
+  const verbs = server.actions?.filter((verb) => verb !== "remove" || !getRemovalBlocker(server, ensemble));
+  const processActions = renderActionList(view, server.id, SERVER_ACTIONS, verbs, (action) =>
     describeServerAction(action, server, ensemble),
   );
-  return html`${processActions}${overviewHooks.renderServerActions(view, server.id)}`;
+  const hasProcess = server.process === "running" || server.process === "paused";
+  const linkActions = hasProcess ? overviewHooks.renderServerActions(view, server.id) : nothing;
+  return html`<div class="pane-actions">${processActions}${linkActions}</div>`;
 }
 
 /** Lists what is known about a server. Empty values are omitted. */

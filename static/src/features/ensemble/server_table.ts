@@ -17,7 +17,7 @@ import {
 import type { Quorum, Server, ServerDetail, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { renderMissingMetrics } from "./missing_metrics";
+import { renderMissingMetrics } from "../../ui/charts/missing_metrics";
 import { SERVER_COLUMNS, type ServerColumn } from "./server_columns";
 import { renderLastSeen } from "./server_pane";
 import "./server_table.css";

@@ -8,6 +8,7 @@ import { formatZxid } from "../../format/numbers";
 import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { describeChangeSource } from "../../live/cluster_status";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import type { Change, Changes } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
@@ -301,6 +302,7 @@ export class ChangeTable extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    if (isOnDemand(this.view)) return html`<p class="log-empty">${explainNeedsMirror("The change log")}</p>`;
     const { value, problem } = this.topic;
     if (!value) {
       return html`<p class="log-empty">${problem ? escapeInvisible(problem.message) : "Loading changes."}</p>`;

@@ -5,10 +5,12 @@ import { reportOutcome } from "../../api/outcomes";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatPointInTime } from "../../format/times";
+import { isOnDemand } from "../../live/on_demand";
 import type { Health, Overhead, Scan, SkippedChecks } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
-import { renderHeading, renderSection, renderSnippet } from "./fragments";
+import { renderSnippet } from "../../ui/snippet";
+import { renderHeading, renderSection } from "./fragments";
 import { getReports } from "./problems";
 
 type ScanName = NonNullable<SkippedChecks["scan"]>;
@@ -96,6 +98,7 @@ export class ScanControl extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    if (isOnDemand(this.view)) return html`It is not available in on-demand mode.`;
     const scan = this.scans[this.name];
     return html`${scan ? this.renderStatus(scan) : nothing} ${this.renderButton(scan)}`;
   }

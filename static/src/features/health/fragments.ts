@@ -1,8 +1,6 @@
 // Markup that the sections of the Health page share.
 import { html, nothing, type TemplateResult } from "lit";
-import { keyed } from "lit/directives/keyed.js";
 import { formatCount } from "../../format/numbers";
-import "../../ui/clipboard";
 
 interface SectionOptions {
   count?: number;
@@ -25,16 +23,4 @@ export function renderSection(title: string, items: unknown, options: SectionOpt
 
 export function renderHeading(title: string, count = 0): TemplateResult {
   return html`<h2 class="health-heading">${title} ${count ? html`<small>${formatCount(count)}</small>` : nothing}</h2>`;
-}
-
-/** Renders a setting or a command with a button that copies it. */
-export function renderSnippet(snippet: string): unknown {
-  // `keyed` keeps the button from saying "Copied" next to a different snippet.
-  return keyed(
-    snippet,
-    html`<div class="health-snippet">
-      <code class="mono">${snippet}</code>
-      <zs-copy-button name="snippet" label="Copy" .getText=${() => snippet}></zs-copy-button>
-    </div>`,
-  );
 }

@@ -14,7 +14,6 @@ import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { renderLink } from "../../ui/links";
-import { loadMetricCharts } from "../ensemble";
 import { renderEvents } from "../events";
 import { renderHeading, renderSection } from "./fragments";
 import { renderExplanation } from "./problem_details";
@@ -48,7 +47,7 @@ export class IncidentPage extends AppComponent {
   private readonly task = new Task(this, {
     args: () => [this.incidentId] as const,
     task: async ([id], { signal }) => {
-      await loadMetricCharts();
+      await import("../../ui/charts/metric_charts");
       return this.services.api.request("GET", "/api/incidents/{id}", { params: { id }, signal });
     },
   });

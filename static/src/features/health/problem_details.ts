@@ -20,10 +20,11 @@ import { openTarget, renderLink } from "../../ui/links";
 import type { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
 import { TopicController } from "../../ui/topic_controller";
-import { ChartColorsController, loadTimeSeriesChart, renderColorProbes, type TimeSeriesChart } from "../ensemble";
+import { ChartColorsController, renderColorProbes } from "../../ui/charts/chart_colors";
+import type { TimeSeriesChart } from "../../ui/charts/time_series_chart";
 import { renderAcceptButton } from "../actions";
 import { DismissDialog } from "./dismiss_dialog";
-import { renderSnippet } from "./fragments";
+import { renderSnippet } from "../../ui/snippet";
 import { INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
 import { describeScope, endSilence, formatSilenceTime, SilenceDialog } from "./silences";
 import "./trend_chart.css";
@@ -97,7 +98,11 @@ export class TrendChart extends AppComponent {
   private readonly trend = new TopicController(this, () => `trend?id=${encode(this.problemId)}` as const);
   /** Reads the theme's colors from the hidden elements of `renderColorProbes`, because a canvas cannot use CSS. */
   private readonly colors = new ChartColorsController(this);
-  private readonly chartModule = new Task(this, { args: () => [], task: loadTimeSeriesChart });
+  /** The chart is loaded on demand, to keep uPlot out of the main bundle. */
+  private readonly chartModule = new Task(this, {
+    args: () => [],
+    task: () => import("../../ui/charts/time_series_chart"),
+  });
   private readonly resizeObserver = new ResizeObserver(
     ([entry]) => (this.width = Math.floor(entry!.contentRect.width)),
   );

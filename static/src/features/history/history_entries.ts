@@ -87,12 +87,12 @@ export function buildEntries(changes: readonly RecordedChange[], previous: reado
   }));
 }
 
-/** Groups consecutive deletions by the same author, because a recursive delete is recorded once per znode. */
-export function groupDeletions(entries: readonly HistoryEntry[]): HistoryGroup[] {
+/** Groups consecutive gaps, and consecutive deletions by one author, as a recursive delete is recorded per znode. */
+export function groupEntries(entries: readonly HistoryEntry[]): HistoryGroup[] {
   const groups: HistoryGroup[] = [];
   for (const entry of entries) {
     const lastGroup = groups.at(-1);
-    if (lastGroup && areRelatedDeletions(lastGroup[0].change, entry.change)) lastGroup.push(entry);
+    if (lastGroup && areRelated(lastGroup[0].change, entry.change)) lastGroup.push(entry);
     else groups.push([entry]);
   }
   return groups;
@@ -110,7 +110,9 @@ function cacheKey(change: RecordedChange): string {
   return `${change.id} ${change.missing_reason}`;
 }
 
-function areRelatedDeletions(first: RecordedChange, second: RecordedChange): boolean {
+function areRelated(first: RecordedChange, second: RecordedChange): boolean {
+  // A gap without `from` is the start of the history, which keeps its own row.
+  if (first.kind === "gap" && second.kind === "gap") return Boolean(first.from && second.from);
   const areDeletions = first.kind === "deleted" && second.kind === "deleted";
   return areDeletions && first.session === second.session && first.author === second.author;
 }

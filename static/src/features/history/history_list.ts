@@ -6,7 +6,7 @@ import { fromBase64 } from "../../format/bytes";
 import { splitLines } from "../../format/content";
 import { escapeInvisible, renderEscaped, renderTextRun, renderZnodePath } from "../../format/names";
 import { formatCount, formatZxid, pluralize } from "../../format/numbers";
-import { formatPointInTime, formatTimestamp } from "../../format/times";
+import { formatDuration, formatPointInTime, formatTimestamp } from "../../format/times";
 import { MISSING_VALUE_MESSAGES } from "../../format/znode_labels";
 import type { Znode } from "../../live/protocol";
 import { znodeTopic } from "../../live/topics";
@@ -15,7 +15,7 @@ import { formatChangeTime, timeTravelLink } from "../../playback/point_in_time";
 import { aclList } from "../../ui/acl_list";
 import type { AppComponent } from "../../ui/app_component";
 import type { HistoryController } from "./history_controller";
-import { type DiffLine, groupDeletions, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
+import { type DiffLine, groupEntries, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
 
 export const UNKNOWN_AUTHOR = "The author is unknown.";
 
@@ -117,11 +117,9 @@ export class HistoryList {
   ) {}
 
   render(entries: readonly HistoryEntry[]): TemplateResult {
-    // Consecutive deletions by one author form a group. Every other entry is a group of one.
-    const items = groupDeletions(entries).map((group) => {
-      const content = group.length > 1 ? this.renderDeletions(group) : this.renderEntry(group[0]);
-      return html`<li data-kind=${group[0].change.kind}>${content}</li>`;
-    });
+    const items = groupEntries(entries).map(
+      (group) => html`<li data-kind=${group[0].change.kind}>${this.renderGroup(group)}</li>`,
+    );
     const loadOlder = () => this.history.loadOlder();
     const olderButton = html`<button type="button" class="btn-quiet" @click=${loadOlder}>Show older changes</button>`;
     return html`${
@@ -133,10 +131,14 @@ export class HistoryList {
       ${this.history.hasOlder ? olderButton : nothing}`;
   }
 
-  private renderEntry(entry: HistoryEntry): TemplateResult | string {
+  private renderGroup(group: HistoryGroup): TemplateResult | string {
+    if (group[0].change.kind === "gap") return this.describeGaps(group);
+    return group.length > 1 ? this.renderDeletions(group) : this.renderEntry(group[0]);
+  }
+
+  private renderEntry(entry: HistoryEntry): TemplateResult {
     const { change } = entry;
     const { kind, path, writes: writeCount } = change;
-    if (kind === "gap") return this.describeGap(change);
     const isDescendant = path !== this.host.path;
     const writesNote = writeCount > 1 ? ` ${pluralize(writeCount, "write")}; only the last value was recorded.` : "";
     const renderUndoButton = kind === "deleted" ? renderRestoreButton : renderRevertButton;
@@ -147,12 +149,16 @@ export class HistoryList {
       ${this.renderValue(entry)} ${renderAcl(change)} ${undoButton}`;
   }
 
-  /** Describes a period that was not recorded. A gap without a start is the time before the history began. */
-  private describeGap({ from, at }: RecordedChange): string {
+  /** Describes periods that were not recorded. A gap without a start is the time before the history began. */
+  private describeGaps(gaps: HistoryGroup): string {
+    const { from } = gaps.at(-1)!.change;
     const { serverNow } = this.host.view;
-    const gapEnd = formatPointInTime(at, serverNow);
+    const gapEnd = formatPointInTime(gaps[0].change.at, serverNow);
     if (!from) return `The history starts at ${gapEnd}.`;
-    return `Gap from ${formatPointInTime(from, serverNow)} to ${gapEnd}: changes may be missing.`;
+    const gapStart = formatPointInTime(from, serverNow);
+    if (gaps.length === 1) return `Gap from ${gapStart} to ${gapEnd}: changes may be missing.`;
+    const total = formatDuration(gaps.reduce((sum, { change }) => sum + change.at - (change.from ?? change.at), 0));
+    return `${pluralize(gaps.length, "gap")} between ${gapStart} and ${gapEnd}, ${total} in total: changes may be missing.`;
   }
 
   /** Renders the diff of a write, or the last value of a deleted znode. */

@@ -1,5 +1,6 @@
 import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
 import { formatBytes, pluralize } from "../../format/numbers";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { saveFile } from "../../ui/download";
@@ -9,6 +10,9 @@ import "./jobs.css";
 
 /** An upper bound for the length of an export's last line, which summarizes the export. */
 const MAX_TRAILER_BYTES = 400;
+
+/** Millions of znodes take many minutes. The button shows the progress, and closing the dialog cancels the export. */
+const EXPORT_TIMEOUT_MS = 3_600_000;
 
 const INCOMPLETE_EXPORT: ErrorInfo = {
   code: "failed",
@@ -49,7 +53,12 @@ export class BackupController implements ReactiveController {
     this.abortController?.abort();
   }
 
-  render(): TemplateResult | typeof nothing {
+  render(): TemplateResult {
+    const warning = "Deleted znodes cannot be restored, because on-demand mode records no history.";
+    return html`${isOnDemand(this.host.view) ? note("unknown", warning) : nothing}${this.renderExport()}`;
+  }
+
+  private renderExport(): TemplateResult | typeof nothing {
     const { state } = this;
     const { permissions } = this.host.services;
     if (!this.getPaths().every((path) => permissions.paths.allows("subtree.export", path))) return nothing;
@@ -73,6 +82,7 @@ export class BackupController implements ReactiveController {
       const { ok, value, problem } = await this.host.services.api.request("GET", "/api/export", {
         query: { path, allow_stale: false },
         file: true,
+        timeoutMs: EXPORT_TIMEOUT_MS,
         onProgress: (receivedBytes) => this.setState({ phase: "running", receivedBytes }),
         signal: this.abortController.signal,
       });

@@ -8,6 +8,7 @@ import { getPathError, isValidPath, ROOT } from "../../format/paths";
 import { fromInputValue, toInputValue } from "../../format/time_zone";
 import { formatPointInTime } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { type Choice, fileField, radioGroup, selectField, textField } from "../../ui/form_fields";
@@ -51,7 +52,7 @@ export class DiffDialog extends Dialog {
   );
   private readonly historyStart = new Task(this, {
     args: () => [],
-    task: () => this.fetchHistoryStartMs(),
+    task: () => (isOnDemand(this.view) ? 0 : this.fetchHistoryStartMs()),
     onComplete: (startMs) => {
       // Do not start before the history does. Round up, because the input has a resolution of one second.
       if (fromInputValue(this.startTime) < startMs) this.startTime = toInputValue(Math.ceil(startMs / 1_000) * 1_000);
@@ -100,7 +101,9 @@ export class DiffDialog extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const sourceField = radioGroup("with", "Compare with", this.source, SOURCES, (source) => (this.source = source));
+    const disabledReason = isOnDemand(this.view) ? explainNeedsMirror("The history") : "";
+    const sources = SOURCES.map((choice) => (choice.value === "past" ? { ...choice, disabledReason } : choice));
+    const sourceField = radioGroup("with", "Compare with", this.source, sources, (source) => (this.source = source));
     const fields = html`${pathHeading("Diff", this.path)} ${sourceField} ${this.renderSourceFields()}`;
     return this.form.render(fields, { label: "Diff" });
   }

@@ -158,8 +158,9 @@ export class TransferDialog extends Dialog {
 
   private renderEphemerals(): TemplateResult | typeof nothing {
     const count = this.counter.total?.ephemerals ?? 0;
-    if (count === 0) return nothing;
     const field = this.writeOptions.renderEphemerals();
+    if (this.counter.total?.is_lower_bound) return field;
+    if (count === 0) return nothing;
     if (this.isCopy || this.writeOptions.values.ephemerals !== "skip") return field;
     // The skipped ephemeral znodes stay at the source, so the move cannot delete their ancestors there.
     const subject = count === 1 ? "The ephemeral znode is" : `The ${formatCount(count)} ephemeral znodes are`;

@@ -16,10 +16,9 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
-import { HEAL_ALL } from "../actions";
-import { isScenarioActive } from "../classroom";
-import { type LabAction, NO_TARGET, renderActionButton } from "./action_button";
+import { HEAL_ALL, type LabAction, NO_TARGET, renderActionButton } from "../actions";
 import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, stripServerPrefix } from "./links";
+import { getActiveRun } from "./scenario_run";
 import "./faults.css";
 
 /**
@@ -171,7 +170,7 @@ export class FaultBanner extends AppComponent {
 
 /** Renders the banner if there are faults, except during a scripted scenario, which heals its own faults. */
 export function renderFaultBanner(view: ViewState): TemplateResult | typeof nothing {
-  if (!getFaults(view.lab).length || isScenarioActive(view)) return nothing;
+  if (!getFaults(view.lab).length || getActiveRun(view)) return nothing;
   return html`<zs-fault-banner></zs-fault-banner>`;
 }
 

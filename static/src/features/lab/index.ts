@@ -3,4 +3,6 @@ import "./overview_extension";
 export { formatEndpoint, formatPeer, getPartitionConfirmation, getQuorumWarning, type PartitionRequest } from "./links";
 export { describeHealResult, renderFaultBanner } from "./faults";
 export { renderLabPage } from "./lab_page";
-export { getHeldRun, renderScenarioBar } from "./scenario_bar";
+export { renderScenarioBar } from "./scenario_bar";
+export { renderScenarioPlayer } from "./scenario_player";
+export { getStepCommand } from "./scenario_run";

@@ -8,34 +8,28 @@ import type { Lab, TracedClient } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
-import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
 import { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
 import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
-import { ADD_NODE, findAction } from "../actions";
-import { getScenarios, isScenarioActive } from "../classroom";
+import { ADD_NODE, findAction, type LabAction, NO_TARGET, renderActionButton } from "../actions";
+import "../messages";
 import "../tracing";
-import { type LabAction, NO_TARGET, renderActionButton } from "./action_button";
 import { renderFaultList, renderHealAllButton } from "./faults";
 import "./link_panel";
 import { isServer } from "./links";
 import { renderMembership } from "./membership";
-import { CLIENT_TEST, renderRunDetails, renderScenarioList } from "./scenario_list";
-import { renderStudyPath } from "./study_path";
+import "./scenario_list";
+import { CLIENT_TEST, getActiveRun, getScenarios } from "./scenario_run";
 import "./workload_panel";
 import "./lab_page.css";
 
-/** While a scenario runs, the page is rendered more often, because it shows the elapsed time in tenths of a second. */
-const SCENARIO_CLOCK_INTERVAL_MS = 250;
-const IDLE_CLOCK_INTERVAL_MS = 1_000;
-
 const TAB_LABELS = {
   scenarios: "Scenarios",
-  study: "Self-study",
   faults: "Faults",
   processes: "Processes",
+  messages: "Messages",
   tracing: "Client tracing",
   workload: "Workload",
 };
@@ -49,20 +43,12 @@ const TABS = Object.keys(TAB_LABELS) as (keyof typeof TAB_LABELS)[];
  */
 @customElement("zs-lab-page")
 export class LabPage extends AppComponent {
-  /**
-   * Whether a scenario started from this page pauses at its end, so that users can inspect the result before the lab is
-   * reset. A `Draft` keeps its value when the user leaves the page.
-   */
-  private readonly holdsEndState = new Draft(this, "scenario.holdsEndState", true);
-
   private readonly tab = new QueryParam(this, "tab", "scenarios", TABS);
 
   constructor() {
     super();
     new TopicController(this, () => "scenario");
-    new ClockController(this, () =>
-      isScenarioActive(this.view) ? SCENARIO_CLOCK_INTERVAL_MS : IDLE_CLOCK_INTERVAL_MS,
-    );
+    new ClockController(this);
   }
 
   protected override render(): TemplateResult {
@@ -86,16 +72,13 @@ export class LabPage extends AppComponent {
     const { view } = this;
     switch (this.tab.value) {
       case "scenarios":
-        return renderScenarioList(view, {
-          holdsEndState: this.holdsEndState.value,
-          onHoldsEndStateChange: (value) => (this.holdsEndState.value = value),
-        });
-      case "study":
-        return renderStudyPath(view);
+        return html`<zs-scenario-list></zs-scenario-list>`;
       case "faults":
         return html`${renderFaultList(view)}<zs-link-panel></zs-link-panel>`;
       case "processes":
         return [renderProcesses(view), renderMembership(view)];
+      case "messages":
+        return html`<zs-recent-messages></zs-recent-messages>`;
       case "tracing":
         return renderTracing(view);
       case "workload":
@@ -106,32 +89,32 @@ export class LabPage extends AppComponent {
 
 export const renderLabPage = (): TemplateResult => html`<zs-lab-page></zs-lab-page>`;
 
-/** Renders the traced clients, each with a button that tests it, next to the steps of the latest test. */
+/** Renders the traced clients, each with a button that tests it. */
 function renderTracing(view: ViewState): TemplateResult {
-  const { current, available } = getScenarios(view) ?? {};
-  const blocker = isScenarioActive(view)
-    ? "Finish or reset the current scenario first."
-    : available?.[CLIENT_TEST]?.blocked_reason;
+  const { available, past = [] } = getScenarios(view) ?? {};
+  const blocker = getActiveRun(view) ? "Finish the current scenario first." : available?.[CLIENT_TEST]?.blocked_reason;
   const renderTestButton = ({ session }: TracedClient, name: string) =>
     renderActionButton(
       view,
       {
         method: "scenario.run",
         id: CLIENT_TEST,
-        body: { session, slow: true },
+        body: { session },
         ariaLabel: `Test ${name}`,
         tooltip: blocker || "Expires its session, adds and removes test candidates, and drops its connection",
         disabled: Boolean(blocker),
       },
       "Test",
     );
-  return html`<section class="lab-section scenarios lab-tracing" aria-label="Client tracing">
-    <div>
-      <zs-traced-clients
-        .renderAction=${view.permissions.has("scenario.run") ? renderTestButton : undefined}
-      ></zs-traced-clients>
-    </div>
-    ${current?.name === CLIENT_TEST ? renderRunDetails(view, current) : nothing}
+  const getTestFailure = ({ session }: TracedClient): string => {
+    const test = past.find((run) => run.session === session && run.state !== "canceled");
+    return test?.state === "failed" ? `Failed its test. ${test.message}` : "";
+  };
+  return html`<section class="lab-section" aria-label="Client tracing">
+    <zs-traced-clients
+      .renderAction=${view.permissions.has("scenario.run") ? renderTestButton : undefined}
+      .getTestFailure=${getTestFailure}
+    ></zs-traced-clients>
   </section>`;
 }
 

@@ -7,8 +7,7 @@ import { formatCount } from "../../format/numbers";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
-import { findAction } from "../actions";
-import { type LabAction, renderActionButton } from "./action_button";
+import { findAction, type LabAction, renderActionButton } from "../actions";
 import {
   ALL_SERVERS,
   formatEndpoint,

@@ -9,9 +9,8 @@ import { escapeInvisible } from "../../format/names";
 import { formatDuration } from "../../format/times";
 import type { Lab } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
-import { icon, severityMeter } from "../../ui/icons";
-import { type Action, LINK_ACTIONS } from "../actions";
-import { renderActionButton } from "./action_button";
+import { icon } from "../../ui/icons";
+import { type Action, LINK_ACTIONS, renderActionButton } from "../actions";
 
 export const ALL_SERVERS = "ensemble";
 
@@ -109,30 +108,23 @@ export function getPartitionConfirmation(
 
 /** The latency that the inspector's Slow button adds. The form on the lab page allows other values. */
 const LATENCY_MS = 200;
-/** Link faults can be undone, so they fill only one bar of the severity meter. */
-const REVERSIBLE_SEVERITY = 1;
 
 /** Renders the inspector's buttons that partition, slow down or heal all links of a node or server. */
-export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult | typeof nothing {
-  if (!view.lab?.supports_link_faults) return nothing;
+export function renderLinkActions(view: ViewState, endpoint: string): TemplateResult[] {
   const peers = getPeers(view, endpoint);
-  const actions = LINK_ACTIONS.filter((action) => view.permissions.has(action.method));
-  if (!actions.length || !peers.length) return nothing;
+  if (!view.lab?.supports_link_faults || !peers.length) return [];
   const state = getLinkState(view.lab, endpoint, peers);
-  const title = isServer(endpoint) ? "Links to the other servers" : "Link to the ensemble";
-  return html`<div class="action-group" data-impact="undo">
-    <h3>${severityMeter(REVERSIBLE_SEVERITY)}${title}</h3>
-    ${actions.map((action) => renderAction(view, endpoint, action, state))}
-  </div>`;
+  return LINK_ACTIONS.filter(
+    ({ method }) => view.permissions.has(method) && state !== (method === "link.heal" ? "open" : "cut"),
+  ).map((action) => renderAction(view, endpoint, action));
 }
 
-function renderAction(view: ViewState, endpoint: string, action: Action, state: LinkState): TemplateResult {
+function renderAction(view: ViewState, endpoint: string, action: Action): TemplateResult {
   const { method } = action;
-  const link = { from: endpoint, to: ALL_SERVERS, bidirectional: true }; // In both directions.
-  const disabled = (method === "link.heal" && state === "open") || (method === "link.cut" && state === "cut");
-  const warning = method === "link.cut" && !disabled ? getQuorumWarning(view.lab, link) : "";
+  const link = { from: endpoint, to: ALL_SERVERS, bidirectional: true };
+  const warning = method === "link.cut" ? getQuorumWarning(view.lab, link) : "";
   // An action with a warning asks for confirmation, which the ellipsis in its label indicates.
-  const button = renderActionButton(
+  return renderActionButton(
     view,
     {
       method,
@@ -140,24 +132,15 @@ function renderAction(view: ViewState, endpoint: string, action: Action, state: 
       body: method === "link.slow" ? { ...link, latency: LATENCY_MS } : link,
       className: "btn-line",
       ariaLabel: `${action.label} the link of ${endpoint}`,
-      disabled,
+      tooltip: warning || describeEffect(endpoint, method),
     },
     html`${icon(action.icon)}${action.label}${warning ? "…" : nothing}`,
   );
-  return html`<div class="action-row" aria-disabled=${disabled || view.connection.stale}>
-    ${button}
-    <span>${warning || describeEffect(endpoint, method, state)}</span>
-  </div>`;
 }
 
-function describeEffect(endpoint: string, method: string, state: LinkState): string {
-  if (method === "link.cut") return describePartition(endpoint, state);
+function describeEffect(endpoint: string, method: string): string {
   if (method === "link.slow") return `Adds ${LATENCY_MS} ms of latency in each direction for one minute.`;
-  return state === "open" ? "The link is healthy." : "Heals the link and delivers delayed packets.";
-}
-
-function describePartition(endpoint: string, state: LinkState): string {
-  if (state === "cut") return "Already partitioned.";
+  if (method === "link.heal") return "Heals the link and delivers delayed packets.";
   return isServer(endpoint)
     ? "Isolates it from the other servers for one minute. Clients can still reach it."
     : "Blocks all traffic for one minute. Its session may expire.";

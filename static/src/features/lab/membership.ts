@@ -5,22 +5,10 @@ import { ROLE_LABELS } from "../../format/servers";
 import type { Ensemble, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { ADD_SERVER, getRemovalBlocker } from "../actions";
+import { getRemovalBlocker, isAddingServer, MAX_SERVERS, renderActionButton, renderAddServerButton } from "../actions";
 import { isQuestionOpen } from "../classroom";
 import "../ensemble";
-import { isActionRunning, NO_TARGET, renderActionButton } from "./action_button";
 import "./membership.css";
-
-const MAX_SERVERS = 7;
-
-/**
- * Both buttons run the same action, which has no target. A running action is tracked by its method and `id`, so the
- * second button has a made-up `id` to get its own busy state. A "participant" is a voting server.
- */
-const ADD_BUTTONS = [
-  { id: NO_TARGET, role: "participant", label: "Add server" },
-  { id: "observer", role: "observer", label: "Add observer" },
-];
 
 const SERVER_BUTTONS = {
   wipe: { label: "Wipe", iconName: "i-wipe" },
@@ -41,7 +29,8 @@ export function renderMembership(view: ViewState): TemplateResult | typeof nothi
     <h2>Servers</h2>
     ${isQuestionOpen(view) ? nothing : html`<p class="lab-hint">${quorumHint}.</p>`}
     <div class="lab-toolbar">
-      ${renderAddButtons(view, members.length + nonMembers.length)} <zs-reconfig-button></zs-reconfig-button>
+      ${renderAddServerButton(view)} ${renderAddServerButton(view, "observer")}
+      <zs-reconfig-button></zs-reconfig-button>
       <span>${members.length} of at most ${MAX_SERVERS}${joiningHint}</span>
     </div>
     <ul class="members">
@@ -49,25 +38,6 @@ export function renderMembership(view: ViewState): TemplateResult | typeof nothi
       ${nonMembers.map(([id, processState]) => renderNonMember(view, id, processState))}
     </ul>
   </section>`;
-}
-
-function isAddingServer(view: ViewState): boolean {
-  return ADD_BUTTONS.some(({ id }) => isActionRunning(view, ADD_SERVER.method, id));
-}
-
-function renderAddButtons(view: ViewState, serverCount: number): TemplateResult[] {
-  const { method } = ADD_SERVER;
-  if (!view.permissions.has(method)) return [];
-  return ADD_BUTTONS.map(({ id, role, label }) => {
-    const isBusy = isActionRunning(view, method, id);
-    const isFull = serverCount >= MAX_SERVERS && !isBusy;
-    const tooltip = isFull ? `The lab has at most ${MAX_SERVERS} servers` : "";
-    return renderActionButton(
-      view,
-      { method, id, body: { role }, disabled: isFull, tooltip },
-      html`${icon(ADD_SERVER.icon)}${isBusy ? "Adding…" : label}`,
-    );
-  });
 }
 
 function renderMember(view: ViewState, server: Server, ensemble: Ensemble): TemplateResult {

@@ -10,7 +10,7 @@ import type { Node, Workload } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
-import { isActionRunning } from "./action_button";
+import { isActionRunning } from "../actions";
 
 const MAX_TASKS = 100_000;
 

@@ -10,6 +10,7 @@ import { formatBytes, formatCount, formatDecimal, pluralize, sum } from "../../f
 import { isQuorumLost } from "../../format/quorum";
 import { formatRole, getServerState, isServing, ROLE_LABELS, sortServers } from "../../format/servers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
+import { isOnDemand } from "../../live/on_demand";
 import type { Charts, Quorum, Server, ServerDetail, Servers, Sessions } from "../../live/protocol";
 import { sessionsTopic } from "../../live/topics";
 import type { ViewState } from "../../live/view";
@@ -17,7 +18,7 @@ import { AppComponent } from "../../ui/app_component";
 import { type LinkTarget, renderLink } from "../../ui/links";
 import { TopicController } from "../../ui/topic_controller";
 import { areStatesCurrent } from "../applications";
-import { type ChartData, type MetricKind, parseChartData } from "../ensemble";
+import { type ChartData, type MetricKind, parseChartData } from "../../ui/charts/chart_data";
 import "./key_metrics.css";
 
 export const NO_VALUE = "–";
@@ -152,6 +153,8 @@ function getLatencyTile(view: ViewState, charts: ChartData | null): Tile {
 }
 
 function getWritesTile(view: ViewState, charts: ChartData | null): Tile {
+  if (isOnDemand(view))
+    return { label: "Writes", value: NO_VALUE, note: "not counted on demand", target: SERVER_CHARTS, chart: null };
   // `change_rates` has the number of writes in each second, oldest first.
   const rates = view.status?.change_rates?.slice(-WRITE_RATE_SECONDS) ?? [];
   return {
@@ -174,22 +177,26 @@ function getSessionsTile(view: ViewState, charts: ChartData | null, sessions: Se
   // If the servers do not list their connections, some sessions may be unknown.
   const isLowerBound = sessions.lists_connections === false;
   const value = `${isLowerBound ? "≥ " : ""}${formatCount(sessions.total)}`;
-  return { ...tile, value, note: `(${pluralize(sessions.ephemerals ?? 0, "ephemeral")})` };
+  return { ...tile, value, note: isOnDemand(view) ? "" : `(${pluralize(sessions.ephemerals ?? 0, "ephemeral")})` };
 }
 
 /** Shows the number of znodes, and how much it has grown during the trend. */
 function getZnodesTile(view: ViewState, charts: ChartData | null): Tile {
   const { status, now } = view;
   const tile = { label: "Znodes", target: { page: "usage", params: { sort: "children" } }, chart: null } as const;
-  if (!status?.znodes) return { ...tile, value: NO_VALUE, note: "no data" };
-  const value = formatCount(status.znodes);
+  const serverCounts = Object.values(view.ensemble?.servers ?? {})
+    .filter(isServing)
+    .map(({ znodes }) => znodes ?? 0);
+  const count = isOnDemand(view) ? Math.max(0, ...serverCounts) : status?.znodes;
+  if (!status || !count) return { ...tile, value: NO_VALUE, note: "no data" };
+  const value = formatCount(count);
   // Omit the trend for a chroot, because the chart's series counts the znodes of the whole ensemble.
-  if (status.chroot) return { ...tile, value, note: "in the chroot" };
+  if (status.chroot) return { ...tile, value, note: isOnDemand(view) ? "in the whole ensemble" : "in the chroot" };
   const trend = getTrend(charts, "znodes", now);
   if (!trend) return { ...tile, value, note: "" };
   // Null marks a gap in the data. A trend can end with a gap, but never starts with one.
   const firstCount = trend.values[0]!;
-  const latestCount = trend.values.findLast((count) => count !== null)!;
+  const latestCount = trend.values.findLast((sample) => sample !== null)!;
   const growth = Math.round(latestCount - firstCount);
   const note = `${growth < 0 ? "−" : "+"}${formatCount(Math.abs(growth))} in ${formatDuration(trend.durationMs)}`;
   return { ...tile, value, note, ...getSparkline(charts, "znodes", view.now) };

@@ -11,6 +11,7 @@ import {
 } from "../../format/servers";
 import { formatList } from "../../format/text";
 import { formatTimeOfDay } from "../../format/times";
+import { isOnDemand } from "../../live/on_demand";
 import type { DataDirectory, Server, Servers } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -59,7 +60,7 @@ export class ProductionOverview extends AppComponent {
   private get hasFewApplications(): boolean {
     // The protocol calls an application a group. `groups` is null until they have been loaded.
     const { groups } = this.view;
-    return groups !== null && Object.keys(groups.groups).length <= FEW_APPLICATIONS;
+    return !isOnDemand(this.view) && groups !== null && Object.keys(groups.groups).length <= FEW_APPLICATIONS;
   }
 
   private renderCluster(): TemplateResult {

@@ -7,6 +7,7 @@ import { formatCount, formatDecimal } from "../../format/numbers";
 import { parseSequentialName } from "../../format/sequential_names";
 import { formatCountdown, formatDuration, formatTimeAgo } from "../../format/times";
 import { getLeaderQualifier } from "../../live/nodes";
+import { isOnDemand } from "../../live/on_demand";
 import type { EndedSession, GroupRole, Session, Sessions, Status } from "../../live/protocol";
 import type { SessionOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
@@ -45,6 +46,8 @@ interface SessionColumn extends Column<CellContext> {
   sortLabel?: string;
   /** Whether the value comes from running servers. The column is omitted when data files are viewed offline. */
   needsServers?: boolean;
+  /** Whether the value comes from the whole tree. The column is omitted in on-demand mode. */
+  needsMirror?: boolean;
 }
 
 /** Whether a server has listed the session's connection, which requires `cons` or AdminServer. */
@@ -119,12 +122,14 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
   },
   {
     label: "Ephemerals",
+    needsMirror: true,
     render: ephemeralCountCell,
     sortKey: "ephemeral_count",
     isNumeric: true,
   },
   {
     label: "Roles",
+    needsMirror: true,
     render: rolesCell,
     className: "sessions-roles",
     hidesLabelInCard: true,
@@ -133,7 +138,9 @@ const SESSION_COLUMNS: readonly SessionColumn[] = [
 
 export function getSessionColumns(status: Status | null): SessionColumn[] {
   const isViewingDataFiles = Boolean(status?.data_directory);
-  return SESSION_COLUMNS.filter((column) => !isViewingDataFiles || !column.needsServers);
+  return SESSION_COLUMNS.filter(
+    (column) => !(isViewingDataFiles && column.needsServers) && !(isOnDemand({ status }) && column.needsMirror),
+  );
 }
 
 export const NO_VALUE = "—";
@@ -191,7 +198,7 @@ function timeoutCell({ session }: CellContext): unknown {
 }
 
 function ephemeralCountCell({ session, ended, view }: CellContext): unknown {
-  if (ended || view.status?.state === "connecting" || view.status?.state === "servers-only") return NO_VALUE;
+  if (ended || view.status?.state === "connecting") return NO_VALUE;
   return session.ephemeral_count ? formatCount(session.ephemeral_count) : html`<span class="none">none</span>`;
 }
 

@@ -12,7 +12,7 @@ import type { ViewState } from "../../live/view";
 import { Dialog } from "../../ui/dialog";
 import { FormController, messageDialog, note } from "../../ui/form";
 import { checkbox, textField } from "../../ui/form_fields";
-import { glyph, icon, severityMeter } from "../../ui/icons";
+import { glyph, icon } from "../../ui/icons";
 import { TopicController } from "../../ui/topic_controller";
 import { formatServer } from "./labels";
 import "./expire_dialog.css";
@@ -221,36 +221,21 @@ export function renderImpactList(impacts: NonNullable<ExpiryPreview["impacts"]>,
   </ul>`;
 }
 
-/** The highest level of the meter that shows how disruptive an action is. */
-const MAX_SEVERITY = 3;
-
 /** Renders the "Expire session" action in the panel with the details of a node. */
 export function renderExpireAction(view: ViewState, node: Node): TemplateResult | typeof nothing {
   const { session } = node;
   if (!view.permissions.has("session.expire") || !session) return nothing;
-  const disabledReason = getDisabledReason(view, node);
-  const isDisabled = disabledReason !== "";
-  return html`<div class="action-group" data-impact="destructive">
-    <h3>${severityMeter(MAX_SEVERITY)}Bypasses the session timeout</h3>
-    <div class="action-row" aria-disabled=${isDisabled}>
-      <button
-        class="btn-line"
-        aria-label="Expire the session of ${node.id}"
-        ?disabled=${isDisabled}
-        @click=${() => view.dispatch({ type: "expire-session", sessionId: session })}
-      >
-        ${icon("i-bolt")}Expire…
-      </button>
-      <span>${disabledReason || describeEffect(node)}</span>
-    </div>
-  </div>`;
-}
-
-/** Returns why the action is unavailable, or "" if it is available. */
-function getDisabledReason(view: ViewState, node: Node): string {
-  if (node.state === "dead") return "Its session has ended.";
-  if (view.diagram?.leaderless) return "Sessions cannot expire while there is no quorum.";
-  return view.connection.stale ? "Unavailable while disconnected." : "";
+  // Its session has ended already, or cannot end because there is no quorum.
+  if (node.state === "dead" || view.diagram?.leaderless) return nothing;
+  return html`<button
+    class="btn-line is-destructive"
+    aria-label="Expire the session of ${node.id}"
+    data-tooltip=${describeEffect(node)}
+    ?disabled=${view.connection.stale}
+    @click=${() => view.dispatch({ type: "expire-session", sessionId: session })}
+  >
+    ${icon("i-bolt")}Expire…
+  </button>`;
 }
 
 function describeEffect(node: Node): string {

@@ -1,5 +1,6 @@
 import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -25,6 +26,7 @@ const TAB_LABELS: Record<SessionsTab, string> = {
   tracing: "Client tracing",
 };
 
+const ON_DEMAND_NOTE = "Ephemeral znodes and roles are not known in on-demand mode.";
 const DATA_DIRECTORY_NOTE = "Sessions without ephemeral znodes appear only under Top writers.";
 
 /** The sessions page: a summary, and tabs for open and ended sessions, the top writers, watches and client tracing. */
@@ -90,7 +92,9 @@ export class SessionsPage extends AppComponent {
     const { problem, sessions } = this.list;
     if (!sessions)
       return html`<p class="explanation">${problem ? `${problem.message} ${problem.hint ?? ""}` : "Loading…"}</p>`;
-    const totals = html`<p class="explanation">${formatSessionTotals(sessions)}</p>`;
+    const totals = html`<p class="explanation">
+      ${formatSessionTotals(sessions)} ${isOnDemand(this.view) ? ON_DEMAND_NOTE : ""}
+    </p>`;
     const isDataDirectory = Boolean(this.view.status?.data_directory);
     // Churn is the rate at which sessions end, and only the leader counts it. If it is missing because there is no
     // leader, omit the note that would blame the configuration.
@@ -121,6 +125,8 @@ export class SessionsPage extends AppComponent {
     const tab = this.tab.value;
     if (tab === "ended")
       return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-ended-sessions></zs-ended-sessions>`;
+    if (tab === "writers" && isOnDemand(this.view))
+      return html`<p class="sessions-empty">${explainNeedsMirror("The history of writes")}</p>`;
     if (tab === "writers")
       return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-top-writers></zs-top-writers>`;
     if (tab === "watches" && this.canReadWatches)

@@ -3,6 +3,7 @@ import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { parseSequentialName } from "../../format/sequential_names";
 import { formatTimeAgo } from "../../format/times";
+import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import type { ExpiryPreview, Session } from "../../live/protocol";
 import { sessionTopic } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
@@ -25,7 +26,9 @@ export class SessionDetails extends AppComponent {
   @property({ attribute: false }) onShowWrites: () => void = () => {};
 
   /** What expiring the session would do: the znodes that it would delete, and the applications that it would affect. */
-  private readonly preview = new TopicController(this, () => sessionTopic(this.session.id));
+  private readonly preview = new TopicController(this, () =>
+    isOnDemand(this.view) ? null : sessionTopic(this.session.id),
+  );
   private readonly watchQuery = new WatchQuery(() => this.requestUpdate());
 
   constructor() {
@@ -35,6 +38,7 @@ export class SessionDetails extends AppComponent {
   }
 
   protected override render(): TemplateResult {
+    if (isOnDemand(this.view)) return this.renderWithoutTree();
     const { value: preview, problem } = this.preview;
     if (!preview) return renderMutedNote(problem?.message ?? "Loading…");
     if (!preview.exists) return renderMutedNote("This session has ended.");
@@ -54,6 +58,21 @@ export class SessionDetails extends AppComponent {
           <h3>Impact of expiry</h3>
           ${impacts.length ? renderImpactList(impacts) : renderMutedNote("No detected group would be affected.")}
           ${renderOmittedCount(groupCount - impacts.length)}
+        </section>
+        ${this.view.permissions.has("watches.read") ? this.renderWatches() : nothing}
+      </div>`;
+  }
+
+  private renderWithoutTree(): TemplateResult {
+    return html`<zs-subject-problems kind="session" .subject=${this.session.id}></zs-subject-problems>
+      <div class="sessions-detail-grid">
+        <section>
+          <h3>Identity</h3>
+          ${this.renderIdentity()}
+        </section>
+        <section>
+          <h3>Impact of expiry</h3>
+          ${renderMutedNote(explainNeedsMirror("Expiring a session"))}
         </section>
         ${this.view.permissions.has("watches.read") ? this.renderWatches() : nothing}
       </div>`;

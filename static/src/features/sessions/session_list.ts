@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { formatCount } from "../../format/numbers";
 import { formatTimeAgo } from "../../format/times";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo, Sessions } from "../../live/protocol";
 import {
   SESSION_ORDERS,
@@ -186,6 +187,8 @@ export class SessionList {
   private getEmptyMessage(sessions: Sessions): string {
     const { filter, show: subset } = this.params.query;
     if (sessions.total === 0) return EMPTY_MESSAGES.all;
+    if (isOnDemand(this.host.view) && (subset === "owning" || subset === "members"))
+      return "Unknown in on-demand mode.";
     if (filter) return "No session matches.";
     const { lists_connections: allServersListConnections } = sessions;
     if (subset === "unconnected" && allServersListConnections === false)
@@ -245,9 +248,10 @@ export class SessionListToolbar {
   render(sessions: Sessions | undefined): TemplateResult {
     const canReadWatches = this.host.view.permissions.has("watches.read");
     const isDataDirectory = Boolean(this.host.view.status?.data_directory);
+    const liveSubsets = isOnDemand(this.host.view) ? (["all", "unconnected"] as const) : SESSION_SUBSETS;
     // When Zooscope reads a data directory instead of a live cluster, no session is connected and every listed session
     // has ephemeral znodes, so those two filters would be useless.
-    const subsets = isDataDirectory ? (["all", "members"] as const) : SESSION_SUBSETS;
+    const subsets = isDataDirectory ? (["all", "members"] as const) : liveSubsets;
     return html`<div class="sessions-tools">
       <zs-filter-field
         .label=${"Search sessions"}

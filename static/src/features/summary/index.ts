@@ -1,11 +1,4 @@
-export {
-  getNextEntryId,
-  getSelectedEntry,
-  getSummaryAt,
-  getSummaryPosition,
-  HIGHLIGHT_LEAD_MS,
-  withGroupSummary,
-} from "./entries";
+export { getNextEntryId, getSelectedEntry, getSummaryPosition, withGroupSummary } from "./entries";
 export { isStepNumber, toPlainText } from "./sentence";
 export { type LocatedStep, locateSteps, renderSteps } from "./steps";
 

@@ -3,14 +3,13 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeAgo } from "../../format/times";
-import { overviewHooks } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
-import { ADD_NODE, renderDismissButton } from "../actions";
+import { ADD_NODE, renderDismissButton, renderKillLeaderButton } from "../actions";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./entries";
 import { getSentenceLength, renderSentence } from "./sentence";
 import "./panel.css";
@@ -51,7 +50,9 @@ export function renderSummary(view: ViewState): TemplateResult {
         ${position ? renderSentence(view, position.entry.parts) : getEmptyMessage(view)}
       </p>
     </div>
-    <div class="summary-actions">${renderAddNodeButton(view)}${renderDismissButton(view)}</div>
+    <div class="summary-actions">
+      ${renderKillLeaderButton(view)}${renderAddNodeButton(view)}${renderDismissButton(view)}
+    </div>
   </div>`;
 }
 
@@ -132,7 +133,7 @@ function fitHeadline(headline: HTMLElement): void {
 /** Renders the button that starts another node. It exists only in the demo lab. */
 function renderAddNodeButton(view: ViewState): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
-  if (!view.permissions.has(method) || !view.status?.lab || overviewHooks.hidesAddButton(view)) return nothing;
+  if (!view.permissions.has(method) || !view.status?.lab) return nothing;
   // A running action is listed as "method id". This action has no target, so the key ends with the space.
   const isBusy = view.runningActions.has(`${method} `);
   return html`<button

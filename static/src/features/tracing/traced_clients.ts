@@ -34,6 +34,8 @@ const SUBSET_NAMES = Object.keys(SUBSETS) as (keyof typeof SUBSETS)[];
 export class TracedClients extends AppComponent {
   /** Renders a button for a client that is connected and in an election. */
   @property({ attribute: false }) renderAction: ((client: TracedClient, name: string) => unknown) | undefined;
+  /** Returns why a client failed a test, or "". That overrides a verdict, which covers only its latest requests. */
+  @property({ attribute: false }) getTestFailure: (client: TracedClient) => string = () => "";
   /** The keys of the expanded clients. Only their requests are rendered, because a class sends thousands. */
   @state() private expandedKeys: ReadonlySet<string> = new Set();
 
@@ -51,9 +53,11 @@ export class TracedClients extends AppComponent {
     if (this.view.playback) return liveOnlyNotice(this.view);
     if (!this.tracing.value) return renderNote("Loading…");
     const { address, clients, omitted_count: omittedCount } = this.tracing.value;
-    if (!address) return renderNote(html`Start Zooscope with <code>zooscope trace</code> to trace clients.`);
+    if (!address) return renderNote(html`Start Zooscope with <code>zooscope serve --trace</code> to trace clients.`);
     const needle = this.filter.value.trim().toLowerCase();
-    const matches = Object.values(clients).filter((client) => getSearchText(client).includes(needle));
+    const matches = Object.values(clients)
+      .filter((client) => getSearchText(client).includes(needle))
+      .map((client) => this.withTestFailure(client));
     const elections = groupByElection(matches.filter(SUBSETS[this.subset.value].includes));
     const emptyNote = Object.keys(clients).length ? "No clients match." : "No client has connected yet.";
     return html`<div class="clients">
@@ -69,6 +73,11 @@ export class TracedClients extends AppComponent {
       ${elections.size ? nothing : renderNote(emptyNote)}
       ${omittedCount ? renderNote(`${pluralize(omittedCount, "earlier client")} not shown.`) : nothing}
     </div>`;
+  }
+
+  private withTestFailure(client: TracedClient): TracedClient {
+    const message = client.verdict === "wrong" ? "" : this.getTestFailure(client);
+    return message ? { ...client, verdict: "wrong", message, is_outdated: false } : client;
   }
 
   private renderToolbar(clients: readonly TracedClient[]): TemplateResult {

@@ -3,7 +3,8 @@
 // A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
 // names, starting with the child at index `offset`, and its `rows` has their details by name.
 import { pluralize } from "../../format/numbers";
-import type { Children, ChildRow } from "../../live/protocol";
+import { formatTimeOfDay } from "../../format/times";
+import type { Children, ChildRow, ErrorInfo } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
 import type { ChildSource, PlacedTombstone, Tombstone } from "./layout";
 import { placeTombstones } from "./tombstone_placement";
@@ -109,11 +110,27 @@ export class ChildList implements ChildSource {
     readonly path: string,
     readonly order: ChildOrder,
     readonly filter: string,
+    readonly requestedAt = 0,
   ) {}
 
-  /** The toolbar for sorting and filtering appears if the children exceed one page, or while a filter is set. */
+  /** In on-demand mode, when the visible children were read. */
+  get readAt(): number | null {
+    return this.usablePages[0]?.read_at ?? null;
+  }
+
+  /** In on-demand mode, why the children could not be read. */
+  get problem(): ErrorInfo | null {
+    return this.usablePages[0]?.problem ?? null;
+  }
+
+  /** The number of children, if there are so many that they are listed only on request. Otherwise 0. */
+  get withheldCount(): number {
+    return this.problem?.code === "many-children" ? (this.usablePages[0]?.unlisted ?? 0) : 0;
+  }
+
+  /** The toolbar appears if the children exceed one page or are listed on request, or while a filter is set. */
   get hasToolbar(): boolean {
-    return this.unfilteredTotal > CHILD_ROWS || this.filter !== "";
+    return this.unfilteredTotal > CHILD_ROWS || this.filter !== "" || this.withheldCount > 0 || this.requestedAt > 0;
   }
 
   /** Returns the child at an index, or undefined if it is not loaded. */
@@ -194,12 +211,14 @@ export class ChildList implements ChildSource {
   }
 
   private getNote({ unlisted }: Children): string {
+    if (this.problem && this.total === 0) return this.withheldCount ? "" : "The children could not be listed.";
     // `unlisted` counts the children that exist but that Zooscope is not allowed to list.
     if (unlisted) {
       const children = pluralize(unlisted, "child", "children");
       return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
     }
-    return this.total === 0 && this.filter !== "" ? "No matching children." : "";
+    if (this.total === 0 && this.filter !== "") return "No matching children.";
+    return this.requestedAt && this.readAt ? `Listed at ${formatTimeOfDay(this.readAt)}. It does not update.` : "";
   }
 }
 

@@ -12,6 +12,8 @@ const MAX_PAGES = 44;
 export interface ChildQuery {
   order: ChildOrder;
   filter: string;
+  /** In on-demand mode, when the user asked to list a very large number of children. A new value reads them again. */
+  requestedAt?: number;
 }
 
 interface PageLocation {
@@ -39,10 +41,10 @@ export class ChildPageCache {
       closePages(list);
       this.lists.delete(path);
     }
-    for (const [path, { order, filter }] of parents) {
+    for (const [path, { order, filter, requestedAt = 0 }] of parents) {
       const previous = this.lists.get(path);
-      if (previous?.order === order && previous.filter === filter) continue;
-      const list = new ChildList(path, order, filter);
+      if (previous?.order === order && previous.filter === filter && previous.requestedAt === requestedAt) continue;
+      const list = new ChildList(path, order, filter, requestedAt);
       this.lists.set(path, list);
       if (!previous) continue;
       closePages(previous);
@@ -123,10 +125,13 @@ export class ChildPageCache {
   private subscribe(list: ChildList, offset: number, now: number): void {
     const page: ChildPage = { value: null, unsubscribe: () => {}, lastNeededAt: now };
     list.pages.set(offset, page);
-    page.unsubscribe = this.topics.subscribe(childrenTopic(list.path, offset, list.order, list.filter), (value) => {
-      page.value = value;
-      this.onChange();
-    });
+    page.unsubscribe = this.topics.subscribe(
+      childrenTopic(list.path, offset, list.order, list.filter, list.requestedAt),
+      (value) => {
+        page.value = value;
+        this.onChange();
+      },
+    );
   }
 }
 

@@ -1,9 +1,12 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { glyph, icon } from "../../ui/icons";
 import { currentTargets, rootBar } from "../znodes";
+import "./on_demand";
+import { renderColumnHeaders } from "./row_element";
 import "./search_box";
 import { TreeInput } from "./tree_input";
 import "./panel.css";
@@ -75,6 +78,7 @@ export class TreePanel extends AppComponent {
       services.permissions.paths,
       services.znodeSelection.paths.join("\0"),
       this.playbackProblem,
+      isOnDemand(view),
       this.hasUnknownKinds,
     ];
     const hasChanged = inputs.some((input, index) => input !== this.renderedInputs[index]);
@@ -91,11 +95,17 @@ export class TreePanel extends AppComponent {
   protected override render(): TemplateResult {
     const problem = this.playbackProblem;
     return html`<section class="tree" aria-label="Znode tree">
+      ${isOnDemand(this.view) ? html`<zs-on-demand-notice></zs-on-demand-notice>` : nothing}
       <zs-tree-search></zs-tree-search>
-      ${rootBar(this.view, this.services.znodeActions)}
+      ${this.view.page === "znodes" ? this.renderTableTop() : rootBar(this.view, this.services.znodeActions)}
       ${problem ? html`<p class="tree-unavailable" role="status">${problem.message} ${problem.hint}</p>` : nothing}
       ${this.renderScroller()} ${this.renderBulkActions()} ${this.renderLegend()}
     </section>`;
+  }
+
+  private renderTableTop(): TemplateResult {
+    const dataLabel = this.services.store.frozen ? "Data (live view only)" : "Data";
+    return html`<zs-znode-toolbar></zs-znode-toolbar>${renderColumnHeaders(isOnDemand(this.view) ? "" : dataLabel)}`;
   }
 
   private renderScroller(): TemplateResult {

@@ -2,6 +2,7 @@
 // znode's index among its siblings.
 import { escapeInvisible } from "../../format/names";
 import { ancestorsOf, getPathError, nameOf, parentOf, ROOT } from "../../format/paths";
+import { getUnreadReason } from "../../live/on_demand";
 import type { Children } from "../../live/protocol";
 import type { TopicSource } from "../../live/store";
 import { CHILD_ROWS, childrenTopic, type TopicKey, type TopicValue, znodeTopic } from "../../live/topics";
@@ -94,6 +95,8 @@ export class PathFinder extends Observable {
     const znode = await this.waiter.waitFor(znodeTopic(path), signal);
     if (signal.aborted) return false;
     if (!znode) return this.fail("No response. Check the connection status at the top of the page.");
+    const unreadReason = getUnreadReason(znode);
+    if (unreadReason) return this.fail(unreadReason.message);
     if (!znode.exists) return this.reportMissing(path, signal);
     this.clearFiltersThatHide(path);
     await this.expandTo(path, signal);
@@ -216,7 +219,7 @@ export class PathFinder extends Observable {
 
   /** Loads a page of children. There is no timeout, because the tree itself has to wait for the same page. */
   private loadPage(parent: string, offset: number, signal: AbortSignal): Promise<Children | null> {
-    const { order, filter } = this.tree.getChildQuery(parent);
-    return this.waiter.waitFor(childrenTopic(parent, offset, order, filter), signal, { timeoutMs: null });
+    const { order, filter, requestedAt } = this.tree.getChildQuery(parent);
+    return this.waiter.waitFor(childrenTopic(parent, offset, order, filter, requestedAt), signal, { timeoutMs: null });
   }
 }

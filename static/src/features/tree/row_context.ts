@@ -33,7 +33,7 @@ export class RowContextBuilder {
   private fadeTime = 0;
 
   constructor(
-    private readonly services: Pick<Services, "permissions" | "znodeSelection">,
+    private readonly services: Pick<Services, "store" | "permissions" | "znodeSelection">,
     private readonly tree: Pick<RowContext, "isExpanded" | "activeLine">,
     private readonly prefetcher: Pick<PrefetchScheduler, "isScrolling">,
   ) {}
@@ -46,11 +46,16 @@ export class RowContextBuilder {
     // While a recording is played back, tints fade with the playback time, so each new second counts as a change.
     const playbackSecond = view.playback ? Math.floor(view.now / 1000) : null;
     const previousFingerprint = this.viewFingerprint;
-    this.viewFingerprint = JSON.stringify([this.highlights, playbackSecond, getLeaderQualifier(view)]);
+    this.viewFingerprint = JSON.stringify([
+      this.highlights,
+      playbackSecond,
+      getLeaderQualifier(view),
+      this.services.store.frozen,
+    ]);
     return this.viewFingerprint !== previousFingerprint;
   }
 
-  build(): RowContext {
+  build(): Omit<RowContext, "table"> {
     const { highlights, tree } = this;
     const { permissions, znodeSelection } = this.services;
     // Each step of the fade repaints the rows, so the fade pauses during scrolling.

@@ -1,17 +1,20 @@
 // One row of the tree: its markup, accessible name, tooltip and highlight.
 import { html, nothing, render, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
-import { formatBytes, pluralize } from "../../format/numbers";
+import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { parseSequentialName } from "../../format/sequential_names";
+import { formatPointInTime } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { formatZnodeKind, REDACTED_MESSAGE } from "../../format/znode_labels";
-import type { ChildRow } from "../../live/protocol";
+import type { ChildRow, Preview, Previews } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";
 import { formatStep, renderStepMarker } from "../../ui/step_marker";
 import type { Tombstone, TreeLine } from "./layout";
 import "./row_element.css";
+import "./columns.css";
 
 const LARGE_CHILD_COUNT = 1_000;
+const UNKNOWN_VALUE = "–";
 
 /** Truncation can keep the part of a name that differs from its siblings, but a row is rendered without them. */
 const NO_SIBLING_NAMES: readonly string[] = [];
@@ -35,6 +38,14 @@ interface RowDetails {
   /** The numbers of the summary's steps that refer to this znode. */
   steps: readonly number[];
   leaderQualifier: string;
+  /** Set if the row has columns. */
+  cells?: Cells | undefined;
+}
+
+interface Cells {
+  /** Null if the table has no previews, and undefined if this one has not loaded. */
+  preview: Preview | null | undefined;
+  modified: string;
 }
 
 const LOCK_ICON = html`<svg class="glyph" aria-hidden="true" viewBox="0 0 16 16">
@@ -51,7 +62,7 @@ const PLACEHOLDER_CONTENT: RowContent = {
 
 /** Returns the markup, accessible name and tooltip of the row for an existing znode. */
 function znodeContent(row: ChildRow, details: RowDetails): RowContent {
-  const { path, depth, isExpanded, changeSign, steps, leaderQualifier } = details;
+  const { path, depth, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
   const kind = row.unreadable ? "unreadable" : formatZnodeKind(row.kind, row.sequential);
   const tooltip = [escapeInvisible(path), kind, row.redacted && REDACTED_MESSAGE].filter(Boolean).join(" · ");
   const labelParts = [
@@ -63,6 +74,7 @@ function znodeContent(row: ChildRow, details: RowDetails): RowContent {
     row.is_leader && `${leaderQualifier}leader`,
     CHANGE_LABELS[changeSign],
     formatSteps(steps),
+    ...(cells ? describeCells(row, cells) : []),
   ];
   const expander = row.children
     ? html`<span class="row-expander" data-expander>${icon(isExpanded ? "i-down" : "i-right")}</span>`
@@ -70,11 +82,66 @@ function znodeContent(row: ChildRow, details: RowDetails): RowContent {
   const template = html`${changeSign ? html`<span class="row-change">${changeSign}</span>` : nothing}${expander}
     ${row.unreadable ? LOCK_ICON : glyph(row.kind, { sequential: row.sequential })}
     <span class="row-name">${renderName(row.name, depth, row.sequential ?? false, tooltip)}</span>
-    <span class="row-info"
-      >${row.redacted ? renderRedactedInfo(row) : renderInfo(row)}${steps.map((step) => renderStepMarker(step))}</span
-    >
-    <span class="row-kind" aria-hidden="true">${row.unreadable ? "" : kind}</span>`;
+    ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps)}`;
   return { template, tooltip, label: labelParts.filter(Boolean).join(", ") };
+}
+
+/** Renders the column headers. Screen readers get this information from the accessible name of each row instead. */
+export function renderColumnHeaders(dataLabel: string): TemplateResult {
+  return html`<div class="tree-header" aria-hidden="true">
+    <div class="tree-header-clip">
+      <div>
+        <span class="tree-cell-name">Name</span>
+        <span class="tree-cell tree-cell-data">${dataLabel}</span>
+        <span class="tree-cell tree-cell-size">Size</span>
+        <span class="tree-cell tree-cell-children">Children</span>
+        <span class="tree-cell tree-cell-modified">Modified</span>
+        <span class="tree-cell tree-cell-owner">Owner</span>
+      </div>
+    </div>
+  </div>`;
+}
+
+function renderCells(row: ChildRow, { preview, modified }: Cells): TemplateResult {
+  const { children = 0, unreadable } = row;
+  // Servers since 3.8.4 withhold the Stat of an unreadable znode, so it may have children.
+  const count = children ? formatCount(children) : unreadable ? UNKNOWN_VALUE : "";
+  const owner = escapeInvisible(row.owner_name || row.owner || "");
+  // prettier-ignore
+  return html`${renderDataCell(row, preview)}<span class="tree-cell tree-cell-size">${formatSize(row) ?? UNKNOWN_VALUE}</span
+    ><span class="tree-cell tree-cell-children ${children >= LARGE_CHILD_COUNT ? "large-count" : ""}">${count}</span
+    ><span class="tree-cell tree-cell-modified">${modified || UNKNOWN_VALUE}</span
+    ><bdi class="tree-cell tree-cell-owner" dir="ltr" data-tooltip=${owner || nothing}
+    >${row.is_leader ? CROWN_ICON : nothing}${owner}</bdi>`;
+}
+
+function renderDataCell(row: ChildRow, preview: Cells["preview"]): TemplateResult | typeof nothing {
+  if (row.unreadable || row.redacted)
+    return html`<i class="tree-cell tree-cell-data">${row.unreadable ? "unreadable" : "data hidden"}</i>`;
+  if (!row.size || preview === null) return nothing;
+  const classes = `tree-cell tree-cell-data ${preview?.is_binary ? "is-binary" : ""}`;
+  return html`<bdi class=${classes} dir="ltr">${escapeInvisible(preview?.text ?? "")}</bdi>`;
+}
+
+/** Returns "" for a znode without data, and null if its data is not visible. */
+function formatSize({ size, unreadable, redacted }: ChildRow): string | null {
+  if (unreadable || redacted) return null;
+  return size ? formatBytes(size) : "";
+}
+
+function describeCells(row: ChildRow, { preview, modified }: Cells): unknown[] {
+  const size = formatSize(row);
+  return [
+    !row.owner_name && row.owner && `owned by ${row.owner}`,
+    size,
+    modified && `modified ${modified}`,
+    size && preview && (preview.is_binary ? "binary data" : `data ${escapeInvisible(preview.text)}`),
+  ];
+}
+
+function renderCompactInfo(row: ChildRow, steps: readonly number[]): TemplateResult {
+  const info = row.redacted ? renderRedactedInfo(row) : renderInfo(row);
+  return html`<span class="row-info">${info}${steps.map((step) => renderStepMarker(step))}</span>`;
 }
 
 /** Returns the markup and accessible name of the row for a deleted znode. */
@@ -167,6 +234,8 @@ export interface RowContext {
   activeLine: number;
   /** The znodes that are checked for a bulk action, or null if the user cannot run bulk actions. */
   checkedPaths: { has(path: string): boolean } | null;
+  /** Set if the tree is wide enough for columns. `previews` is null if they are unavailable. */
+  table: { previews: Previews["previews"] | null } | null;
 }
 
 export function getRowId(lineNumber: number): string {
@@ -206,11 +275,13 @@ export class RowElement {
 
     const steps = context.stepsByPath.get(path ?? "") ?? [];
     const { leaderQualifier } = context;
-    const details = { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps, leaderQualifier };
+    const cells = znode && hasPath ? getCells(znode, path, context) : undefined;
+    const details = { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps, leaderQualifier, cells };
     this.updateContent(line, details, isChecked);
 
     const classes = [
       "row",
+      cells && "has-columns",
       isLoading && "waiting",
       line.kind === "deleted" && "deleted",
       isTopLevelParent && "parent",
@@ -246,7 +317,7 @@ export class RowElement {
   }
 
   private updateContent(line: TreeLine, details: RowDetails, isChecked: boolean | undefined): void {
-    const { path, isExpanded, changeSign, steps, leaderQualifier } = details;
+    const { path, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
     // Updates from the server reuse the objects of unchanged rows, so comparing references is enough.
     const inputs = [
       line.kind,
@@ -257,6 +328,8 @@ export class RowElement {
       steps.join(),
       leaderQualifier,
       isChecked,
+      cells?.preview,
+      cells?.modified,
     ];
     if (inputs.every((input, index) => input === this.contentInputs[index])) return;
     this.contentInputs = inputs;
@@ -280,6 +353,12 @@ export class RowElement {
     this.styles.set(name, value);
     this.element.style.setProperty(name, value);
   }
+}
+
+function getCells({ mtime, unreadable }: ChildRow, path: string, { table, now }: RowContext): Cells | undefined {
+  if (!table) return undefined;
+  const modified = mtime && !unreadable ? formatPointInTime(mtime, now) : "";
+  return { preview: table.previews && table.previews[path], modified };
 }
 
 /** Returns whether the line is an existing or deleted znode, as opposed to a note or a toolbar. */

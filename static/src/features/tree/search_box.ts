@@ -3,6 +3,7 @@ import { customElement } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
+import { isOnDemand } from "../../live/on_demand";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
@@ -40,6 +41,9 @@ export class TreeSearchBox extends AppComponent {
   /** While the field is empty, a fingerprint of the inputs of the last render. Otherwise null. */
   private emptyRenderFingerprint: string | null = null;
 
+  /** The mode for which the search was last resumed, or null while it is suspended. */
+  private resumedOnDemand: boolean | null = null;
+
   private readonly deletedZnodes = new DeletedZnodeSearch(this, {
     getQuery: () => this.deletionQuery,
     // The count changes when the same text is searched again.
@@ -58,12 +62,13 @@ export class TreeSearchBox extends AppComponent {
 
   override connectedCallback(): void {
     super.connectedCallback();
-    this.search.resume();
+    this.requestUpdate();
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
     this.search.suspend();
+    this.resumedOnDemand = null;
   }
 
   private get search(): ZnodeSearch {
@@ -81,7 +86,7 @@ export class TreeSearchBox extends AppComponent {
   private get deletionQuery(): string {
     const { isPath, mode, submittedText } = this.search;
     const isApplicable = isPath ? this.finder.hasFailed : mode === "substring";
-    return isApplicable ? submittedText.trim() : "";
+    return isApplicable && this.resumedOnDemand === false ? submittedText.trim() : "";
   }
 
   /**
@@ -89,6 +94,7 @@ export class TreeSearchBox extends AppComponent {
    * changes often.
    */
   protected override shouldUpdate(): boolean {
+    this.resumeSearch();
     const { text, mode, fieldFilter } = this.search;
     if (text) {
       this.emptyRenderFingerprint = null;
@@ -97,6 +103,15 @@ export class TreeSearchBox extends AppComponent {
     const previous = this.emptyRenderFingerprint;
     this.emptyRenderFingerprint = JSON.stringify([mode, fieldFilter, this.finder.message]);
     return this.emptyRenderFingerprint !== previous;
+  }
+
+  /** Waits for the cluster's mode, so that opening a link with a query cannot start a walk. */
+  private resumeSearch(): void {
+    if (!this.isConnected || !this.view.status) return;
+    const mode = { isOnDemand: isOnDemand({ status: this.services.store.latest("status") ?? this.view.status }) };
+    if (mode.isOnDemand === this.resumedOnDemand) return;
+    this.resumedOnDemand = mode.isOnDemand;
+    this.search.resume(mode);
   }
 
   protected override updated(): void {

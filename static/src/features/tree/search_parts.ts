@@ -20,13 +20,21 @@ export const FIELD_LABELS: Record<SearchField, string> = { name: "paths", data: 
 /** Renders the number of hits, the progress, and the ways to continue the search. */
 export function searchStatus(search: ZnodeSearch): TemplateResult {
   if (search.problem) return renderProblem(search.problem);
+  if (search.awaitsUser) {
+    return html`<span>A search reads the whole tree from the ensemble.</span>
+      ${renderAction(search.isPath ? "Search data" : "Search (Enter)", () => search.run())}`;
+  }
   if (search.isRunning) {
     const slowest = getSlowestResult(search);
     const { searched = 0, total = 0 } = slowest ?? {};
-    const progress = formatProgress(slowest);
+    const progress = formatProgress(search);
     const status = search.hits.length > 0 ? `${formatHitCounts(search)}, ${progress}` : progress;
     return html`<span>${capitalize(status)}</span>
-      <progress max=${total || 1} value=${searched} aria-label="Search progress"></progress>
+      <progress
+        max=${total || 1}
+        value=${search.isOnDemand ? nothing : searched}
+        aria-label="Search progress"
+      ></progress>
       ${renderAction("Cancel", () => search.cancel())}`;
   }
   return renderEnded(search);
@@ -34,18 +42,21 @@ export function searchStatus(search: ZnodeSearch): TemplateResult {
 
 /** Renders the status of a search that has completed or was canceled. */
 function renderEnded(search: ZnodeSearch): TemplateResult {
-  const cancellation = search.isCanceled ? `, canceled: ${formatProgress(getSlowestResult(search))}` : "";
+  const cancellation = search.isCanceled ? `, canceled: ${formatProgress(search)}` : "";
+  const interruption = search.results.name?.problem ?? search.results.data?.problem;
   const canShowMore = search.isTruncated && search.hits.length < MAX_HIT_LIMIT;
-  return html`<span>${capitalize(formatHitCounts(search))}${cancellation}.</span>
+  return html`<span>${capitalize(formatHitCounts(search))}${cancellation}${interruption ? " so far" : ""}.</span>
+    ${interruption ? renderProblem(interruption) : nothing}
     ${canShowMore ? renderAction(`Show ${formatCount(MAX_HIT_LIMIT)}`, () => search.showMore()) : nothing}
-    ${search.isCanceled ? renderAction("Search again", () => search.run()) : nothing} ${renderFullDataStatus(search)}
-    ${search.fields.map((field) => renderUnreadableNote(field, search.results[field]?.omitted_count))}`;
+    ${search.isCanceled || search.isOnDemand ? renderAction("Search again", () => search.run()) : nothing}
+    ${renderFullDataStatus(search)} ${renderOmissions(search)}`;
 }
 
-function formatProgress(result: Search | undefined): string {
+function formatProgress(search: ZnodeSearch): string {
+  const result = getSlowestResult(search);
   if (!result) return "searching";
   const { searched = 0, total = 0 } = result;
-  return `searched ${formatCount(searched)} of ${formatCount(total)}`;
+  return `searched ${formatCount(searched)} of ${search.isOnDemand ? "at least " : ""}${formatCount(total)}`;
 }
 
 /** Returns the result of the field whose search has made the least progress, or undefined if any has no result. */
@@ -88,6 +99,14 @@ function renderFullDataStatus(search: ZnodeSearch): unknown {
   const znodes = pluralize(fullData.partialCount, "znode");
   const message = `For ${znodes}, only the first ${formatCount(previewBytes)} bytes were searched.`;
   return html`<span>${fullData.isStale ? "The ensemble is unavailable." : "The search timed out."} ${message}</span>`;
+}
+
+function renderOmissions({ fields, results, isOnDemand }: ZnodeSearch): unknown {
+  if (!isOnDemand) return fields.map((field) => renderUnreadableNote(field, results[field]?.omitted_count));
+  const count = Math.max(...fields.map((field) => results[field]?.omitted_count ?? 0));
+  return count
+    ? html`<span>Skipped ${pluralize(count, "subtree")} (no read access, or too many children).</span>`
+    : nothing;
 }
 
 function renderUnreadableNote(field: SearchField, count = 0): unknown {

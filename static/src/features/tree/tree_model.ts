@@ -1,5 +1,5 @@
 // The state from which the tree is laid out: the expanded paths, the queries for their children, and the loaded pages.
-import { ancestorsOf, isUnder, isValidPath, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
+import { ancestorsOf, isInSubtree, isUnder, isValidPath, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { ChildRow } from "../../live/protocol";
 import type { ChildOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
@@ -7,6 +7,7 @@ import type { QueryParams, Services } from "../../ui/services";
 import { ChildPageCache, type ChildQuery } from "./child_page_cache";
 import { TreeLayout } from "./layout";
 import { getSummaryChildren, type ViewHighlights } from "./row_context";
+import { RowPreviews } from "./row_previews";
 
 /**
  * Automatic expansion only gives a new tree something to show. It stops once this many paths have been toggled,
@@ -62,6 +63,8 @@ class ExpandedPaths {
 }
 
 const ORDERS: readonly ChildOrder[] = ["name", "number", "newest", "size"];
+/** The other orders need the Stat of every child. */
+const ON_DEMAND_ORDERS: readonly ChildOrder[] = ["name", "number"];
 
 /**
  * Remembers how the user has sorted and filtered the children of each znode in the tree. The URL holds only the most
@@ -93,6 +96,11 @@ class ChildQueries {
     this.saveToUrl();
   }
 
+  /** Makes the very long lists in a subtree ask again before they are read. */
+  withdrawRequests(root: string): void {
+    for (const [path, query] of this.queries) if (isInSubtree(root, path)) delete query.requestedAt;
+  }
+
   private saveToUrl(): void {
     if (!this.parentInUrl) return;
     const { order, filter } = this.queries.get(this.parentInUrl)!;
@@ -111,6 +119,8 @@ export class TreeModel {
   readonly childQueries: ChildQueries;
   /** Holds a list of children for each expanded znode, and loads those lists in pages. */
   readonly cache: ChildPageCache;
+  readonly previews: RowPreviews;
+  isOnDemand = false;
   private applications: ViewState["groups"] | undefined;
 
   constructor(
@@ -118,6 +128,7 @@ export class TreeModel {
     onChildrenChange: () => void,
   ) {
     this.cache = new ChildPageCache(services.store, onChildrenChange);
+    this.previews = new RowPreviews(services.store.live, onChildrenChange);
     this.childQueries = new ChildQueries(services.query);
     // If the URL sorts or filters the children of a znode, show those children.
     const { parentInUrl } = this.childQueries;
@@ -139,7 +150,12 @@ export class TreeModel {
   getChildQuery(path: string): ChildQuery {
     const kind = Object.values(this.applications?.groups ?? {}).find((group) => group.path === path)?.kind;
     const order = kind === "election" || kind === "lock" ? "number" : "name";
-    return { order, filter: "", ...this.childQueries.get(path) };
+    const query: ChildQuery = { order, filter: "", ...this.childQueries.get(path) };
+    return this.orders.includes(query.order) ? query : { ...query, order };
+  }
+
+  get orders(): readonly ChildOrder[] {
+    return this.isOnDemand ? ON_DEMAND_ORDERS : ORDERS;
   }
 
   /** Records a znode's index among its siblings, so that it can get a line before its page has loaded. */

@@ -159,6 +159,8 @@ class TreeDom {
   }
 }
 
+/** Changing the previews takes two messages, and the server accepts 20 per second, including those for pages. */
+const PREVIEW_DELAY_MS = 250;
 const TICK_INTERVAL_MS = 1_000;
 /**
  * How long scrolling must have stopped before `correctDrift` sets the scroll offset. Setting it can interrupt a
@@ -171,6 +173,7 @@ export interface RenderableTree {
   /** Rebuilds `model.layout`, the mapping from line numbers to znodes, and reports that to `layoutScheduler`. */
   buildLayout(): void;
   buildRowContext(): RowContext;
+  readonly showsPreviews: boolean;
   readonly renderToolbar: (line: NumberedLine) => unknown;
   /** Scrolls to a requested znode if its line has become known. Returns whether it did. */
   revealPendingPath(): boolean;
@@ -195,6 +198,7 @@ export class TreeRenderer {
   });
   /** Null while the tree is not attached. */
   dom: TreeDom | null = null;
+  private previewTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly tree: RenderableTree,
@@ -314,6 +318,20 @@ export class TreeRenderer {
       this.prefetcher.getMargins(now),
     );
     // Fast scrolling leaves many pages behind, so unsubscribe from those at once instead of keeping them for a while.
-    return this.model.cache.load(ranges, now, { keepsIdlePages: !this.prefetcher.isFast(now) });
+    const hasChangedPages = this.model.cache.load(ranges, now, { keepsIdlePages: !this.prefetcher.isFast(now) });
+    this.schedulePreviews();
+    return hasChangedPages;
+  }
+
+  /** Loads the previews once scrolling has stopped, because each new one costs the ensemble a read. */
+  private schedulePreviews(): void {
+    const { model } = this;
+    if (this.previewTimer !== undefined) return;
+    this.previewTimer = setTimeout(() => {
+      this.previewTimer = undefined;
+      if (!this.dom || !this.tree.showsPreviews) model.previews.close();
+      else if (this.prefetcher.isScrolling(performance.now())) this.schedulePreviews();
+      else model.previews.load(model.layout, this.viewport.getLineRange());
+    }, PREVIEW_DELAY_MS);
   }
 }

@@ -1,13 +1,17 @@
-import { html, type TemplateResult } from "lit";
+import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import { escapeInvisible } from "../../format/names";
+import { formatCount } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
+import { isOnDemand } from "../../live/on_demand";
 import type { ChildOrder } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import type { Services } from "../../ui/services";
 import { styles } from "../../ui/styles_directive";
+import type { ChildList } from "./child_list";
 import type { ChildQuery } from "./child_page_cache";
 import type { TreeLayout } from "./layout";
+import { ListAllDialog } from "./on_demand";
 import { PathFinder } from "./path_finder";
 import { RowContextBuilder } from "./row_context";
 import { MAX_INDENT_LEVEL, type RowContext } from "./row_element";
@@ -31,6 +35,10 @@ interface ChildToolbarOptions extends ChildQuery {
   /** The depth of those children. The children of the root have depth 1, and are not indented. */
   depth: number;
   topPx: number;
+  orders: readonly ChildOrder[];
+  /** See `ChildList.withheldCount`. */
+  withheldCount: number;
+  onListAll: () => void;
   onOrderChange: (order: ChildOrder) => void;
   onFilterInput: (filter: string) => void;
 }
@@ -44,6 +52,8 @@ declare module "../../ui/services" {
 const FILTER_DEBOUNCE_MS = 180;
 /** The assumed height of the viewport while the tree is hidden. */
 const FALLBACK_HEIGHT_PX = 600;
+/** A narrower tree has no columns, and shows only the most relevant fact about each znode. See also columns.css. */
+const MIN_TABLE_WIDTH_PX = 600;
 
 /**
  * Navigates the znode tree: expands znodes, tracks the line with the keyboard focus, and scrolls to znodes.
@@ -60,6 +70,7 @@ export class VirtualTree implements RenderableTree {
   private readonly rowContext: RowContextBuilder;
   private readonly viewport = new Viewport();
   private view: ViewState | null = null;
+  private widthPx = 0;
 
   /** The line that has the keyboard focus. `path` is null if that line shows no znode. */
   private active: { lineNumber: number; path: string | null } = { lineNumber: -1, path: null };
@@ -69,7 +80,9 @@ export class VirtualTree implements RenderableTree {
   private lastRevealedSelection: string | null = null;
   private filterTimer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly services: Pick<Services, "store" | "query" | "permissions" | "znodeSelection">) {
+  constructor(
+    private readonly services: Pick<Services, "store" | "query" | "dialogs" | "permissions" | "znodeSelection">,
+  ) {
     this.finder = new PathFinder(services.store, this);
     this.model = new TreeModel(services, () => this.renderer.scheduleRender());
     this.renderer = new TreeRenderer(this, this.model, this.viewport);
@@ -89,6 +102,20 @@ export class VirtualTree implements RenderableTree {
   /** How far Page Up and Page Down move the active line. */
   get linesPerPage(): number {
     return Math.max(1, Math.floor(this.viewport.height / ROW_HEIGHT_PX) - 1);
+  }
+
+  /** The children of each expanded znode. */
+  get lists(): ChildList[] {
+    return [...this.model.cache.lists.values()];
+  }
+
+  private get isTable(): boolean {
+    return this.view?.page === "znodes" && this.widthPx >= MIN_TABLE_WIDTH_PX;
+  }
+
+  /** Previews come from the mirror and are not recorded, so only the live view has them. */
+  get showsPreviews(): boolean {
+    return this.isTable && !this.services.store.frozen && !this.model.isOnDemand;
   }
 
   get treeElement(): HTMLElement | null {
@@ -112,6 +139,8 @@ export class VirtualTree implements RenderableTree {
       for (const unsubscribe of subscriptions) unsubscribe();
       this.finder.reset();
       this.model.cache.close();
+      this.model.previews.close();
+      this.model.childQueries.withdrawRequests(ROOT);
     };
   }
 
@@ -121,6 +150,8 @@ export class VirtualTree implements RenderableTree {
    */
   setView(view: ViewState, isSummaryVisible: boolean): void {
     this.view = view;
+    this.model.isOnDemand = isOnDemand(view);
+    if (!this.model.isOnDemand) this.model.childQueries.withdrawRequests(ROOT);
     // Applications are the elections, locks and so on that were recognized in the tree. New ones are expanded.
     const haveApplicationsChanged = this.model.updateApplications(view);
     const haveHighlightsChanged = this.rowContext.update(view, isSummaryVisible);
@@ -147,7 +178,10 @@ export class VirtualTree implements RenderableTree {
   toggle(path: string, { expand = !this.isExpanded(path) } = {}): void {
     if (path === ROOT) return;
     if (expand) this.model.expandedPaths.expand(path);
-    else this.model.expandedPaths.collapse(path);
+    else {
+      this.model.expandedPaths.collapse(path);
+      this.model.childQueries.withdrawRequests(path);
+    }
     this.renderer.rebuildAndRender();
   }
 
@@ -233,7 +267,8 @@ export class VirtualTree implements RenderableTree {
   }
 
   buildRowContext(): RowContext {
-    return this.rowContext.build();
+    const previews = this.showsPreviews ? this.model.previews.values : null;
+    return { ...this.rowContext.build(), table: this.isTable ? { previews } : null };
   }
 
   /** Renders the sort menu and filter field above a parent's children. */
@@ -245,12 +280,23 @@ export class VirtualTree implements RenderableTree {
       // Unlike `scrollTo`, CSS needs a position in the scroll container, which is `shift` away from that in the list.
       // They differ if the list exceeds the browser's height limit, or if lines above the viewport have changed.
       topPx: lineNumber * ROW_HEIGHT_PX + this.viewport.shift,
+      orders: this.model.orders,
+      withheldCount: this.model.cache.lists.get(parent)?.withheldCount ?? 0,
+      onListAll: () => this.listAll(parent),
       onOrderChange: (order) => this.setChildQuery(parent, { order }),
       onFilterInput: (filter) => {
         clearTimeout(this.filterTimer);
         this.filterTimer = setTimeout(() => this.setChildQuery(parent, { filter }), FILTER_DEBOUNCE_MS);
       },
     });
+
+  /** Reads a very long list of children. The first time, it asks the user. */
+  private listAll(path: string): void {
+    const request = (): void => this.setChildQuery(path, { requestedAt: Date.now() });
+    const count = this.model.cache.lists.get(path)?.withheldCount;
+    if (count) this.services.dialogs.open(new ListAllDialog(path, count, request));
+    else request();
+  }
 
   /** Scrolls to a znode that was selected outside the tree. */
   private revealSelection(): void {
@@ -262,7 +308,9 @@ export class VirtualTree implements RenderableTree {
 
   private readonly handleResize = (): void => {
     const wasActiveVisible = this.active.path !== null && this.isVisible(this.active.path);
-    this.viewport.height = this.renderer.dom?.scroller.clientHeight || FALLBACK_HEIGHT_PX;
+    const scroller = this.renderer.dom?.scroller;
+    this.widthPx = scroller?.offsetWidth ?? 0;
+    this.viewport.height = scroller?.clientHeight || FALLBACK_HEIGHT_PX;
     if (wasActiveVisible) this.moveActiveLine(this.activeLine);
     else this.renderer.render();
   };
@@ -270,18 +318,20 @@ export class VirtualTree implements RenderableTree {
 
 /** Renders the sort menu and the name filter below a parent with many children. */
 function childToolbar(options: ChildToolbarOptions): TemplateResult {
-  const { order, filter, depth, topPx, onOrderChange, onFilterInput } = options;
+  const { order, filter, depth, topPx, withheldCount, onOrderChange, onFilterInput, onListAll } = options;
   const parent = escapeInvisible(options.parent);
   const indentLevel = String(Math.min(depth - 1, MAX_INDENT_LEVEL));
-  const orderOptions = Object.entries(ORDER_LABELS).map(
-    ([value, label]) => html`<option value=${value} ?selected=${value === order}>${label}</option>`,
+  const position = styles({ transform: `translateY(${topPx}px)`, "--level": indentLevel });
+  const renderListButton = (label: string) => html`<button type="button" @click=${onListAll}>${label}</button>`;
+  if (withheldCount) {
+    return html`<div class="tree-tools" role="group" aria-label="Children of ${parent}" style=${position}>
+      <span>${formatCount(withheldCount)} children are not listed.</span>${renderListButton("List all…")}
+    </div>`;
+  }
+  const orderOptions = options.orders.map(
+    (value) => html`<option value=${value} ?selected=${value === order}>${ORDER_LABELS[value]}</option>`,
   );
-  return html`<div
-    class="tree-tools"
-    role="group"
-    aria-label="Sort and filter ${parent}"
-    style=${styles({ transform: `translateY(${topPx}px)`, "--level": indentLevel })}
-  >
+  return html`<div class="tree-tools" role="group" aria-label="Sort and filter ${parent}" style=${position}>
     <select
       aria-label="Sort the children of ${parent}"
       .value=${live(order)}
@@ -298,5 +348,6 @@ function childToolbar(options: ChildToolbarOptions): TemplateResult {
       .value=${filter}
       @input=${(event: Event) => onFilterInput((event.target as HTMLInputElement).value.slice(0, MAX_FILTER_LENGTH))}
     />
+    ${options.requestedAt ? renderListButton("Reload") : nothing}
   </div>`;
 }

@@ -67,7 +67,10 @@ export class ZnodeSearch extends Observable {
   fieldFilter: SearchField | null = null;
   results: Partial<Record<SearchField, Search>> = {};
   fullData: FullDataSearch | null = null;
-  isCanceled = false;
+  /** Until a search has started, it is "waiting". In on-demand mode, that lasts until the user starts it. */
+  phase: "waiting" | "started" | "canceled" = "waiting";
+  /** Whether a search walks the ensemble's tree once, instead of following the mirror. */
+  isOnDemand = false;
   /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
   private problemsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
@@ -91,9 +94,10 @@ export class ZnodeSearch extends Observable {
     return this.mode === "substring" && this.text.trimStart().startsWith("/");
   }
 
-  /** The fields that are searched, whatever `fieldFilter` lists. */
+  /** The fields that are searched. Each costs a walk in on-demand mode, so only there does `fieldFilter` limit them. */
   get fields(): readonly SearchField[] {
-    return this.isPath ? ["data"] : SEARCH_FIELDS;
+    if (this.isPath) return ["data"];
+    return this.isOnDemand && this.fieldFilter ? [this.fieldFilter] : SEARCH_FIELDS;
   }
 
   /** Why the query is invalid, or why the search of either field has failed. */
@@ -101,8 +105,16 @@ export class ZnodeSearch extends Observable {
     return getQueryProblem(this.submittedText) ?? this.problemsByField.name ?? this.problemsByField.data ?? null;
   }
 
+  get isCanceled(): boolean {
+    return this.phase === "canceled";
+  }
+
+  get awaitsUser(): boolean {
+    return this.isOnDemand && this.phase === "waiting";
+  }
+
   get isRunning(): boolean {
-    if (!this.text || this.problem || this.isCanceled) return false;
+    if (!this.text || this.problem || this.isCanceled || this.awaitsUser) return false;
     return this.fields.some((field) => !this.results[field]?.done);
   }
 
@@ -125,7 +137,7 @@ export class ZnodeSearch extends Observable {
   setText(text: string): void {
     this.text = text;
     this.limit = DEFAULT_HIT_LIMIT;
-    if (!text) return this.run();
+    if (!text || this.isOnDemand) return this.reset();
     clearTimeout(this.debounceTimer);
     this.debounceTimer = setTimeout(() => this.run(), DEBOUNCE_MS);
     this.notify();
@@ -134,11 +146,14 @@ export class ZnodeSearch extends Observable {
   setMode(mode: SearchMode): void {
     this.mode = mode;
     this.limit = DEFAULT_HIT_LIMIT;
-    this.run();
+    if (this.isOnDemand) this.reset();
+    else this.run();
   }
 
   setFieldFilter(field: SearchField | null): void {
     this.fieldFilter = field;
+    const lacksResults = this.fields.some((searched) => !this.results[searched]?.done);
+    if (this.isOnDemand && lacksResults) this.reset();
     this.saveToUrl();
     this.setActiveIndex(NO_ACTIVE_HIT);
   }
@@ -167,7 +182,7 @@ export class ZnodeSearch extends Observable {
 
   cancel(): void {
     this.suspend();
-    this.isCanceled = true;
+    this.phase = "canceled";
     this.notify();
   }
 
@@ -176,28 +191,39 @@ export class ZnodeSearch extends Observable {
     this.setText("");
   }
 
-  /** Unsubscribes, but keeps the query. */
+  /** Unsubscribes, but keeps the query. A walk cannot be resumed, so this cancels it. */
   suspend(): void {
+    if (this.isOnDemand && this.isRunning) this.phase = "canceled";
     clearTimeout(this.debounceTimer);
     for (const unsubscribe of this.subscriptions) unsubscribe();
     this.subscriptions = [];
   }
 
-  resume(): void {
-    if (this.text && !this.subscriptions.length && !this.isCanceled) this.run();
+  /** Continues a suspended search. A walk is never started this way. */
+  resume({ isOnDemand }: { isOnDemand: boolean }): void {
+    if (isOnDemand !== this.isOnDemand) {
+      this.isOnDemand = isOnDemand;
+      this.reset();
+    }
+    if (this.text && !this.subscriptions.length && !this.isCanceled && !isOnDemand) this.run();
   }
 
   /** Discards the results, and starts a new search for `text` at once. */
   run(): void {
+    this.reset();
+    this.phase = "started";
+    if (this.text && !this.problem) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
+  }
+
+  private reset(): void {
     this.suspend();
     this.submittedText = this.text;
     this.runCount += 1;
     this.results = {};
     this.fullData = null;
     this.problemsByField = {};
-    this.isCanceled = false;
+    this.phase = "waiting";
     this.activeIndex = NO_ACTIVE_HIT;
-    if (this.text && !this.problem) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
     this.saveToUrl();
     this.notify();
   }
@@ -226,6 +252,8 @@ export class ZnodeSearch extends Observable {
         this.activeIndex = this.hits.findIndex(
           (hit) => hit.path === activeHit.path && hit.matched_in === activeHit.matched_in,
         );
+      // Otherwise, a reconnection would repeat the finished walk.
+      if (this.isOnDemand && !this.isRunning) this.suspend();
       this.notify();
     });
   }
@@ -346,6 +374,6 @@ async function fetchFullDataSearch(
     hits: value.hits.filter((hit) => hit.matched_in === "data"),
     partialCount: value.partial_count,
     isStale: typeof value.stale_since === "number",
-    problem,
+    problem: value.problem ?? null,
   };
 }

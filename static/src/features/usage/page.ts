@@ -6,19 +6,20 @@ import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { SubtreeUsage, Usage } from "../../api/endpoints";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
 import { formatBytes, formatCount, formatRate, pluralize } from "../../format/numbers";
-import { ROOT } from "../../format/paths";
 import { formatDuration, formatPointInTime } from "../../format/times";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { problemNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
-import { styles } from "../../ui/styles_directive";
 import { renderTable } from "../../ui/table";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
+import "./scan";
+import { renderSubtreeLink } from "./subtree_link";
 import "./page.css";
 
 interface SortableColumn {
@@ -134,8 +135,8 @@ export class UsagePage extends AppComponent {
   private readonly task = new Task(this, {
     // Zooscope can read a ZooKeeper data directory offline instead of connecting to a cluster. The last argument only
     // serves to rerun the task when that directory has finished loading.
-    args: () => [this.hours.value, this.isLive, this.view.status?.data_directory?.loading] as const,
-    task: ([hours, isLive], { signal }) => (isLive ? this.load(hours, signal) : initialState),
+    args: () => [this.hours.value, this.canLoad, this.view.status?.data_directory?.loading] as const,
+    task: ([hours, canLoad], { signal }) => (canLoad ? this.load(hours, signal) : initialState),
   });
 
   constructor() {
@@ -145,8 +146,8 @@ export class UsagePage extends AppComponent {
     });
   }
 
-  private get isLive(): boolean {
-    return this.view.playback === null;
+  private get canLoad(): boolean {
+    return this.view.playback === null && this.view.status !== null && !isOnDemand(this.view);
   }
 
   private get sortColumn(): SortableColumn {
@@ -168,6 +169,7 @@ export class UsagePage extends AppComponent {
   }
 
   private renderResult(): TemplateResult {
+    if (isOnDemand(this.view)) return html`<zs-usage-scan></zs-usage-scan>`;
     const { usage, problem = null } = this.task.value ?? {};
     if (!usage)
       return html`<p class="explanation">${problem ? nothing : "Calculating…"}</p>
@@ -217,7 +219,10 @@ export class UsagePage extends AppComponent {
       label: "Subtrees",
       className: "usage-table has-cards",
       columns: [
-        { label: "Subtree", render: (subtree) => this.renderPath(subtree, getValue(subtree) / getValue(largest)) },
+        {
+          label: "Subtree",
+          render: (subtree) => renderSubtreeLink(this.view, subtree.path, getValue(subtree) / getValue(largest)),
+        },
         ...SORTABLE_COLUMNS.map(({ id, heading, renderCell }) => ({
           label: heading,
           sortKey: id,
@@ -237,26 +242,9 @@ export class UsagePage extends AppComponent {
     return html`${table} ${rows.length < subtrees.length ? showMore : nothing}`;
   }
 
-  private renderPath({ path }: SubtreeUsage, barFraction: number): TemplateResult {
-    return html`<button
-        type="button"
-        class="link"
-        data-tooltip="Show in the znode tree"
-        @click=${() => this.showInTree(path)}
-      >
-        ${path === ROOT ? "/" : renderZnodePath(path)}
-      </button>
-      <i class="usage-bar" aria-hidden="true" style=${styles({ width: `${(barFraction * 100).toFixed(1)}%` })}></i>`;
-  }
-
   private sortBy(column: SortableColumn): void {
     this.sort.value = column.id;
     this.showAllRows = false;
-  }
-
-  private showInTree(path: string): void {
-    this.view.dispatch({ type: "select", selection: { kind: "znode", path } });
-    this.view.dispatch({ type: "navigate", page: "znodes" });
   }
 }
 

@@ -190,13 +190,15 @@ function describeRestriction(permissions: PathPermissions, path: string): string
 }
 
 /** The root always has a child, /zookeeper. Its exact child count does not affect any action. */
-const ROOT_TARGET: ActionTarget = { path: ROOT, children: 1, ephemeral: false, unreadable: false };
+export const ROOT_TARGET: ActionTarget = { path: ROOT, children: 1, ephemeral: false, unreadable: false };
+
+const ROOT_LABEL = html`${glyph("persistent")}<span>/</span>`;
 
 /** Offers the action menu for the root znode, which has no row in the tree. */
-export function rootBar(view: ViewState, znodeActions: ZnodeActions): TemplateResult | typeof nothing {
+export function rootBar(view: ViewState, znodeActions: ZnodeActions, label: unknown = ROOT_LABEL): unknown {
   if (!znodeActions.hasWriteActions(ROOT)) return nothing;
   return html`<div class="root-bar">
-    ${glyph("persistent")}<span>/</span>
+    ${label}
     <button
       type="button"
       class="icon-btn"

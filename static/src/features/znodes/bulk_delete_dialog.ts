@@ -45,7 +45,7 @@ export class BulkDeleteDialog extends Dialog {
   private readonly counter: SubtreeCounter = new SubtreeCounter(this, () => this.paths, {
     shouldRefresh: () => !this.counter.all,
   });
-  private readonly plans = new DeletePlans(this, () => this.subtreePaths);
+  private readonly plans = new DeletePlans(this, () => this.subtreePaths, this.counter);
   private readonly hiddenAcls = new HiddenAclCheck(this, () => this.paths);
   /** Offers to export the subtrees first. Its `pendingLabel` is set while an export is running. */
   private readonly backup = new BackupController(this, () => this.paths);
@@ -64,6 +64,7 @@ export class BulkDeleteDialog extends Dialog {
 
   constructor(selection: readonly SelectedZnode[]) {
     super();
+    this.observe(() => this.services.jobs);
     this.paths = subtreeRoots(selection.map(({ path }) => path));
     this.znodes = selection.filter(({ path }) => this.paths.includes(path));
   }
@@ -73,9 +74,13 @@ export class BulkDeleteDialog extends Dialog {
     return this.paths.reduce((sum, path) => sum + count(path), 0);
   }
 
-  private get heading(): string {
+  private get isCountKnown(): boolean {
     const { total } = this.counter;
-    return `Delete ${total ? pluralize(this.znodeCount, "znode") : pluralize(this.paths.length, "selected znode")}`;
+    return total !== null && (!total.is_lower_bound || this.plans.isReady);
+  }
+
+  private get heading(): string {
+    return `Delete ${this.isCountKnown ? pluralize(this.znodeCount, "znode") : pluralize(this.paths.length, "selected znode")}`;
   }
 
   /** The selected paths that have children. The list is empty until every subtree has been counted. */
@@ -113,7 +118,7 @@ export class BulkDeleteDialog extends Dialog {
       value: this.confirmation,
       mono: false,
       autofocus: true,
-      hint: total ? `Type delete ${formatCount(this.znodeCount)}` : "",
+      hint: this.isCountKnown ? `Type delete ${formatCount(this.znodeCount)}` : "",
       onInput: (text) => (this.confirmation = text),
     });
     return this.form.render(
@@ -125,7 +130,7 @@ export class BulkDeleteDialog extends Dialog {
         ${subtreeCount > 0 ? this.renderSubtreeWarning(subtreeCount) : nothing}
         ${needsTypedConfirmation ? confirmationField : nothing}`,
       {
-        label: total ? this.heading : "Delete",
+        label: this.isCountKnown ? this.heading : "Delete",
         destructive: true,
         // Without subtrees, there is no typed confirmation to keep Enter from deleting by accident.
         ...(subtreeCount > 0 ? {} : { focus: "cancel" }),
@@ -169,5 +174,6 @@ function hasChildren(size: SubtreeSize | undefined): boolean {
 function describeSize(size: SubtreeSize | null): string {
   if (!size) return "";
   if (!size.exists) return "Already deleted.";
+  if (size.is_lower_bound) return `At least ${pluralize(size.znodes, "znode")}`;
   return hasChildren(size) ? `${pluralize(size.znodes, "znode")}, ${formatBytes(size.bytes)}` : "";
 }

@@ -1,7 +1,8 @@
+import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { WriteResult, CreateRequest } from "../../api/endpoints";
-import { OPEN_ACL } from "../../format/acl";
+import { describeIdentity, describePermissions, OPEN_ACL } from "../../format/acl";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { getNameError, joinPath, nameOf, ROOT } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
@@ -13,15 +14,16 @@ import { checkbox, radioGroup, textField } from "../../ui/form_fields";
 import { glyph } from "../../ui/icons";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { renderWriteWarning } from "../../ui/write_warning";
-import { type AclDraft, getAclError, READ_ONLY_ACL, toDraftEntry, toRequestEntry } from "./acl";
+import { type AclDraft, fetchAcl, getAclError, READ_ONLY_ACL, toDraftEntry, toRequestEntry } from "./acl";
 import { renderAclForm } from "./acl_form";
 import { DataInput, renderDataField } from "./data_field";
 import { parseDuration } from "./parse_duration";
 
 const MAX_SEQUENCE_NUMBER = 2 ** 31 - 1;
+const MAX_DESCRIBED_ACL_ENTRIES = 3;
 
 type CreateMode = "persistent" | "ephemeral" | "container" | "ttl";
-type AclPreset = "open" | "read-only" | "custom";
+type AclPreset = "parent" | "open" | "read-only" | "custom";
 
 const MODE_CHOICES = [
   modeChoice("persistent", "Exists until it is deleted."),
@@ -45,7 +47,7 @@ export class CreateDialog extends Dialog {
   @state() private isSequential = false;
   @state() private ttlText = "10 min";
   @state() private data = new DataInput();
-  @state() private aclPreset: AclPreset = "open";
+  @state() private aclPreset: AclPreset = "parent";
   /** The custom ACL, or null until the user edits it. */
   @state() private editedAcl: AclDraft | null = null;
 
@@ -56,6 +58,10 @@ export class CreateDialog extends Dialog {
    */
   private readonly existing = new ZnodeSubscription(this, () => (this.isPathWellFormed ? this.path : ""), {
     debounce: true,
+  });
+  private readonly parentAcl = new Task(this, {
+    args: () => [this.parent.value?.stat?.aversion] as const,
+    task: ([aversion]) => (aversion === undefined ? null : fetchAcl(this.services.api, this.parentPath)),
   });
   private readonly form = new FormController<WriteResult>(this, {
     describe: () => `Create ${truncateName(this.path)}`,
@@ -87,9 +93,11 @@ export class CreateDialog extends Dialog {
     return parseDuration(this.ttlText);
   }
 
-  private get acl(): AclDraft {
+  private get acl(): AclDraft | null {
     const { aclPreset, editedAcl } = this;
     if (aclPreset === "custom" && editedAcl) return editedAcl;
+    // Without an ACL in the request, the server copies the parent's, whose digests the browser does not have.
+    if (aclPreset === "parent") return null;
     if (aclPreset === "open") return OPEN_ACL.map(toDraftEntry);
     // The read-only preset is also the starting point of a custom ACL. It needs Zooscope to be authenticated.
     return (this.services.permissions.paths.hasZooKeeperAuth ? READ_ONLY_ACL : OPEN_ACL).map(toDraftEntry);
@@ -111,7 +119,7 @@ export class CreateDialog extends Dialog {
 
   private get isValid(): boolean {
     if (this.mode === "ttl" && this.ttlMs === null) return false;
-    return !this.nameError && !this.data.error && !getAclError(this.acl);
+    return !this.nameError && !this.data.error && !(this.acl && getAclError(this.acl));
   }
 
   protected override render(): TemplateResult {
@@ -184,6 +192,7 @@ export class CreateDialog extends Dialog {
 
   private renderAclFields(): TemplateResult {
     const choices = [
+      { value: "parent", label: "same as parent", description: this.describeParentAcl() },
       { value: "open", label: "open", description: "world:anyone has all permissions (the ZooKeeper default)." },
       {
         value: "read-only",
@@ -197,7 +206,16 @@ export class CreateDialog extends Dialog {
       this.editedAcl = draft;
     };
     return html`${radioGroup("acl", "Permissions", this.aclPreset, choices, (preset) => (this.aclPreset = preset))}
-    ${this.aclPreset === "custom" ? renderAclForm({ draft: this.acl, onChange }) : nothing}`;
+    ${this.aclPreset === "custom" && this.acl ? renderAclForm({ draft: this.acl, onChange }) : nothing}`;
+  }
+
+  private describeParentAcl(): string {
+    if (this.name.includes("/")) return "Copies the ACL of the nearest existing ancestor.";
+    const entries = this.parentAcl.value?.acl?.entries ?? [];
+    if (!entries.length || entries.length > MAX_DESCRIBED_ACL_ENTRIES) return "Copies the parent’s ACL.";
+    return entries
+      .map((entry) => `${truncateName(describeIdentity(entry))} ${describePermissions(entry.perms)}.`)
+      .join(" ");
   }
 
   private readonly setMode = (mode: CreateMode): void => {
@@ -215,7 +233,7 @@ export class CreateDialog extends Dialog {
       sequential: this.isSequential,
       parents: this.createParents,
       ...(mode === "ttl" && ttlMs !== null ? { ttl: ttlMs } : {}),
-      acl: this.acl.map(toRequestEntry),
+      ...(this.acl && { acl: this.acl.map(toRequestEntry) }),
     };
   }
 

@@ -33,7 +33,7 @@ export class RecursiveDeleteDialog extends Dialog {
   @state() private confirmation = "";
 
   private readonly counter = new SubtreeCounter(this, () => [this.path]);
-  private readonly plans = new DeletePlans(this, () => [this.path]);
+  private readonly plans = new DeletePlans(this, () => [this.path], this.counter);
   private readonly hiddenAcls = new HiddenAclCheck(this, () => [this.path]);
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController<JobResponse>(this, {
@@ -45,6 +45,7 @@ export class RecursiveDeleteDialog extends Dialog {
 
   constructor(private readonly path: string) {
     super();
+    this.observe(() => this.services.jobs);
   }
 
   protected override render(): TemplateResult {
@@ -143,8 +144,8 @@ export class DeleteDialog extends Dialog {
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
       html`${pathHeading("Delete", path, "?")} ${renderWriteWarning(this.view, path)}
-      ${znode ? this.renderSummary(znode) : html`<p>Loading…</p>`} ${this.hiddenAclWarning.render()}
-      ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
+      ${znode ? this.renderSummary(znode) : html`<p>${this.znode.problem?.message ?? "Loading…"}</p>`}
+      ${this.hiddenAclWarning.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
       ${difference === "changed" ? renderWarning(changeWarning) : nothing}
       ${difference === "recreated" ? this.renderRecreatedWarning() : nothing}`,
       {

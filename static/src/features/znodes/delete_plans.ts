@@ -1,37 +1,51 @@
-import { Task, TaskStatus } from "@lit/task";
-import { html, type TemplateResult } from "lit";
+import { initialState, Task, TaskStatus } from "@lit/task";
+import { html, nothing, type TemplateResult } from "lit";
 import type { Outcome } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { problemNote } from "../../ui/form";
 import { checkbox } from "../../ui/form_fields";
-import { getJobProblem, renderWriteWarnings } from "../jobs";
+import type { SubtreeCounter } from "../../ui/subtree";
+import { getJobProblem, renderJobProgress, renderJobStatus, renderWriteWarnings } from "../jobs";
 
 const MAX_CONCURRENT_DRY_RUNS = 4;
 
 /** Previews the recursive deletion of subtrees with one dry run each, and applies those dry runs. */
 export class DeletePlans {
   private includesChanges = false;
+  private isRequested = false;
+  private readonly runningIds = new Set<string>();
   private readonly task;
 
   constructor(
     private readonly host: AppComponent,
     getPaths: () => readonly string[],
+    private readonly counter: SubtreeCounter,
   ) {
     this.task = new Task(host, {
-      args: () => [this.includesChanges, ...getPaths()] as const,
-      task: ([, ...paths], { signal }) => this.runDryRuns(paths, signal),
+      args: () => [this.mayStart, this.includesChanges, ...getPaths()] as const,
+      task: ([mayStart, , ...paths], { signal }) => (mayStart ? this.runDryRuns(paths, signal) : initialState),
     });
     host.addController({ hostDisconnected: () => this.task.abort() });
   }
 
+  /** In on-demand mode, a dry run reads the subtrees from the ensemble, so it starts unasked only if they are small. */
+  private get mayStart(): boolean {
+    return !isOnDemand(this.host.view) || this.isRequested || this.counter.total?.is_lower_bound === false;
+  }
+
+  private get needsRequest(): boolean {
+    return !this.mayStart && Boolean(this.counter.total ?? this.counter.problem);
+  }
+
   get isRunning(): boolean {
-    return this.task.status !== TaskStatus.COMPLETE;
+    return this.task.status !== TaskStatus.COMPLETE && !this.needsRequest;
   }
 
   get isReady(): boolean {
-    return !this.isRunning && !this.task.value?.problem;
+    return this.task.status === TaskStatus.COMPLETE && !this.task.value?.problem;
   }
 
   get(path: string): Job | undefined {
@@ -57,7 +71,24 @@ export class DeletePlans {
     const description =
       "Also delete znodes that are created or changed from now on. Otherwise, a change stops the job.";
     return html`${renderWriteWarnings([...(dryRuns?.values() ?? [])])} ${problemNote(this.isRunning ? null : problem)}
-    ${checkbox("Include later changes", description, this.includesChanges, setIncludesChanges)}`;
+    ${checkbox("Include later changes", description, this.includesChanges, setIncludesChanges)}
+    ${this.needsRequest ? this.renderRequest() : this.renderProgress()}`;
+  }
+
+  private renderRequest(): TemplateResult {
+    const request = (): void => {
+      this.isRequested = true;
+      this.host.requestUpdate();
+    };
+    return html`<p>A dry run must list every znode first. That puts load on the ensemble, and can take minutes.</p>
+      <div class="backup"><button type="button" class="btn-quiet" @click=${request}>Dry run</button></div>`;
+  }
+
+  /** Renders the requested dry runs. The host must observe the job service. */
+  private renderProgress(): unknown {
+    if (!this.isRequested) return nothing;
+    const running = this.host.services.jobs.running.filter(({ id }) => this.runningIds.has(id));
+    return running.map((job) => html`${renderJobProgress(job)} ${renderJobStatus(job)}`);
   }
 
   private async runDryRuns(queue: string[], signal: AbortSignal) {
@@ -71,7 +102,10 @@ export class DeletePlans {
         if (!ok) return;
         const cancel = (): void => void jobs.cancel(value.job.id);
         signal.addEventListener("abort", cancel);
+        if (signal.aborted) cancel();
+        this.runningIds.add(value.job.id);
         const dryRun = await jobs.waitFor(value.job.id);
+        this.runningIds.delete(value.job.id);
         signal.removeEventListener("abort", cancel);
         result.dryRuns.set(path, dryRun);
         result.problem ??= getJobProblem(dryRun);

@@ -4,6 +4,7 @@ import type { RequestOf } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
 import { pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
+import { isOnDemand } from "../../live/on_demand";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { checkbox, confirmPathField, textField } from "../../ui/form_fields";
@@ -50,7 +51,7 @@ export class FilteredDeleteConfirmation extends Dialog {
     return this.form.render(
       html`${pathHeading(`${label} under`, path, "?")}
         <p>Znodes that have changed or appeared since the dry run are skipped. You can stop the job at any time.</p>
-        ${this.renderHistoryWarning(count)} ${this.backup.render()}
+        ${isOnDemand(this.view) ? nothing : this.renderHistoryWarning(count)} ${this.backup.render()}
         ${confirmPathField("To confirm, type the path", path, this.confirmation, setConfirmation, { autofocus: true })}`,
       { label, destructive: true, pendingLabel: this.backup.pendingLabel },
     );

@@ -1,5 +1,6 @@
 import "./action_menu";
 import "./pane";
+import "./toolbar";
 
 export type { ActionTarget } from "./actions";
 export { DecoderCatalog } from "./decoders";

@@ -5,13 +5,15 @@ import type { SearchMatch } from "../../format/content";
 import { escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
-import { formatTimestamp } from "../../format/times";
+import { formatPointInTime, formatTimestamp } from "../../format/times";
 import { getLeaderQualifier } from "../../live/nodes";
+import { explainNeedsMirror, getUnreadReason, isOnDemand } from "../../live/on_demand";
 import type { Znode } from "../../live/protocol";
 import { znodeTopic } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import "../../ui/clipboard";
+import { note, problemNote } from "../../ui/form";
 import { glyph } from "../../ui/icons";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
@@ -107,7 +109,7 @@ export class ZnodePane extends AppComponent {
       ${this.renderBreadcrumbs()} ${this.renderHeading()} ${keyed(path, copyButton)}
       ${target ? html`<zs-znode-action-bar .target=${target}></zs-znode-action-bar>` : nothing}
       <zs-subject-problems kind="znode" .subject=${path}></zs-subject-problems>
-      ${this.znode ? this.renderBody(this.znode) : this.renderPlaceholder()}
+      ${this.renderReadStatus()} ${this.znode ? this.renderBody(this.znode) : this.renderPlaceholder()}
     </section>`;
   }
 
@@ -148,8 +150,17 @@ export class ZnodePane extends AppComponent {
     >`;
   }
 
-  private renderPlaceholder(): TemplateResult {
+  /** In on-demand mode, says when the znode was read, and why it could not be read since. */
+  private renderReadStatus(): unknown {
+    const { read_at: readAt, problem = null } = this.topic.value ?? {};
+    if (!readAt) return problemNote(problem);
+    const text = `Read at ${formatPointInTime(readAt, this.view.serverNow)}.`;
+    return problem ? note("unknown", `${text} ${problem.message}`) : html`<p class="znode-read-time">${text}</p>`;
+  }
+
+  private renderPlaceholder(): unknown {
     const { value, problem } = this.topic;
+    if (getUnreadReason(value)) return nothing;
     if (value && !value.exists) {
       return html`<p class="znode-message">There is no znode at this path.</p>
         ${this.renderHistory()}`;
@@ -159,7 +170,12 @@ export class ZnodePane extends AppComponent {
 
   private renderBody(znode: Znode): TemplateResult {
     if (znode.unreadable) {
-      return html`<p class="znode-message">No read access. The ACL of this znode does not grant Zooscope READ.</p>
+      const isTopLevel = this.path.lastIndexOf("/") === 0;
+      const hint =
+        isTopLevel && this.view.pathPermissions.hasZooKeeperAuth ? " Zooscope’s credentials may be wrong." : "";
+      return html`<p class="znode-message">
+          No read access. The ACL of this znode does not grant Zooscope READ.${hint}
+        </p>
         ${this.renderTabPanel("acl", znode)}`;
     }
     const { view, path, isDeleted } = this;
@@ -185,6 +201,7 @@ export class ZnodePane extends AppComponent {
   }
 
   private renderHistory(): TemplateResult {
+    if (isOnDemand(this.view)) return html`<p class="znode-empty">${explainNeedsMirror("The history")}</p>`;
     return html`<zs-history-tab
       .path=${this.path}
       .znode=${this.znode}
@@ -224,6 +241,7 @@ export class ZnodePane extends AppComponent {
 
   /** `value` is null while the znode is loading. */
   private handleValue(value: Znode | null): void {
+    if (getUnreadReason(value)) return;
     const isMissing = value !== null && !value.exists;
     if (isMissing) {
       // If the pane has seen the znode before, it has been deleted. Its last state stays on display.

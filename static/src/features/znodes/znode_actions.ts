@@ -145,12 +145,13 @@ export class ZnodeActions extends Observable {
   }
 
   /**
-   * Returns a function that opens the dialog to restore a deleted znode, or undefined if the user lacks permission.
+   * Returns a function that opens the dialog to restore a deleted znode, or undefined if the user cannot do that.
    *
    * `changeId` identifies the deletion, and defaults to the most recent one.
    */
   getRestoreAction(path: string, changeId = ""): (() => void) | undefined {
-    const { permissions, dialogs } = this.services;
+    const { permissions, dialogs, store } = this.services;
+    if (store.latest("status")?.on_demand) return undefined;
     // A restore reads the old data like an export, and writes it like an import.
     if (!permissions.paths.allows("subtree.export", path)) return undefined;
     if (!permissions.paths.allowsInSubtree("subtree.import", path)) return undefined;
@@ -196,11 +197,12 @@ export class ZnodeActions extends Observable {
     return true;
   }
 
-  private getDisabledReason(action: ZnodeAction, targets: readonly ActionTarget[], view: ViewState): string {
+  /** Returns why an available action cannot run now, or "" if it can. */
+  getDisabledReason(action: ZnodeAction, targets: readonly ActionTarget[], view: ViewState): string {
     if (view.connection.stale && action.effect !== "reads") return "Not available while disconnected.";
     // A bulk action is disabled only if it includes the root.
     if (targets.length > 1) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
-    const target = targets[0]!; // Both callers return early if there are no targets.
+    const target = targets[0]!; // All callers return early if there are no targets.
     const aclReason = action.id === "edit" ? this.inspectedAcl.getReadOnlyReason(target.path) : "";
     return aclReason || action.getDisabledReason(target);
   }

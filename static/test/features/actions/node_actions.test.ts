@@ -5,8 +5,6 @@ import { buildDiagram, node, sample } from "../../../gallery/samples";
 import { type Action, findAction } from "../../../src/features/actions/actions";
 import {
   describeNodeAction,
-  describeNodeKill,
-  describeNodeStop,
   getDismissibleNodeIds,
   renderDismissButton,
 } from "../../../src/features/actions/node_actions";
@@ -14,7 +12,6 @@ import type { Node } from "../../../src/live/protocol";
 import type { Command, ViewState } from "../../../src/live/view";
 
 const action = (method: string) => findAction(method) as Action;
-const NOW = 1_000_000;
 
 // A leader election among three running nodes. `node` takes a zero-based index, so `node(0)` is named "atlas".
 const node1 = node(0, { position: 1, is_leader: true });
@@ -37,46 +34,7 @@ it("states when a killed node's znodes are deleted", () => {
   );
 });
 
-it("names the successor", () => {
-  expect(describeNodeKill(node1, diagram)).toContain(
-    "stays alive for 2.7–6 s. Then its znodes are deleted. It is the leader. boreas is next in line and " +
-      "will take over.",
-  );
-  expect(describeNodeStop(node3, diagram)).toContain("It is 3rd in line. The leader does not change.");
-});
-
-it("explains why an action is unavailable", () => {
-  expect(describeNodeAction(action("node.resume"), node2, diagram)).toBe("Only for a paused node.");
-  expect(
-    describeNodeAction(
-      action("node.pause"),
-      { ...node2, state: "paused", lab: { ...node2.lab, actions: ["resume"] } },
-      diagram,
-    ),
-  ).toBe("It is already paused.");
-  expect(
-    describeNodeAction(action("node.kill"), { ...node2, state: "dead", lab: { ...node2.lab, actions: [] } }, diagram),
-  ).toBe("Its process has exited.");
-});
-
-it("explains when an exited node can be restarted", () => {
-  // A node is "dead" once its session has ended. Until then, an exited node is "unresponsive".
-  const dead: Node = { ...node2, state: "dead", lab: { ...node2.lab, exited_at: NOW, actions: ["start", "dismiss"] } };
-  delete dead.lab?.pid;
-  expect(describeNodeAction(action("node.start"), dead, diagram)).toBe(
-    "Restarts it with the same name and a new session.",
-  );
-  expect(
-    describeNodeAction(
-      action("node.start"),
-      { ...dead, state: "unresponsive", lab: { ...dead.lab, actions: [] } },
-      diagram,
-    ),
-  ).toBe("Available after its session has expired.");
-  expect(describeNodeAction(action("node.start"), node2, diagram)).toBe("It is still running.");
-});
-
-it("can kill but not stop a paused process whose session has expired", () => {
+it("describes killing a paused process whose session has expired", () => {
   // The node is "dead" because its session has ended, but it has no `ended_at` because its process still exists.
   const pausedNode: Node = {
     ...node2,
@@ -84,22 +42,14 @@ it("can kill but not stop a paused process whose session has expired", () => {
     cause: "paused too long",
     lab: { ...node2.lab, actions: ["resume", "kill"] },
   };
-  expect(describeNodeAction(action("node.stop"), pausedNode, diagram)).toBe("A paused process cannot be stopped.");
   expect(describeNodeAction(action("node.kill"), pausedNode, diagram)).toBe(
     "Kills the paused process. Its znodes are already deleted.",
   );
 });
 
-it("mentions that the node leads even if the group has no order", () => {
-  const { position: _leaderPosition, ...unorderedLeader } = node1;
-  const { position: _memberPosition, watches: _memberWatches, ...unorderedMember } = node3;
-  const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "atlas" });
-  expect(describeNodeKill(unorderedLeader, unordered)).toContain("It is the leader.");
-});
-
 it("does not predict the deletion of znodes when stopping a node whose session has expired", () => {
-  expect(describeNodeStop({ ...node2, state: "dead" }, diagram)).toBe(
-    "Its session has expired and its znodes are deleted. This stops the process.",
+  expect(describeNodeAction(action("node.stop"), { ...node2, state: "dead" }, diagram)).toBe(
+    "Stops the process. Its znodes are already deleted.",
   );
 });
 

@@ -77,7 +77,7 @@ it.each([
   { reveals: "the position of draco", part: "nodeAriaLabels", phrase: "3rd in line" },
   { reveals: "the position of maple", part: "projectorPage", phrase: "2nd" },
   { reveals: "the rule of the election", part: "diagram", phrase: "Lowest number leads" },
-  { reveals: "how the servers choose their leader", part: "diagram", phrase: "elects its quorum leader separately" },
+  { reveals: "how the servers choose their leader", part: "diagram", phrase: "elects its own leader" },
   // As in "needs 2 of 3".
   { reveals: "how many servers may fail", part: "serverPane", phrase: "can lose" },
 ] as const)("hides $reveals everywhere during a vote, and shows it in $part afterward", ({ part, phrase }) => {
@@ -89,13 +89,12 @@ it("does not mention the size of a majority during a vote", () => {
   expect(getAllText(getView("open"))).not.toMatch(/majority|need/);
 });
 
-describe("the lecturer's buttons for a question that a scenario (a scripted experiment) asks", () => {
+describe("the lecturer's buttons for a question", () => {
   function getButtonLabels(progress: Pick<Question, "open" | "correct">): string[] {
     const question: Question = {
       id: "q",
       text: "Who leads?",
       options: { a: "boreas" },
-      source: "scenario",
       ...progress,
     };
     const lecturerView = {
@@ -110,14 +109,6 @@ describe("the lecturer's buttons for a question that a scenario (a scripted expe
 
   it("can end the vote while it is open", () => {
     expect(getButtonLabels({ open: true })).toEqual(["Close voting", "Skip question"]);
-  });
-
-  it("are hidden after the vote, while the scenario demonstrates the answer", () => {
-    expect(getButtonLabels({ open: false })).toEqual([]);
-  });
-
-  it("can continue the scenario once it has revealed the correct option", () => {
-    expect(getButtonLabels({ correct: "a" })).toEqual(["Continue"]);
   });
 });
 

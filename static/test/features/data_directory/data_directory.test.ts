@@ -35,7 +35,7 @@ it("shows the last transaction, the progress and the number of problems", async 
 });
 
 it("warns in the Share dialog that the files bypass ACLs", async () => {
-  const dialog = new ShareDialog(() => Promise.resolve({ url: "", problem: null }));
+  const dialog = new ShareDialog();
   const page = await mountDialog(dialog, { view: { status: STATUS } });
   expect(page.text(".note")).toContain("bypass ACLs");
 });

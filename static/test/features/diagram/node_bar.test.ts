@@ -25,7 +25,7 @@ function renderBar(overrides: Partial<ViewState> = {}): HTMLElement {
 
 it("shows only the actions that the node offers, in a fixed order", () => {
   const labels = [...renderBar().querySelectorAll(ACTION_BUTTON)].map((button) => button.textContent?.trim());
-  expect(labels).toEqual(["Pause", "Stop…", "Kill…"]);
+  expect(labels).toEqual(["Pause", "Stop", "Kill"]);
 });
 
 it("dispatches the commands of its buttons", () => {

@@ -3,7 +3,7 @@ import { html, render } from "lit";
 import { describe, expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW, sample } from "../../../gallery/samples";
 import { type Action, findAction } from "../../../src/features/actions/actions";
-import { describeNodeAction, describeNodeKill, describeNodeStop } from "../../../src/features/actions/node_actions";
+import { describeNodeAction } from "../../../src/features/actions/node_actions";
 import {
   describeNode,
   formatNodeRole,
@@ -199,15 +199,14 @@ describe("without a quorum", () => {
     );
   });
 
-  it("disables the Expire button", () => {
+  it("hides the Expire button", () => {
     const root = document.createElement("div");
     const view = { ...sample("failover"), permissions: new Set(["session.expire"]), diagram: diagramWithoutQuorum };
     render(html`${renderExpireAction(view, diagramWithoutQuorum.nodes["atlas"]!)}`, root);
-    expect(root.textContent).toContain("Sessions cannot expire");
-    expect(root.querySelector("button")!.disabled).toBe(true);
+    expect(root.querySelector("button")).toBeNull();
   });
 
-  it("explains next to the Stop and Kill buttons that they cannot end the session", () => {
+  it("explains on the Stop and Kill buttons that they cannot end the session", () => {
     const healthy = node(1, { position: 2 });
     expect(describeNodeAction(action("node.stop"), healthy, diagramWithoutQuorum)).toBe(
       "Stops the process. Its session and its znodes stay until there is a quorum.",
@@ -215,11 +214,5 @@ describe("without a quorum", () => {
     expect(describeNodeAction(action("node.kill"), healthy, diagramWithoutQuorum)).toBe(
       "Its session and its znodes stay until there is a quorum.",
     );
-  });
-
-  it("repeats that in the dialogs that confirm Stop and Kill", () => {
-    const healthy = node(1, { position: 2 });
-    expect(describeNodeStop(healthy, diagramWithoutQuorum)).toContain("Its znodes stay");
-    expect(describeNodeKill(healthy, diagramWithoutQuorum)).toContain("Its znodes stay");
   });
 });

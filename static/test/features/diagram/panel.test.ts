@@ -1,17 +1,14 @@
 // Tests the overview's diagram of nodes and servers.
 import { html } from "lit";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { buildDiagram, chain, node, NOW, sample, SAMPLES } from "../../../gallery/samples";
 import "../../../src/features/diagram/panel";
-import { extendOverview } from "../../../src/live/overview";
-import type { Diagram, ScenarioRun } from "../../../src/live/protocol";
+import type { Diagram } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
 const DIAGRAM = html`<zs-diagram></zs-diagram>`;
 
-function mountDiagram(diagram: Diagram, run: Partial<ScenarioRun> | null = null) {
-  extendOverview({ getRun: () => run as ScenarioRun | null });
-  onTestFinished(() => extendOverview({ getRun: () => null }));
+function mountDiagram(diagram: Diagram) {
   return mount(DIAGRAM, { view: { ...sample("five"), diagram } });
 }
 
@@ -44,19 +41,15 @@ it("draws no crown without a quorum", async () => {
 
 it("draws both leaders of a split brain, and their fencing tokens", async () => {
   const zombie = node(0, { state: "dead", lab: { elected_at: NOW - 60_000, actions: ["kill", "resume"] } });
-  const page = await mountDiagram(buildDiagram(chain([zombie, node(1), node(2)])), {
+  const picture = {
+    at: NOW,
+    diagram: buildDiagram(chain([zombie, node(1), node(2)])),
     writes: [
       { node: "boreas", token: "0x200000001", sequence_number: 1, verdict: "accepted" },
       { node: "atlas", token: "0x10000000f", sequence_number: 0, verdict: "refused" },
     ],
-  });
+  };
+  const page = await mount(html`<zs-diagram .picture=${picture}></zs-diagram>`, { view: sample("five") });
   expect(page.texts(".rival .node-name")).toEqual(["atlas", "boreas"]);
   expect(page.texts(".storage-write .token")).toEqual(["0", "1"]);
-});
-
-it("shows each server's recorded value, and says when it is unknown", async () => {
-  const replicas = { 1: { zxid: "1:7", value: "old", is_stale: true }, 2: { zxid: "1:8", value: "new" }, 3: {} };
-  const page = await mountDiagram(buildDiagram([]), { subject: "servers", replicas });
-  expect(page.texts(".replica-value")).toEqual(["old", "new", "unknown"]);
-  expect(page.texts(".replica-zxid b")).toEqual(["1:7", "1:8", "unknown"]);
 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { ensembleSample } from "../../../gallery/builders/ensemble_sample";
 import { server } from "../../../gallery/builders/server";
 import { type SampleParts, view as createView } from "../../../gallery/samples";
-import { groupMissingMetrics } from "../../../src/features/ensemble/missing_metrics";
+import { groupMissingMetrics } from "../../../src/ui/charts/missing_metrics";
 import "../../../src/features/ensemble/page";
 import type { MissingMetrics, Servers } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";

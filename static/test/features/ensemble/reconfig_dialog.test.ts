@@ -4,6 +4,7 @@
 // The submit button is labeled with the pending change, or with "Reconfigure" if there is none.
 import { html } from "lit";
 import { describe, expect, it, vi } from "vitest";
+import { status } from "../../../gallery/builders/status";
 import { FakeApi, type FakeRequest, type RequestHandler } from "../../../gallery/fake_api";
 import { MEMBERS, reconfigPreviewHandler } from "../../../gallery/reconfig_preview";
 import { ReconfigDialog } from "../../../src/features/ensemble";
@@ -64,7 +65,7 @@ const previewWith = (request: FakeRequest, overrides: object) =>
 function openDialog(...handlers: RequestHandler[]): Promise<Fixture> {
   const server = new FakeApi();
   server.handlers.push(...handlers, reconfigPreviewHandler());
-  return mountDialog(new ReconfigDialog(), { server });
+  return mountDialog(new ReconfigDialog(), { server, view: { status: status({ lab: false }) } });
 }
 
 /** Advances the clock. The default is long enough for the debounced preview to load. */

@@ -116,13 +116,13 @@ it("reports a session that no longer exists", async () => {
   expect(page.text()).toContain("no longer exists");
 });
 
-const ACTION_HEADING = "Bypasses the session timeout";
+const ACTION_LABEL = "Expire…";
 
 it("offers to expire a client's session only with the session.expire permission", async () => {
   const page = await mount(null);
   const client = node(0, { session: "0x7" });
   await page.render(renderExpireAction({ ...page.view, permissions: new Set(["session.expire"]) }, client));
-  expect(page.text()).toContain(ACTION_HEADING);
+  expect(page.text()).toContain(ACTION_LABEL);
   await page.render(renderExpireAction({ ...page.view, permissions: new Set(["node.kill"]) }, client));
-  expect(page.text()).not.toContain(ACTION_HEADING);
+  expect(page.text()).not.toContain(ACTION_LABEL);
 });

@@ -2,15 +2,9 @@
 import { render } from "lit";
 import { expect, it } from "vitest";
 import { sample } from "../../../gallery/samples";
-import {
-  getNextEntryId,
-  getSummaryAt,
-  getSummaryPosition,
-  HIGHLIGHT_LEAD_MS,
-  withGroupSummary,
-} from "../../../src/features/summary/entries";
+import { getNextEntryId, getSummaryPosition, withGroupSummary } from "../../../src/features/summary/entries";
 import { renderSummary } from "../../../src/features/summary/panel";
-import type { Diagram, SummaryMarker, Node, ScenarioRun, Summary, SummaryEntry } from "../../../src/live/protocol";
+import type { Diagram, SummaryMarker, Node, Summary, SummaryEntry } from "../../../src/live/protocol";
 import type { ViewState } from "../../../src/live/view";
 
 const summary: Summary = {
@@ -105,54 +99,4 @@ it("shows a placeholder if no entry remains", () => {
   const summary = summaryOf(entry("hiddenNodeAndServer", [mainNodeStep, serverStep]));
   const view = viewOf({ group: "/elsewhere", nodeId: "other-node", summary });
   expect(renderHeadline(withGroupSummary(view))).toBe("No recent events in /elsewhere.");
-});
-
-const RUN_ID = "run";
-const HIGHLIGHT_AT = 1_000;
-const REPLAY_START_AT = HIGHLIGHT_AT - HIGHLIGHT_LEAD_MS;
-
-const run: ScenarioRun = {
-  run: RUN_ID,
-  highlight_at: HIGHLIGHT_AT,
-  // The tests do not depend on the remaining fields.
-  name: "zombie",
-  title: "Split brain and fencing tokens",
-  state: "holding",
-  user: "ann",
-  started_at: 0,
-};
-
-/** Returns an entry of the run, whose ID must start with the run's ID. `markers` are the entry's numbered steps. */
-function runEntry(name: string, fields: Pick<SummaryEntry, "at" | "end" | "markers">): SummaryEntry {
-  return { id: `${RUN_ID}-${name}`, parts: [], ...fields };
-}
-
-const firstStep: SummaryMarker = { number: 1, at: 1_010, target_kind: "node", target: "boreas" };
-const secondStep: SummaryMarker = { number: 2, at: 1_070, target_kind: "node", target: "boreas" };
-const setupEntry = runEntry("setup", { at: 100, end: 500 });
-const highlightEntry = runEntry("highlight", {
-  at: HIGHLIGHT_AT,
-  end: secondStep.at,
-  markers: [firstStep, secondStep],
-});
-const laterEntry = runEntry("later", { at: 3_000, end: 3_500 });
-const present = summaryOf(setupEntry, highlightEntry, laterEntry);
-
-it("adds nothing before the replay of the highlight starts", () => {
-  const recorded = summaryOf(setupEntry);
-  expect(getSummaryAt(REPLAY_START_AT - 1, recorded, present, run)).toBe(recorded);
-});
-
-it("adds the highlight's entry but no later one, with only the steps that have happened", () => {
-  const recorded = summaryOf(setupEntry);
-  const betweenSteps = (firstStep.at + secondStep.at) / 2;
-  const summary = getSummaryAt(betweenSteps, recorded, present, run)!;
-  expect(summary.order).toEqual([setupEntry.id, highlightEntry.id]);
-  expect(summary.entries[highlightEntry.id]!.markers).toEqual([firstStep]);
-});
-
-it("adds nothing once the recorded summary contains the highlight's entry", () => {
-  const recorded = summaryOf(setupEntry, highlightEntry);
-  const afterLastStep = secondStep.at + 1;
-  expect(getSummaryAt(afterLastStep, recorded, present, run)).toBe(recorded);
 });

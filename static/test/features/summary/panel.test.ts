@@ -2,7 +2,7 @@
 // A "marker" part is the number of a step in the chain, and a "node" part is the name of a ZooKeeper client.
 import { render } from "lit";
 import { describe, expect, it, vi } from "vitest";
-import { sample } from "../../../gallery/samples";
+import { buildDiagram, node, sample } from "../../../gallery/samples";
 import { toPlainText } from "../../../src/features/summary/sentence";
 import { renderSummary } from "../../../src/features/summary/panel";
 import type { Summary, SummaryEntry } from "../../../src/live/protocol";
@@ -53,6 +53,18 @@ describe("the summary", () => {
     // The entry starts at second 1, and the time is now second 27. The hours and minutes depend on the time zone.
     expect(timeLabel({ end: 23_000 })).toMatch(/^Last event \d\d:\d\d:23, 4 s ago/);
     expect(timeLabel({ is_ongoing: true })).toMatch(/^Now since \d\d:\d\d:01$/);
+  });
+
+  it("offers to kill the leader only while it runs, and with permission", () => {
+    const dispatch = vi.fn();
+    const findButton = (actions: string[], permissions = new Set(["node.kill"])) => {
+      const diagram = buildDiagram([node(0), node(1, { is_leader: true, lab: { actions } })]);
+      return renderEntry({}, { diagram, dispatch, permissions }).querySelector<HTMLButtonElement>(".kill-leader");
+    };
+    findButton(["kill"])!.click();
+    expect(dispatch).toHaveBeenCalledWith({ type: "run-action", method: "node.kill", id: "boreas" });
+    expect(findButton([])!.disabled).toBe(true);
+    expect(findButton(["kill"], new Set())).toBeNull();
   });
 
   it("offers to add a node only in the lab and with permission", () => {

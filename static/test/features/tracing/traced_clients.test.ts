@@ -73,7 +73,7 @@ it("dates and quotes an outdated verdict", async () => {
 
 it("explains how to start the proxy if it is not running", async () => {
   // The address is empty while the proxy is not running.
-  expect(await renderText({ address: "", clients: {} })).toContain("zooscope trace");
+  expect(await renderText({ address: "", clients: {} })).toContain("zooscope serve --trace");
 });
 
 it("shows a loading message until the data arrives", async () => {

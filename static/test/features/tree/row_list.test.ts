@@ -13,6 +13,7 @@ const context: RowContext = {
   ownedPaths: new Set(),
   stepsByPath: new Map(),
   leaderQualifier: "",
+  table: null,
   isExpanded: () => false,
   activeLine: -1,
   checkedPaths: null,

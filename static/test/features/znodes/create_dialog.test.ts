@@ -31,7 +31,6 @@ describe("CreateDialog", () => {
       kind: "ephemeral",
       sequential: false,
       parents: false,
-      acl: [{ scheme: "world", id: "anyone", perms: "cdrwa" }],
     });
   });
 
@@ -99,8 +98,10 @@ describe("CreateDialog", () => {
     await page.toggle("container");
     expect(page.text()).not.toContain("sequential");
     await page.toggle("TTL");
+    await page.toggle("open");
     await page.click("Create");
     expect(page.server.requests.at(-1)?.body).toMatchObject({
+      acl: [{ scheme: "world", id: "anyone", perms: "cdrwa" }],
       kind: "ttl",
       ttl: 2 * 60 * 60 * 1_000,
       sequential: false,

@@ -1,0 +1,81 @@
+"""/api/invite: the link with which anonymous viewers open this cluster."""
+
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from msgspec import Struct
+
+from dashboard.accounts import access_links, permissions
+from dashboard.accounts.api_request import ApiRequest
+from dashboard.api.actions import read_topic
+from dashboard.api.routing import Router
+from dashboard.audit.audit_log import Actor
+from dashboard.core import clusters
+from dashboard.core.errors import RequestError, make_problem
+from zkbridge.protocol.problems import UNREDACTED_CREDENTIALS, Health, Problem
+
+router = Router("users", "/invite")
+
+
+class InviteLink(Struct):
+    # It is '' if nobody has created a link.
+    url: str
+
+
+class Invite(InviteLink):
+    # The advice about known credentials that viewers can read, even if it is silenced.
+    credentials: Problem | None = None
+    # Why the tree has not been checked for such credentials, or ''.
+    skip_reason: str = ""
+
+
+@router.get("", summary="Get the invite link, and the credentials that it would reveal")
+async def get_invite(request: ApiRequest) -> Invite:
+    await _require_operator_session(request)
+    url = _format_url(request, await sync_to_async(access_links.find_invite_token)(clusters.get_cluster(request)))
+    try:
+        # This one check needs no health.security, because it names only znodes that the user can read.
+        report = await read_topic(request, "security", Health)
+    except RequestError as error:
+        return Invite(url, skip_reason=error.problem.message)
+    credentials = next((problem for problem in report.advice if problem.check == UNREDACTED_CREDENTIALS), None)
+    has_passed = any(name.check == UNREDACTED_CREDENTIALS for name in report.passed)
+    reasons = (
+        group.reason for group in report.skipped for name in group.checks if name.check == UNREDACTED_CREDENTIALS
+    )
+    return Invite(url, credentials, next(reasons, "" if credentials or has_passed else "The check has not run."))
+
+
+@router.post("", summary="Create the invite link, unless it exists")
+async def create_invite(request: ApiRequest) -> InviteLink:
+    await _require_operator_session(request)
+    actor = Actor(request.auth.get_username(), request.META.get("REMOTE_ADDR") or "")
+    token = await sync_to_async(access_links.get_or_create_invite_token)(clusters.get_cluster(request), actor)
+    return InviteLink(_format_url(request, token))
+
+
+async def _require_operator_session(request: ApiRequest) -> None:
+    """Reject viewers, and API tokens, whose holders could otherwise keep their access after the token has expired."""
+    role = permissions.get_role(request.auth, await permissions.get_permissions(request.auth))
+    if role not in ("operator", "admin") or permissions.uses_api_token(request.auth):
+        message = "Only a signed-in operator or admin can invite viewers."
+        raise RequestError(
+            make_problem("not-permitted", message, "Ask one of them, or run 'zooscope links --role viewer'.")
+        )
+
+
+def _format_url(request: ApiRequest, token: str) -> str:
+    return f"{_get_public_origin(request)}/invite/{token}" if token else ""
+
+
+def _get_public_origin(request: ApiRequest) -> str:
+    """Return the origin for links that are shared with others.
+
+    Use ZOOSCOPE_URL if it is set. Otherwise, use the request's origin. If that origin is local, such as localhost,
+    prefer one that other machines can reach.
+    """
+    request_origin = f"{request.scheme}://{request.get_host()}"
+    if settings.URL:
+        return settings.URL
+    if request_origin in settings.REMOTE_ORIGINS or not settings.REMOTE_ORIGINS:
+        return request_origin
+    return settings.REMOTE_ORIGINS[0]

@@ -1,0 +1,36 @@
+"""``zooscope audit``: show or prune the audit log."""
+
+from datetime import UTC, datetime
+
+import click
+
+from dashboard.cli import flags, startup
+from zkbridge.protocol.abbreviation import escape_invisible
+
+
+@flags.command("zooscope audit --last 100", "zooscope audit --prune-before 2026-01-31")
+@click.option("--last", type=click.IntRange(0), default=20, show_default=True, metavar="N", help="Number of entries.")
+@click.option(
+    "--prune-before",
+    type=click.DateTime(["%Y-%m-%d"]),
+    metavar="YYYY-MM-DD",
+    help="Delete all entries before this date (UTC).",
+)
+@startup.use_instance()
+def audit(last: int, prune_before: datetime | None) -> None:
+    """Show the latest audit log entries, oldest first, or delete old entries. Deletions are logged too."""
+    from dashboard.audit import triggers
+    from dashboard.audit.models import AuditEntry
+
+    if prune_before:
+        count = triggers.prune(prune_before.replace(tzinfo=UTC), startup.get_audit_actor())
+        noun = "entry" if count == 1 else "entries"
+        click.echo(f"Deleted {count} audit log {noun} from before {prune_before.date()}.")
+        return
+    for entry in reversed(AuditEntry.objects.all()[:last]):
+        result = f"{entry.result} ({entry.code})" if entry.code else entry.result
+        line = (
+            f"{entry.at:%Y-%m-%d %H:%M:%S}Z  {entry.user}  {entry.client_ip}  {entry.action}  "
+            f"{entry.target or '-'}  {result}"
+        )
+        click.echo(escape_invisible(line))

@@ -1,0 +1,143 @@
+"""``zooscope backup``: back up a running ensemble. The command needs neither Django nor a running dashboard."""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from pathlib import Path
+
+import click
+from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
+
+from dashboard.cli import flags
+from dashboard.cli.reporting import EXIT_PROBLEMS, interrupt_on_termination
+from zkbridge.datadir.backup import (
+    BackupError,
+    Manifest,
+    QuorumPort,
+    ServerFiles,
+    Source,
+    back_up,
+    list_backups,
+    lock_directory,
+)
+from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
+from zkbridge.protocol.clusters import from_variables
+from zkbridge.zookeeper.secret_files import SettingError
+
+DEFAULT_METRICS_FILE = "zooscope_backup.prom"
+
+
+@flags.command(
+    "zooscope backup --zookeeper zk1:2181,zk2:2181 --learner plain --output backups --keep 14",
+    "zooscope backup --data-dir /var/lib/zookeeper --output backups --keep 14",
+    name="backup",
+    errors=(BackupError, ConnectStringError, SettingError),
+)
+@flags.setting("--zookeeper", "HOSTS", "Connect string: host:port,host:port.")
+@click.option(
+    "--learner",
+    type=click.Choice(["plain", "tls", "quorum-tls"]),
+    help="Required with --zookeeper: tls if the servers have sslQuorum=true, or quorum-tls if they do but the client "
+    "port has no TLS.",
+)
+@click.option("--data-dir", type=flags.PATH, metavar="DIR", help="A server's dataDir, or its version-2.")
+@click.option("--log-dir", type=flags.PATH, metavar="DIR", help="With --data-dir: the dataLogDir, if it is set.")
+@click.option("--output", type=flags.PATH, required=True, metavar="DIR", help="Directory that holds the backups.")
+@click.option(
+    "--keep", type=click.IntRange(1), metavar="N", help="Keep only the newest N backups, and any better ones."
+)
+@click.option(
+    "--metrics-file",
+    type=flags.PATH,
+    metavar="FILE",
+    help=f"File for Prometheus's textfile collector, instead of {DEFAULT_METRICS_FILE} in --output.",
+)
+@flags.jute_maxbuffer
+def take_backup(
+    learner: str | None,
+    data_dir: Path | None,
+    log_dir: Path | None,
+    output: Path,
+    keep: int | None,
+    metrics_file: Path | None,
+) -> int:
+    """Back up a running ensemble, verify the backup, and print the path of the new data directory.
+
+    The state is downloaded from the leader's quorum port, or copied from the files of a standalone server. A backup
+    contains all znodes, regardless of ACLs. TLS and credentials are read from the same variables as for serve. The exit
+    status is 1 if an earlier backup is better than the new one. See 'zooscope docs backups'.
+    """
+    interrupt_on_termination()
+    try:
+        return _run(
+            _read_source(learner, data_dir, log_dir), output, keep, metrics_file or output / DEFAULT_METRICS_FILE
+        )
+    except OSError as error:
+        raise click.ClickException(f"Cannot write to {error.filename or output}: {error.strerror}.") from None
+
+
+def _run(source: Source, output: Path, keep_count: int | None, metrics_file: Path) -> int:
+    os.umask(0o077)
+    with lock_directory(output):
+        has_succeeded = False
+        try:
+            backup, warnings = back_up(source, output, keep_count)
+            has_succeeded = not backup.protects
+            print(output / backup.name)
+            for warning in warnings:
+                print(f"Warning: {warning}", file=sys.stderr)
+            if backup.protects:
+                print(_explain_protection(backup, output), file=sys.stderr)
+        finally:
+            _write_metrics(metrics_file, source.name, output, has_succeeded)
+    return 0 if has_succeeded else EXIT_PROBLEMS
+
+
+def _explain_protection(backup: Manifest, output: Path) -> str:
+    protected = (other for other in list_backups(output, backup.zookeeper) if other.name in backup.protects)
+    lines = [
+        f"ZooKeeper may have lost data. The new backup was saved, with {backup.znode_count:,} znodes at zxid "
+        f"{backup.zxid}. These backups are protected, because a later one had a lower zxid or under half their znodes:",
+        *(f"  {output / other.name}: {other.znode_count:,} znodes at zxid {other.zxid}" for other in protected),
+        "If data was lost, restore one of them (see 'zooscope docs backups'). Every run fails until you rename them, "
+        "which keeps them forever, or remove them.",
+    ]
+    return "\n".join(lines)
+
+
+def _read_source(learner: str | None, data_dir: Path | None, log_dir: Path | None) -> Source:
+    if data_dir and (learner or flags.is_given("zookeeper")):
+        raise click.UsageError("--zookeeper and --learner cannot be used with --data-dir.")
+    if log_dir and not data_dir:
+        raise click.UsageError("--log-dir requires --data-dir.")
+    if learner:
+        flags.override("ZOOSCOPE_LEARNER", "--learner", learner.removeprefix("quorum-"))
+    cluster = from_variables(flags.get_environment(), "backup", str(Path.cwd()))
+    if data_dir:
+        return ServerFiles(cluster, data_dir, log_dir)
+    if not cluster.zookeeper or not learner:
+        raise click.UsageError("Specify --zookeeper and --learner. For a standalone server, use --data-dir instead.")
+    if chroot := parse_connect_string(cluster.zookeeper).chroot:
+        raise click.UsageError(f"A backup and its restore cover the whole ensemble. Remove {chroot} from --zookeeper.")
+    return QuorumPort(cluster, has_plain_client_port=learner == "quorum-tls")
+
+
+def _write_metrics(path: Path, zookeeper: str, output: Path, has_succeeded: bool) -> None:
+    """Describe the backups that are on disk, so that a failed run keeps the time of the last success."""
+    backups = [backup for backup in list_backups(output, zookeeper) if backup.zookeeper == zookeeper]
+    successes = [backup for backup in backups if not backup.protects]
+    # A backup that was taken while the clock was ahead would keep the alert silent until that date.
+    newest = next((backup for backup in reversed(successes) if backup.time_ms <= time.time() * 1000), None)
+    time_ms, size = (newest.time_ms, sum(newest.files.values())) if newest else (0, 0)
+    registry = CollectorRegistry()
+    for name, description, value in (
+        ("last_success_timestamp_seconds", "When the newest successful backup was taken, or 0.", time_ms / 1000),
+        ("last_run_success", "Whether the last run exited with status 0.", has_succeeded),
+        ("size_bytes", "Size of the newest successful backup.", size),
+        ("retained", "Number of verified backups.", len(backups)),
+    ):
+        Gauge(f"zooscope_backup_{name}", description, ["zookeeper"], registry=registry).labels(zookeeper).set(value)
+    os.umask(0o022)  # The collector usually runs as another user.
+    write_to_textfile(str(path), registry)

@@ -1,0 +1,189 @@
+"""Check the files and variables that a cluster's settings refer to, and build the bridge's settings from them."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from dashboard.configuration import get_file, resolve_redis_url
+from zkbridge.model import connect_string
+from zkbridge.model.observations import format_address
+from zkbridge.notifications.notifier import NotificationConfig
+from zkbridge.notifications.receivers import (
+    AppriseReceiver,
+    InvalidUrlsError,
+    Receiver,
+    Webhook,
+    check_apprise_urls,
+    parse_apprise_urls,
+)
+from zkbridge.protocol.alerts import Route
+from zkbridge.protocol.clusters import (
+    SECRET_VARIABLES,
+    Cluster,
+    ConfigError,
+    Notifications,
+    format_location,
+    is_valid_url,
+    list_cluster_variables,
+    reject_cluster_variables,
+)
+from zkbridge.runtime.connection import ConnectionConfig
+from zkbridge.storage.adoption import get_directory
+from zkbridge.storage.config import HistoryConfig
+from zkbridge.storage.directory import SET_ASIDE_FILE, StorageError, check_writable
+from zkbridge.zookeeper import secret_files
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.secret_files import SettingError
+from zkbridge.zookeeper.tls import TlsContext
+
+
+def names_cluster(environ: Mapping[str, str]) -> bool:
+    """Return whether a cluster is configured. If not, raise `ConfigError` for settings that would be ignored."""
+    if get_file(environ) or environ.get("ZOOSCOPE_ZOOKEEPER", "").strip():
+        return True
+    names = ("ZOOSCOPE_NAME", *SECRET_VARIABLES, *list_cluster_variables())
+    if ignored := [name for name in names if environ.get(name, "").strip()]:
+        raise ConfigError(
+            f"{', '.join(ignored)} would have no effect without a cluster. Add --zookeeper host:port, or leave out all "
+            "cluster settings and connect in the browser."
+        )
+    return False
+
+
+def require_cluster(environ: Mapping[str, str]) -> Mapping[str, str]:
+    """Return ``environ`` with the first server as the default name. Raise `ConfigError` if it has no cluster."""
+    if get_file(environ):
+        return environ
+    if not (hosts := environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()):
+        raise ConfigError("No cluster specified. Use --zookeeper host:port,host:port[/chroot] or --config FILE.")
+    with locate_errors("", ""):
+        first_server = format_address(*connect_string.parse_connect_string(hosts).servers[0])
+    return {**environ, "ZOOSCOPE_NAME": environ.get("ZOOSCOPE_NAME", "").strip() or first_server[:60]}
+
+
+def reject_cluster(environ: Mapping[str, str], supported: str, context: str, advice: str) -> None:
+    """Raise `ConfigError` for any cluster setting but the variable ``supported``. Ignoring one could expose znodes."""
+    if get_file(environ):
+        raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect {context}. {advice}")
+    reject_cluster_variables({**environ, supported: ""}, context, advice)
+
+
+def select_cluster(clusters: Sequence[Cluster], name: str) -> Cluster:
+    """Return the cluster with this name, or the only one if ``name`` is empty. Raise `ConfigError`."""
+    matches = [cluster for cluster in clusters if name in ("", cluster.name)]
+    if len(matches) != 1:
+        problem = f"Unknown cluster {name[:60]!r}" if name else "--cluster is required"
+        raise ConfigError(f"{problem}. Available: {', '.join(cluster.name for cluster in clusters)}.")
+    return matches[0]
+
+
+def build_connection_config(cluster: Cluster) -> ConnectionConfig:
+    return ConnectionConfig(
+        hosts=connect_string.parse_connect_string(cluster.zookeeper),
+        tls=TlsContext(cluster.tls) if cluster.tls is not None else None,
+        credentials=ClusterCredentials(cluster),
+        admin_port=cluster.admin_port,
+        learner=cluster.learner,
+        preview_bytes=cluster.preview_bytes,
+        mirror_memory_mb=cluster.mirror_memory_mb,
+        on_demand=cluster.on_demand,
+    )
+
+
+def build_notification_config(cluster: Cluster, public_url: str) -> NotificationConfig:
+    """Build a bridge's settings for notifications.
+
+    Raises:
+        SettingError: A URL is unreadable or invalid, or a rule or a route names an unknown receiver.
+    """
+    receivers: list[Receiver] = []
+    if (webhook := cluster.webhook) is not None:
+        receivers.append(Webhook(_read_url("webhook", webhook.url, webhook.url_env)))
+    if cluster.notifications is not None:
+        receivers += _read_apprise_urls(cluster.notifications)
+    names = [receiver.name for receiver in receivers]
+    references = [(f"alerts.{name}.to", rule.to) for name, rule in cluster.alerts.items()]
+    for key, to in (*references, *(("routes.to", route.to) for route in cluster.routes)):
+        if unknown := [name for name in to if name not in names]:
+            raise SettingError(
+                key, f"unknown receiver {unknown[0]}. Configured receivers: {', '.join(names) or 'none'}."
+            )
+    routes = cluster.routes or (Route(),)
+    heartbeat = cluster.heartbeat
+    heartbeat_url = _read_url("heartbeat", heartbeat.url, heartbeat.url_env) if heartbeat else ""
+    return NotificationConfig(
+        cluster.name, public_url, cluster.alerts, routes, tuple(receivers), cluster.election_path, heartbeat_url
+    )
+
+
+def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
+    """Build the history settings. The history is stored under ``data_dir`` unless ``cluster.history_dir`` is set."""
+    directory = str(get_directory(cluster, data_dir) or "")
+    is_set_aside = bool(directory) and os.path.exists(Path(directory, SET_ASIDE_FILE))
+    return HistoryConfig(directory, cluster.history_size_mb * 1_000_000, cluster.history_retention_days, is_set_aside)
+
+
+def _read_url(table: str, url: str, variable: str) -> str:
+    url = url or secret_files.read_secret_variable(f"{table}.url_env", variable, os.environ)
+    if not is_valid_url(url):
+        raise SettingError(f"{table}.url_env", f"{variable} must be an http:// or https:// URL.")
+    return url
+
+
+def _read_apprise_urls(notifications: Notifications, *, check: bool = False) -> list[AppriseReceiver]:
+    """Read the notification URLs, or raise `SettingError`. With ``check``, also ask Apprise if it supports them."""
+    if notifications.urls_env:
+        key = "notifications.urls_env"
+        lines = secret_files.read_secret_variable(key, notifications.urls_env, os.environ).split()
+    else:
+        key = "notifications.urls_file"
+        lines = secret_files.read_text_file(key, notifications.urls_file).splitlines()
+    try:
+        receivers = parse_apprise_urls(lines)
+        if check:
+            check_apprise_urls(receivers)
+    except InvalidUrlsError as error:
+        raise SettingError(key, str(error)) from None
+    return receivers
+
+
+def check_history_dir(cluster: Cluster) -> None:
+    """Raise `SettingError` if the history directory is not writable."""
+    try:
+        if cluster.history_dir:
+            check_writable(cluster.history_dir, cluster.name)
+    except StorageError as error:
+        raise SettingError("history_dir", f"{error}.") from None
+
+
+def validate_connection(cluster: Cluster, file: str) -> None:
+    """Raise `ConfigError` if the connect string, the TLS settings or the credentials are unusable."""
+    with locate_errors(cluster.name, file):
+        build_connection_config(cluster)
+        ClusterCredentials(cluster).validate()
+
+
+def validate_cluster(cluster: Cluster, file: str) -> None:
+    """Raise `ConfigError` if a setting is unusable. ``file`` is the configuration file to name in the message."""
+    validate_connection(cluster, file)
+    with locate_errors(cluster.name, file):
+        build_notification_config(cluster, "")
+        if cluster.notifications is not None:
+            _read_apprise_urls(cluster.notifications, check=True)
+        check_history_dir(cluster)
+        resolve_redis_url(cluster, file)
+
+
+@contextlib.contextmanager
+def locate_errors(cluster_name: str, file: str) -> Iterator[None]:
+    """Convert an error in a setting to a `ConfigError` that says where the setting is defined."""
+    try:
+        yield
+    except connect_string.ConnectStringError as error:
+        raise ConfigError(f"{format_location(file, cluster_name, 'zookeeper')}: {error}") from None
+    except SettingError as error:
+        subtable, _, key = error.key.rpartition(".")
+        raise ConfigError(f"{format_location(file, cluster_name, key, subtable)}: {error.reason}") from None

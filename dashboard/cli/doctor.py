@@ -1,0 +1,126 @@
+"""``zooscope doctor``: print the status and the problems of a cluster.
+
+The command reads only the cluster's settings, so that a bad web or database setting cannot break it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import os
+import sys
+import time
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+import click
+import msgspec
+
+from dashboard.cli import clusters, flags, startup
+from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS, Progress, get_report_width, write_report
+from dashboard.configuration import get_file, load_clusters, read_config_file
+from dashboard.paths import get_home
+from zkbridge.doctor.examination import Doctor
+from zkbridge.doctor.report import SCAN_FLAGS, format_text
+from zkbridge.launcher.readiness import read_topic
+from zkbridge.launcher.run_dir import find_web_dirs
+from zkbridge.launcher.site import CONFIG_FILE
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.clusters import Cluster, ConfigError
+from zkbridge.protocol.problems import Health, ScanName
+
+
+@flags.command(
+    "zooscope doctor --zookeeper zk1:2181,zk2:2181,zk3:2181",
+    "zooscope doctor --zookeeper zk1:2181 --format json --fail-on warning",
+    "zooscope doctor --config zooscope.toml --cluster prod --compare-replicas",
+)
+@flags.zookeeper
+@flags.config
+@click.option("--cluster", "name", default="", metavar="NAME", help="Cluster to check, if the file has several.")
+@flags.jute_maxbuffer
+@flags.report_format
+@click.option(
+    "--fail-on",
+    type=click.Choice(["warning", "critical"]),
+    default="critical",
+    show_default=True,
+    help="Lowest status that causes exit status 1.",
+)
+@click.option(SCAN_FLAGS["acls"], "acls", is_flag=True, help="Also read every znode's ACL, for the security checks.")
+@click.option(SCAN_FLAGS["replicas"], "replicas", is_flag=True, help="Also read and compare every server's tree.")
+def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) -> int:
+    """Print the status, the problems and the advice for a cluster.
+
+    If Zooscope is monitoring the cluster on this machine, its results are printed. Otherwise, or with a scan, the
+    checks run once. Nothing is written to ZooKeeper or to disk. TLS and credentials are configured as for serve; see
+    'zooscope docs clusters'.
+
+    The exit status is 1 if the status is --fail-on or worse, 2 if it is unknown or the checks could not run, and
+    otherwise 0.
+    """
+    # Suppress the bridge's warnings about connection problems, which would duplicate the report.
+    logging.basicConfig(level=logging.ERROR)
+    environ = clusters.require_cluster(flags.get_environment())
+    configured = load_clusters(environ)
+    startup.check_variable_names(configured)
+    cluster = clusters.select_cluster(configured, name)
+    clusters.validate_connection(cluster, get_file(environ))
+    scans = sorted(scan for scan in SCAN_FLAGS if is_requested[scan])
+    sockets = _list_bridge_sockets(cluster, is_from_file=bool(get_file(environ)))
+    try:
+        health = None if scans else asyncio.run(_read_running_bridge(sockets))
+        health = health or asyncio.run(_run_checks(cluster, scans))
+    except CommandError as error:
+        message = f"Cannot check the cluster: {error.problem.message}\n{error.problem.hint}"
+        raise click.ClickException(message.rstrip()) from None
+    if report_format == "json":
+        write_report(msgspec.json.format(msgspec.json.encode(health)).decode())
+    else:
+        write_report(format_text(health, time.time() * 1000, get_report_width()))
+    if health.status == "unknown":
+        return EXIT_ERROR
+    return EXIT_PROBLEMS if health.status in ("critical", fail_on) else 0
+
+
+async def _read_running_bridge(sockets: Iterable[str]) -> Health | None:
+    """Return the results of the first bridge that responds. It knows the history, such as lost data."""
+    for socket in sockets:
+        health = await read_topic(socket, "health", Health)
+        if health is not None and (security := await read_topic(socket, "security", Health)):
+            print(f"These are the results of the running Zooscope ({socket}).", file=sys.stderr)
+            return health.with_security(security)
+    return None
+
+
+def _list_bridge_sockets(cluster: Cluster, *, is_from_file: bool) -> Iterator[str]:
+    """Yield the sockets on which a bridge for ``cluster`` may be listening."""
+    home = get_home(os.environ)
+    state_dir = os.environ.get("ZOOSCOPE_STATE_DIR", "").strip()
+    for directory in [Path(state_dir)] if state_dir else find_web_dirs(home)[0]:
+        with contextlib.suppress(ConfigError):  # Only `serve` and `demo` write this file.
+            served = read_config_file(directory / CONFIG_FILE)
+            yield from (other.socket for other in served if _is_same_cluster(cluster, other))
+    if is_from_file:  # This is where `zooscope bridge` listens if it uses the same file.
+        yield cluster.socket
+
+
+def _is_same_cluster(requested: Cluster, served: Cluster) -> bool:
+    """Return whether the servers and the chroot match, and no requested setting would change the results."""
+    if not served.zookeeper:
+        return False
+    ours, theirs = (parse_connect_string(cluster.zookeeper) for cluster in (requested, served))
+    return (set(ours.servers), ours.chroot) == (set(theirs.servers), theirs.chroot) and all(
+        not getattr(requested, name) or getattr(requested, name) == getattr(served, name)
+        for name in ("hidden", "redacted", "jute_maxbuffer")
+    )
+
+
+async def _run_checks(cluster: Cluster, scans: list[ScanName]) -> Health:
+    # Do not connect to the leader as a learner, even if the cluster is configured for that. The leader would count the
+    # learner as a member of the ensemble.
+    config = clusters.build_connection_config(msgspec.structs.replace(cluster, learner=""))
+    with Progress() as progress:
+        return await Doctor(cluster, config, progress.show).run(scans)

@@ -1,0 +1,88 @@
+"""``zooscope links``: print login and invite links, and optionally revoke the existing ones."""
+
+import json
+from urllib.parse import urlsplit
+
+import click
+
+from dashboard.cli import flags, startup
+from dashboard.core import state_dir
+
+
+@flags.command("zooscope links", "zooscope links --role viewer --cluster prod", "zooscope links --revoke")
+@click.option(
+    "--role",
+    "roles",
+    multiple=True,
+    type=click.Choice(["admin", "operator", "viewer"]),
+    help="Print a link for this role, instead of an admin's. Repeatable.",
+)
+@click.option(
+    "--cluster", default="", metavar="NAME", help="Cluster that the viewers' link opens, if there are several."
+)
+@click.option("--base", metavar="ORIGIN", help="Origin of the links, instead of ZOOSCOPE_URL or the last one used.")
+@click.option("--connect", default="", hidden=True)  # `serve` and `demo` pass the URL for the connection file.
+@click.option("--migrate", is_flag=True, help="Create or upgrade the database first.")
+@click.option("--revoke", is_flag=True, help="Revoke all existing links first, and sign out their users.")
+@startup.use_instance()
+def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, migrate: bool, revoke: bool) -> None:
+    """Print a new login link, or a cluster's invite link for viewers, as JSON lines.
+
+    A login link is for a single use within 24 hours, and an invite link is valid for at least a week. Existing links
+    stay valid unless --revoke is given.
+    """
+    from django.conf import settings
+    from django.core.management import call_command
+    from django.db import transaction
+
+    from dashboard.accounts import access_links
+    from dashboard.accounts.access_links import Role
+    from dashboard.core.errors import RequestError
+
+    def create_token(role: Role) -> str:
+        if role != Role.VIEWER:
+            return access_links.create_login_link(role)
+        return access_links.get_or_create_invite_token(startup.select_cluster(cluster), startup.get_audit_actor())
+
+    if cluster and set(roles) != {"viewer"}:
+        raise click.UsageError("--cluster applies only to --role viewer. A login link is for all clusters.")
+    if not roles and not connect:
+        roles = ("admin",)
+    if base:
+        parts = urlsplit(base)
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path.strip("/"):
+            raise click.UsageError(f"--base must be an origin such as http://127.0.0.1:8000, not {base!r}.")
+        base = base.rstrip("/") + settings.PREFIX
+    else:
+        base = settings.URL or state_dir.read_origin(settings.STATE_DIR) or settings.ORIGINS[0]
+    if migrate:
+        call_command("migrate", interactive=False, verbosity=0)
+    state_dir.prepare(settings.STATE_DIR, settings.SECRET_KEY_FILE)
+    settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # prepare() may have created a new key.
+    try:
+        with transaction.atomic():
+            if revoke:
+                access_links.revoke_all()
+            access_links.delete_expired()
+            tokens = [(role, create_token(role)) for role in map(Role, roles)]
+    except RequestError as error:
+        raise click.ClickException(f"{error.problem.message} {error.problem.hint}") from None
+    state_dir.save_origin(settings.STATE_DIR, base)
+    _renew_connection_file(connect)
+    for role, token in tokens:
+        click.echo(json.dumps({str(role): f"{base}/{access_links.URL_PREFIXES[role]}/{token}"}))
+
+
+def _renew_connection_file(origin: str) -> None:
+    """Write the connection file for ``origin``. Without one, replace an existing file's token if it is invalid."""
+    from django.conf import settings
+
+    from dashboard.accounts import api_tokens
+
+    try:
+        url, secret = state_dir.read_connection(settings.STATE_DIR / state_dir.CONNECTION_FILE)
+    except (OSError, ValueError):
+        url, secret = "", ""
+    if origin or (url and api_tokens.authenticate(secret) is None):
+        url = origin + settings.PREFIX if origin else url
+        state_dir.save_connection(settings.STATE_DIR, url, api_tokens.replace_local_token())

@@ -1,0 +1,69 @@
+"""``zooscope migrate``: migrate the database, and the history files on this host."""
+
+import os
+from pathlib import Path
+
+import click
+
+from dashboard.cli import flags, startup
+from dashboard.cli.reporting import EXIT_PROBLEMS
+from dashboard.configuration import Configuration
+from zkbridge.storage.directory import StorageError, get_history_directory
+
+
+@flags.command("zooscope migrate", "zooscope migrate --check", "zooscope migrate --database-only")
+@click.option("--check", is_flag=True, help="Exit with 1 if migrations are pending, without applying them.")
+@click.option("--data-dir", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host.")
+@click.option("--database-only", is_flag=True, help="Skip the history, so that bridges can keep running.")
+@click.option("--verbosity", type=click.IntRange(0, 3), default=1, metavar="N", help="With 0, print only errors.")
+def migrate(check: bool, data_dir: Path | None, database_only: bool, verbosity: int) -> int:
+    """Create or upgrade the database, and upgrade the history files on this host.
+
+    Run this before 'web'. 'serve' and 'demo' do it automatically, and a bridge upgrades its own files when it starts.
+    """
+    if data_dir and database_only:
+        raise click.UsageError("--data-dir cannot be used with --database-only.")
+    if data_dir and not data_dir.is_dir():
+        raise click.UsageError(f"--data-dir: {data_dir} is not a directory.")
+    configuration = startup.load_configuration(startup.find_instance(os.environ))
+    with startup.use_django(configuration):
+        from django.core.management import call_command
+
+        call_command("migrate", check_unapplied=check, interactive=False, verbosity=verbosity)
+    return 0 if database_only else _migrate_histories(_list_directories(configuration, data_dir), check, verbosity)
+
+
+def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) -> int:
+    from zkbridge.history.migration import has_files, migrate_directory  # DuckDB is slow to load.
+
+    exit_status = 0
+    failures = []
+    directories = sorted(filter(has_files, candidates))
+    for directory in directories:
+        try:
+            outdated = ", ".join(file.name for file in migrate_directory(directory, is_dry_run=is_dry_run))
+        except StorageError as error:
+            failures.append(f"Cannot migrate {directory}: {error}.")
+            continue
+        if outdated and is_dry_run:
+            click.echo(f"Migrations are pending in {directory}: {outdated}.", err=True)
+            exit_status = EXIT_PROBLEMS
+        elif verbosity:
+            click.echo(f"History in {directory}: {f'migrated {outdated}' if outdated else 'up to date'}.")
+    if failures:
+        raise click.ClickException("\n".join([*failures, "Nothing was erased. See 'zooscope docs upgrades'."]))
+    if verbosity and not directories:
+        click.echo("Found no history on this host. Each bridge migrates its own when it starts.")
+    return exit_status
+
+
+def _list_directories(configuration: Configuration, data_dir: Path | None) -> set[Path]:
+    """Return the cluster directories that the settings name, and those in ``data_dir``.
+
+    Without ``data_dir``, look where 'serve' and the deployment examples put them.
+    """
+    state = configuration.state_dir
+    default_dir = (state.parent if state.name == "web" else state) / "history"
+    directories = set((data_dir or default_dir).glob("*"))
+    configured = [cluster for cluster in configuration.clusters if cluster.history_dir]
+    return directories | {get_history_directory(cluster.history_dir, cluster.name) for cluster in configured}

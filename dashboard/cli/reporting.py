@@ -1,0 +1,89 @@
+"""The exit statuses, reports and progress lines that all kinds of commands share."""
+
+from __future__ import annotations
+
+import shutil
+import signal
+import sys
+import time
+
+from zkbridge.protocol.abbreviation import escape_invisible
+
+EXIT_PROBLEMS = 1
+EXIT_ERROR = 2
+EXIT_INTERRUPTED = 128 + signal.SIGINT
+
+MAX_REPORT_WIDTH_CHARS = 100
+STDOUT_DESCRIPTOR = 1
+
+# How often progress is shown. On a terminal, each update overwrites the previous one. In a log, each update adds a
+# line, so updates are less frequent.
+TERMINAL_PROGRESS_INTERVAL_SECONDS = 0.25
+LOG_PROGRESS_INTERVAL_SECONDS = 2.0
+
+
+def escape(text: str) -> str:
+    """Escape control characters, except for newlines and tabs."""
+    return "\n".join("\t".join(map(escape_invisible, line.split("\t"))) for line in text.split("\n"))
+
+
+def format_examples(*examples: str) -> str:
+    """Return the end of a command's help. The backspace keeps Click from wrapping it."""
+    return "\n  ".join(["\b\nExamples:", *examples])
+
+
+def interrupt_on_termination() -> None:
+    """Treat SIGTERM and SIGHUP like Ctrl-C, so that a command can remove its incomplete output."""
+    for signal_number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(signal_number) is not signal.SIG_IGN:
+            signal.signal(signal_number, signal.default_int_handler)
+
+
+def get_report_width() -> int:
+    return min(shutil.get_terminal_size().columns, MAX_REPORT_WIDTH_CHARS)
+
+
+def write_report(report: str) -> None:
+    """Write to standard output in UTF-8, regardless of the locale. Exit on any write error except a broken pipe."""
+    try:
+        # Bypass `sys.stdout`. After a failed write, Python would fail again when it flushes `sys.stdout` at exit, and
+        # that second failure would change the exit status.
+        with open(STDOUT_DESCRIPTOR, "w", encoding="utf-8", errors="backslashreplace", closefd=False) as output:
+            print(report, file=output)
+    except BrokenPipeError:
+        pass  # A reader such as `head` has closed the pipe. The exit status still depends only on the report.
+    except OSError as error:
+        print(f"Cannot write the report: {error.strerror}.", file=sys.stderr)
+        raise SystemExit(EXIT_ERROR) from None
+
+
+class Progress:
+    """Show progress on standard error. Nothing is shown if the command finishes within the first interval."""
+
+    def __init__(self) -> None:
+        self._is_terminal = sys.stderr.isatty()
+        self._shown_at = time.monotonic()
+        self._line_length = 0
+
+    def __enter__(self) -> Progress:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.clear()
+
+    def show(self, step: str, read_count: int, expected_count: int) -> None:
+        total = f" of {expected_count:,}" if expected_count >= read_count else ""
+        self.show_line(f"{step}: {read_count:,}{total} znodes")
+
+    def show_line(self, line: str) -> None:
+        interval_seconds = TERMINAL_PROGRESS_INTERVAL_SECONDS if self._is_terminal else LOG_PROGRESS_INTERVAL_SECONDS
+        if time.monotonic() - self._shown_at < interval_seconds:
+            return
+        self._shown_at = time.monotonic()
+        self.clear()
+        print(line, end="" if self._is_terminal else "\n", file=sys.stderr, flush=True)
+        self._line_length = len(line)
+
+    def clear(self) -> None:
+        if self._is_terminal and self._line_length:
+            print(f"\r{' ' * self._line_length}\r", end="", file=sys.stderr, flush=True)

@@ -1,0 +1,68 @@
+"""``zooscope serve``: start the dashboard for existing clusters."""
+
+import click
+
+from dashboard.cli import flags, site, startup
+from dashboard.cli.clusters import names_cluster, require_cluster, validate_cluster
+from dashboard.configuration import read_config_file
+from zkbridge.launcher.connect import Connect
+from zkbridge.launcher.connection_store import ConnectionStore
+from zkbridge.launcher.run_dir import RunDirectory
+from zkbridge.launcher.serve import Serve, Trace
+from zkbridge.launcher.site import CONFIG_FILE, Address
+from zkbridge.launcher.supervisor import Supervisor
+from zkbridge.launcher.terminal import Terminal
+from zkbridge.protocol.clusters import ConfigError
+from zkbridge.storage.adoption import ClusterDirectories
+
+
+@flags.command(
+    "zooscope serve",
+    "zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181",
+    "zooscope serve --zookeeper zk1:2181/kafka --allow-changes",
+    "zooscope serve --zookeeper localhost:2181 --trace --trace-port 2182",
+    "zooscope serve --config zooscope.toml --host 0.0.0.0 --port 9000",
+)
+@flags.address
+@site.no_browser
+@flags.cluster
+@click.option("--trace", is_flag=True, help="Also start a proxy that shows the requests and watches of its clients.")
+@site.trace_port
+def serve(host: str, port: int, no_browser: bool, trace: bool, trace_port: int) -> int:
+    """Start the dashboard for existing ZooKeeper clusters.
+
+    Without a cluster, it shows a form in which admins connect to clusters.
+
+    Users, API tokens and the audit log are stored in ZOOSCOPE_HOME, and persist across restarts. For TLS, credentials
+    and alerts, see 'zooscope docs clusters'.
+    """
+    if flags.is_given("trace_port") and not trace:
+        raise click.UsageError("--trace-port requires --trace.")
+    environ = flags.get_environment()
+    has_form = not names_cluster(environ)
+    configuration = startup.load_configuration(environ if has_form else require_cluster(environ))
+    clusters = () if has_form else configuration.clusters
+    if not has_form and not clusters:
+        raise ConfigError(f"{configuration.file} defines no cluster.")
+    for cluster in clusters:
+        validate_cluster(cluster, configuration.file)
+    if trace and len(clusters) != 1:
+        raise click.UsageError("--trace supports only one cluster. Select it with --zookeeper.")
+
+    def create_site(run: RunDirectory, address: Address, terminal: Terminal) -> Serve:
+        if configuration.general.state_dir and configuration.state_dir != run.web:
+            terminal.print_line("  ZOOSCOPE_STATE_DIR does not apply to serve. Set ZOOSCOPE_HOME to choose its state.")
+        try:
+            previous = read_config_file(run.web / CONFIG_FILE)
+        except ConfigError:
+            previous = ()
+        store = ConnectionStore(run.web.parent / "clusters") if has_form else None
+        served = store.clusters if store else clusters
+        site.print_notices(terminal, ClusterDirectories(str(run.history), served, previous).assign(served))
+        if store:
+            return Connect(Supervisor(run), address, store, terminal)
+        return (Trace if trace else Serve)(Supervisor(run), address, clusters, terminal, trace_port)
+
+    return site.run_site(
+        configuration, "serve", host, port, create_site, is_persistent=True, opens_browser=not no_browser
+    )

@@ -1,0 +1,84 @@
+"""Run a site: the web process and its bridges."""
+
+import asyncio
+import os
+from collections.abc import Callable
+
+import click
+
+from dashboard.cli import flags, startup
+from dashboard.configuration import Configuration
+from zkbridge.launcher import browser, run_dir, site
+from zkbridge.launcher.terminal import Terminal
+from zkbridge.storage.directory import StorageError
+
+SiteFactory = Callable[[run_dir.RunDirectory, site.Address, Terminal], site.Site]
+
+trace_port = flags.option(
+    "--trace-port",
+    "PORT",
+    "Port of the tracing proxy for ZooKeeper clients; the next free one is used if it is taken.",
+    type=flags.Port(),
+    default=site.DEFAULT_TRACE_PORT,
+)
+no_browser = flags.option("--no-browser", None, "Do not open the dashboard in the desktop's browser.", is_flag=True)
+
+
+def run_site(
+    configuration: Configuration,
+    kind: str,
+    host: str,
+    port: int,
+    create_site: SiteFactory,
+    *,
+    is_persistent: bool = False,
+    opens_browser: bool = False,
+) -> int:
+    """Run a site until it is stopped, and return the exit status.
+
+    Validate all options first, because this function creates files and stops leftover processes.
+
+    Args:
+        kind: The start of the run directory's name.
+        create_site: Is called in the event loop before any process starts. It can raise `StorageError`.
+        is_persistent: Whether users and the audit log outlive the run.
+        opens_browser: Whether to open the dashboard if there is a desktop.
+    """
+    if configuration.prefix:
+        with startup.use_django(configuration):
+            from dashboard import urls
+
+            urls.validate_prefix(configuration.prefix)
+    # If the chosen port is taken, don't fall back to the next free one. Links and proxies refer to it.
+    is_default_port = click.get_current_context().get_parameter_source("port") is click.ParameterSource.DEFAULT
+    allow_next_port = not is_persistent or (is_default_port and not configuration.url)
+    terminal = Terminal()
+
+    async def main() -> int:
+        run, stopped_processes = run_dir.create(configuration.home, kind)
+        try:
+            if is_persistent:
+                print_notices(terminal, run.use_persistent_state(port))
+            # Listen only after create() has stopped leftover processes, which may hold the port.
+            address = site.listen(host, port, terminal, configuration.origins, allow_next_port)
+            created = create_site(run, address, terminal)
+        except Exception:
+            run.remove()
+            raise
+        if stopped_processes:
+            terminal.print_line(f"  Stopped {len(stopped_processes)} processes left over from a previous run.")
+        if not configuration.general.print_links:
+            created.link_delivery = site.LinkDelivery.COMMAND
+        elif opens_browser and browser.has_desktop(os.environ):
+            created.link_delivery = site.LinkDelivery.PRINT_AND_OPEN
+        return await created.run()
+
+    try:
+        return asyncio.run(main())
+    except (site.StartupError, run_dir.DataDirectoryError, StorageError) as error:
+        raise click.ClickException(str(error)) from None
+
+
+def print_notices(terminal: Terminal, notices: list[str]) -> None:
+    for notice in notices:
+        terminal.print_line("  " + notice.replace("\n", "\n    "))

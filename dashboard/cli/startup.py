@@ -1,0 +1,111 @@
+"""Load a command's configuration, and then Django if the command needs the database."""
+
+import contextlib
+import getpass
+import logging.config
+import os
+import sys
+import time
+from collections.abc import Iterable, Iterator, Mapping
+
+import click
+
+from dashboard import environment, logs
+from dashboard.configuration import Configuration, activate, load, read_config_file
+from dashboard.paths import get_home
+from zkbridge.launcher.run_dir import find_web_dirs
+from zkbridge.launcher.site import CONFIG_FILE
+from zkbridge.protocol.clusters import Cluster, ConfigError
+
+
+def load_configuration(environ: Mapping[str, str]) -> Configuration:
+    """Validate the settings and the names of the variables, and start logging. Raise `ConfigError`."""
+    configuration = load(environ)
+    check_variable_names(configuration.clusters)
+    _configure_logging(configuration)
+    return configuration
+
+
+def _configure_logging(configuration: Configuration) -> None:
+    # Django does the same in the web process, so the times in all logs agree.
+    os.environ["TZ"] = "UTC"
+    time.tzset()
+    logging.config.dictConfig(logs.build_config(configuration.general))
+
+
+def check_variable_names(clusters: Iterable[Cluster]) -> None:
+    """Warn about unknown ``ZOOSCOPE_*`` variables, and raise `ConfigError` for misspelled ones."""
+    for warning in environment.check_variable_names(os.environ, clusters):
+        print(warning, file=sys.stderr)
+
+
+def find_instance(environ: Mapping[str, str], default: str = "") -> Mapping[str, str]:
+    """Set ZOOSCOPE_STATE_DIR, if it is unset, to the instance in ZOOSCOPE_HOME. Running instances take precedence.
+
+    Args:
+        default: The subdirectory of the home to use if there is no instance.
+
+    Raises:
+        ConfigError: There are several instances.
+    """
+    if environ.get("ZOOSCOPE_STATE_DIR", "").strip():
+        return environ
+    home = get_home(environ)
+    state_dirs, is_running = find_web_dirs(home)
+    if len(state_dirs) > 1:
+        choices = "\n".join(f"  ZOOSCOPE_STATE_DIR={path}" for path in state_dirs)
+        state = "running" if is_running else "stopped"
+        raise ConfigError(f"Found several {state} Zooscope instances. Select one by setting:\n{choices}")
+    fallback = home if (home / "secret-key").exists() else home / default  # `web` keeps its state in the home itself.
+    return {**environ, "ZOOSCOPE_STATE_DIR": str(state_dirs[0] if state_dirs else fallback)}
+
+
+@contextlib.contextmanager
+def use_instance() -> Iterator[None]:
+    """Set up Django for the instance that `find_instance` selects. This also works as a decorator.
+
+    The names of the variables are not checked, because the file of `serve --config` can refer to additional ones.
+    """
+    with use_django(load(find_instance(os.environ))):
+        yield
+
+
+@contextlib.contextmanager
+def use_django(configuration: Configuration) -> Iterator[None]:
+    """Set up Django, so that models can be imported, and explain the errors of the database in one line."""
+    import django
+    from django.apps import apps
+    from django.core.management import CommandError
+    from django.db import InterfaceError, OperationalError, ProgrammingError
+
+    from dashboard.core import database
+
+    if not apps.ready:
+        activate(configuration)
+        # Overwrite the variable, because the user may have set it for another Django project.
+        os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
+        django.setup()
+    try:
+        yield
+    except (CommandError, database.UnusableDatabaseError) as error:
+        raise click.ClickException(str(error)) from None
+    except (InterfaceError, OperationalError, ProgrammingError) as error:
+        raise click.ClickException(database.explain_error(error)) from None
+
+
+def select_cluster(name: str) -> Cluster:
+    """Return a cluster of the instance that Django is set up for. ``name`` can be empty if there is only one."""
+    from django.conf import settings
+
+    file = settings.STATE_DIR / CONFIG_FILE
+    clusters = read_config_file(file) if file.exists() else settings.CLUSTERS
+    matches = [cluster for cluster in clusters if name in ("", cluster.name)]
+    if len(matches) != 1:
+        names = ", ".join(cluster.name for cluster in clusters)
+        raise click.ClickException(f"Specify a cluster. Available: {names or 'none'}.")
+    return matches[0]
+
+
+def get_audit_actor() -> str:
+    """Return the name under which the audit log records changes made from the command line."""
+    return f"{getpass.getuser()} (CLI)"

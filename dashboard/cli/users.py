@@ -1,0 +1,204 @@
+"""``zooscope users``: manage users, roles, permissions and API tokens."""
+
+import contextlib
+import getpass
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import click
+
+from dashboard.cli import flags, startup
+from dashboard.cli.options import complete_cluster
+from dashboard.cli.reporting import format_examples
+from dashboard.cli.startup import get_audit_actor
+
+ROLE = click.Choice(["viewer", "operator", "admin"])
+
+
+@click.group("users", epilog=format_examples("zooscope users add ann --role admin", "zooscope users deactivate bob"))
+def manage_users() -> None:
+    """Manage users, roles, permissions and API tokens. Every change is recorded in the audit log."""
+
+
+@contextlib.contextmanager
+def _use_accounts() -> Iterator[None]:
+    with startup.use_instance():
+        from dashboard.accounts import api_tokens, users
+
+        try:
+            yield
+        except (users.UserChangeError, api_tokens.TokenCreationError) as error:
+            raise click.ClickException(str(error)) from None
+
+
+def _action(example: str) -> Callable[[Callable[..., Any]], None]:
+    """Declare the subcommand that the example names."""
+    declare = flags.command(example, name=example.split()[2])
+    return lambda function: manage_users.add_command(declare(_use_accounts()(function)))
+
+
+_username = click.argument("username")
+_password_file = click.option(
+    "--password-file",
+    type=click.Path(readable=False),
+    default="",
+    metavar="FILE",
+    help="Read the password from a file, or from standard input with '-', instead of prompting.",
+)
+_grant_options = flags.combine(
+    _username,
+    click.argument("permission"),
+    click.option("--group", is_flag=True, help="USERNAME is a group."),
+    click.option("--path", default="/", metavar="PATH", help="Limit to this znode and its descendants."),
+    click.option(
+        "--cluster", default="", metavar="NAME", shell_complete=complete_cluster, help="Limit to one cluster."
+    ),
+)
+
+
+@_action("zooscope users list")
+def _list() -> None:
+    """List users with their roles, permissions and tokens."""
+    from django.contrib.auth.models import Group, User
+
+    from dashboard.accounts import api_tokens, users
+    from dashboard.accounts.models import Grant
+
+    def print_grants(grantee: User | Group) -> None:
+        for grant in Grant.objects.filter(**users.grantee_fields(grantee)).order_by("prefix", "permission"):
+            click.echo(f"    {_format_grant(grant.permission, grant.prefix, grant.cluster)}")
+
+    for user in users.list_users():
+        groups = ", ".join(sorted(group.name for group in user.groups.all())) or "no group"
+        click.echo(f"{user.get_username()}  {groups}{'' if user.is_active else '  deactivated'}")
+        print_grants(user)
+        for token in api_tokens.active_tokens(user).order_by("id"):
+            label, scopes = api_tokens.format_label(token), ", ".join(token.scopes) or "read-only"
+            click.echo(f"    token {label}, expires {token.expires_at:%Y-%m-%d %H:%M} UTC: {scopes}")
+    for group in Group.objects.filter(grants__isnull=False).distinct().order_by("name"):
+        click.echo(f"group {group.name}")
+        print_grants(group)
+
+
+@_action("zooscope users add ann --role admin")
+@_username
+@click.option("--role", type=ROLE, default="viewer", show_default=True, help="Initial role.")
+@_password_file
+def _add(username: str, role: str, password_file: str) -> None:
+    """Create a user with a password."""
+    from dashboard.accounts import users
+
+    users.add(username, _read_password(password_file), role, get_audit_actor())
+    click.echo(f"Created user {username} with the {role} role.")
+
+
+@_action("zooscope users password ann")
+@_username
+@_password_file
+@click.option("--remove", is_flag=True, help="Remove the password and release the account for single sign-on.")
+def _password(username: str, password_file: str, remove: bool) -> None:
+    """Set a password, sign the user out and revoke their tokens."""
+    from dashboard.accounts import users
+
+    if remove and password_file:
+        raise click.UsageError("--remove cannot be used with --password-file.")
+    is_released = users.set_password(username, None if remove else _read_password(password_file), get_audit_actor())
+    verb = "Removed" if remove else "Changed"
+    click.echo(f"{verb} the password of {username}. Their sessions and API tokens were revoked.")
+    if is_released:
+        click.echo("The next single sign-on with this name gets the account, with its permissions.")
+
+
+@_action("zooscope users role bob operator")
+@_username
+@click.argument("role", type=ROLE)
+def _role(username: str, role: str) -> None:
+    """Change a user's role."""
+    from dashboard.accounts import users
+
+    users.set_role(username, role, get_audit_actor())
+    click.echo(f"Changed the role of {username} to {role}.")
+
+
+@_action("zooscope users grant bob write --path /app")
+@_grant_options
+def _grant(username: str, permission: str, group: bool, path: str, cluster: str) -> None:
+    """Grant a permission, such as audit.read, or 'write' to create, edit and delete znodes."""
+    from dashboard.accounts import users
+
+    grantee = users.get_group(username) if group else users.get_user(username)
+    users.grant(grantee, permission, path, cluster, get_audit_actor())
+    click.echo(f"Granted to {username}: {_format_grant(permission, path, cluster)}.")
+
+
+@_action("zooscope users revoke bob write --path /app")
+@_grant_options
+def _revoke(username: str, permission: str, group: bool, path: str, cluster: str) -> None:
+    """Revoke a granted permission."""
+    from dashboard.accounts import users
+
+    grantee = users.get_group(username) if group else users.get_user(username)
+    users.revoke(grantee, permission, path, cluster, get_audit_actor())
+    click.echo(f"Revoked from {username}: {_format_grant(permission, path, cluster)}.")
+
+
+@_action("zooscope users token ann --name backup --scope subtree.export")
+@_username
+@click.option("--name", default="created with the CLI", help="Label shown in the list of tokens.")
+@click.option("--scope", multiple=True, metavar="PERMISSION", help="Permission of the token. Repeatable.")
+@click.option("--days", type=int, help="Days until it expires, instead of 30, or 1 for a login link's account.")
+def _token(username: str, name: str, scope: tuple[str, ...], days: int | None) -> None:
+    """Create an API token and print it. Without --scope, it is read-only."""
+    from dashboard.accounts import api_tokens, users
+
+    _, secret = api_tokens.create(users.get_user(username), name, list(scope), days, get_audit_actor())
+    click.echo(secret)
+    if not scope:
+        click.echo("The token is read-only because no --scope was given.", err=True)
+
+
+@_action("zooscope users deactivate bob")
+@_username
+def _deactivate(username: str) -> None:
+    """Block sign-in, sign the user out and revoke their tokens."""
+    from dashboard.accounts import users
+
+    users.set_active(username, False, get_audit_actor())
+    click.echo(f"Deactivated {username}. Their sessions and API tokens were revoked.")
+
+
+@_action("zooscope users activate bob")
+@_username
+def _activate(username: str) -> None:
+    """Allow a deactivated user to sign in again."""
+    from dashboard.accounts import users
+
+    users.set_active(username, True, get_audit_actor())
+    click.echo(f"Activated {username}.")
+
+
+def _format_grant(permission: str, path: str, cluster: str) -> str:
+    scope = "everywhere" if path == "/" else f"under {path}"
+    return f"{permission} {scope} on {cluster}" if cluster else f"{permission} {scope}"
+
+
+def _read_password(file: str) -> str:
+    """Read a password from a file, standard input or a prompt.
+
+    The password cannot be passed as a command-line argument, because it would be visible in the output of ``ps``.
+    """
+    from dashboard.accounts.forms import MAX_PASSWORD_LENGTH
+
+    if file and file != "-":
+        try:
+            return Path(file).read_text().removesuffix("\n")
+        except (OSError, UnicodeDecodeError) as error:
+            raise click.ClickException(f"Cannot read the password from {file}: {error}.") from None
+    if file == "-" or not sys.stdin.isatty():
+        return sys.stdin.readline(MAX_PASSWORD_LENGTH + 1).removesuffix("\n")
+    password = getpass.getpass("Password: ")
+    if password != getpass.getpass("Password (again): "):
+        raise click.ClickException("The passwords do not match.")
+    return password

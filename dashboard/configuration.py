@@ -1,0 +1,203 @@
+"""Validate the variables and the configuration file, without Django.
+
+Flags arrive here as variables (see `dashboard.cli.flags`), so the same code checks every source of a setting.
+"""
+
+import importlib.util
+import json
+import os
+import secrets
+import tomllib
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from msgspec.structs import replace
+
+from dashboard import environment
+from dashboard.environment import General, SingleSignOn, read_secret_file
+from dashboard.paths import get_home
+from zkbridge.protocol.clusters import (
+    Cluster,
+    ConfigError,
+    format_location,
+    from_variables,
+    is_redis_url,
+    parse_clusters,
+    reject_cluster_variables,
+)
+from zkbridge.protocol.connections import SOCKET_VARIABLE
+from zkbridge.protocol.extras import describe_missing_extra
+
+MAX_CONFIG_FILE_BYTES = 1_048_576
+
+
+@dataclass(frozen=True, repr=False)
+class Configuration:
+    """The validated settings, with the contents of their secret files. ``file`` is empty if there is none."""
+
+    general: General
+    sso: SingleSignOn
+    file: str
+    clusters: tuple[Cluster, ...]
+    connect_socket: str
+    home: Path
+    state_dir: Path
+    database: dict[str, Any]
+    secret_key_file: Path
+    secret_key: str
+    metrics_token: str
+    auth_proxy_password: str
+    oidc_client_secret: str
+
+    @property
+    def prefix(self) -> str:
+        return self.general.url.prefix if self.general.url else ""
+
+    @property
+    def url(self) -> str:
+        return self.general.url.origin + self.prefix if self.general.url else ""
+
+    @property
+    def origins(self) -> list[str]:
+        """The configured origins, starting with that of the public URL."""
+        public = [self.general.url.origin] if self.general.url else []
+        return list(dict.fromkeys(map(str, (*public, *self.general.origins))))
+
+
+_active: Configuration | None = None
+
+
+def activate(configuration: Configuration) -> None:
+    """Hand a command's configuration to `dashboard.settings`, which Django imports without arguments."""
+    global _active
+    _active = configuration
+
+
+def get_active() -> Configuration:
+    """Return the command's configuration. In the web process, load it from the environment."""
+    return _active or load(os.environ)
+
+
+def load(environ: Mapping[str, str]) -> Configuration:
+    """Read all settings, or raise `ConfigError`. Nothing is written."""
+    general, sso = environment.load(environ)
+    state_dir = _get_state_dir(environ)
+    secret_key_file = Path(general.secret_key_file or state_dir / "secret-key")
+    metrics_token = read_secret_file("ZOOSCOPE_METRICS_TOKEN_FILE", general.metrics_token_file).strip()
+    if 0 < len(metrics_token) < 32:
+        raise ConfigError(
+            "The token in ZOOSCOPE_METRICS_TOKEN_FILE has fewer than 32 characters. "
+            "Create one with: openssl rand -hex 32"
+        )
+    database_url = environ.get("DATABASE_URL", "").strip()
+    oidc_secret_file = sso.oidc_client_secret_file if sso.oidc_issuer else ""
+    return Configuration(
+        general=general,
+        sso=sso,
+        file=get_file(environ),
+        clusters=load_clusters(environ),
+        connect_socket=environ.get(SOCKET_VARIABLE, ""),
+        home=get_home(environ),
+        state_dir=state_dir,
+        database=environment.configure_database(database_url, general.database_password_file, state_dir),
+        secret_key_file=secret_key_file,
+        secret_key=_read_secret_key(secret_key_file, general),
+        metrics_token=metrics_token,
+        auth_proxy_password=read_secret_file("ZOOSCOPE_AUTH_PROXY_PASSWORD_FILE", sso.auth_proxy_password_file),
+        oidc_client_secret=read_secret_file("ZOOSCOPE_OIDC_CLIENT_SECRET_FILE", oidc_secret_file),
+    )
+
+
+def get_file(environ: Mapping[str, str]) -> str:
+    return environ.get("ZOOSCOPE_CONFIG", "").strip()
+
+
+def _get_state_dir(environ: Mapping[str, str]) -> Path:
+    return Path(environ.get("ZOOSCOPE_STATE_DIR", "").strip() or get_home(environ))
+
+
+def _read_secret_key(path: Path, general: General) -> str:
+    try:
+        key = path.read_text().strip()
+    except FileNotFoundError:
+        # If neither a state directory nor a key file is configured, no signed data is stored, so a temporary key is
+        # sufficient. Otherwise, return an empty key, which makes Django refuse to serve requests.
+        has_persistent_state = general.state_dir or general.secret_key_file
+        return "" if has_persistent_state else secrets.token_urlsafe(48)
+    except (OSError, UnicodeDecodeError) as error:
+        raise ConfigError(f"Cannot read the secret key in {path}: {error}.") from error
+    if len(key) < 40:
+        raise ConfigError(f"The secret key in {path} is too short. Delete the file to generate a new key.")
+    return key
+
+
+def load_clusters(environ: Mapping[str, str]) -> tuple[Cluster, ...]:
+    """Load the clusters of the configuration file, or else the one that the variables describe. Raise `ConfigError`.
+
+    Without a file, the connect string can be empty, because the web process does not need it.
+    """
+    state_dir = _get_state_dir(environ)
+    if not (file := get_file(environ)):
+        title = environ.get("ZOOSCOPE_NAME", "").strip() or "zookeeper"
+        socket = environ.get("ZOOSCOPE_BRIDGE_SOCKET", "").strip() or str(state_dir / "bridge.sock")
+        return (replace(from_variables(environ, title, str(Path.cwd())), socket=socket),)
+    reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
+    return tuple(
+        replace(cluster, socket=cluster.socket or str(state_dir / f"{cluster.name}.sock"))
+        for cluster in read_config_file(Path(file))
+    )
+
+
+def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
+    """Return ``cluster`` with ``redis_url`` filled in from ``redis_url_env`` or ``redis_url_file``, if either is set.
+
+    ``file`` is the configuration file that error messages refer to. It defaults to ZOOSCOPE_CONFIG.
+
+    Raises:
+        ConfigError: The URL is unreadable or invalid, or the redis package is missing.
+    """
+    bridges = cluster.bridges
+    key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
+    if bridges is None or not key:
+        return cluster
+    location = format_location(file or os.environ.get("ZOOSCOPE_CONFIG", ""), cluster.name, key, "bridges")
+    try:
+        if key == "redis_url_env":
+            redis_url = os.environ.get(bridges.redis_url_env, "").strip()
+        elif key == "redis_url_file":
+            redis_url = Path(bridges.redis_url_file).read_text().strip()
+        else:
+            redis_url = bridges.redis_url.strip()
+    except (OSError, UnicodeDecodeError) as error:
+        reason = getattr(error, "strerror", None) or "not a text file"
+        raise ConfigError(f"{location}: {bridges.redis_url_file} cannot be read: {reason}.") from None
+    if not is_redis_url(redis_url):
+        raise ConfigError(f"{location}: must contain a redis:// or rediss:// URL.")
+    if importlib.util.find_spec("redis") is None:
+        raise ConfigError(f"{location}: {describe_missing_extra('redis')}")
+    return replace(cluster, bridges=replace(bridges, redis_url=redis_url))
+
+
+def read_config_file(file: Path) -> tuple[Cluster, ...]:
+    """Read a TOML file, or a JSON file if its suffix is ``.json``. Raise `ConfigError` if it is invalid."""
+    try:
+        content = file.read_bytes()
+        if len(content) > MAX_CONFIG_FILE_BYTES:
+            raise ConfigError(f"{file} has {len(content)} bytes, but the limit is {MAX_CONFIG_FILE_BYTES}.")
+        text = content.decode()
+        document: Any = json.loads(text) if file.suffix == ".json" else tomllib.loads(text)
+    except OSError as error:
+        raise ConfigError(f"{file} cannot be read: {error.strerror or error}.") from None
+    except UnicodeDecodeError:
+        raise ConfigError(f"{file} is not UTF-8 text.") from None
+    except tomllib.TOMLDecodeError as error:
+        raise ConfigError(f"{file} is not valid TOML: {error}.") from None
+    except (json.JSONDecodeError, RecursionError):
+        raise ConfigError(f"{file} is not valid JSON.") from None
+    if not isinstance(document, dict):
+        raise ConfigError(f"{file} must contain a JSON object.")
+    if file.suffix == ".json" and document == {"clusters": {}}:  # The launcher's file, until a cluster is connected.
+        return ()
+    return parse_clusters(document, str(file), str(file.absolute().parent))

@@ -1,0 +1,74 @@
+"""Pass the requests of the Connect form to the launcher, and keep this process's clusters equal to the launcher's."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+import msgspec
+from django.conf import settings
+from django.utils import timezone
+
+from dashboard.accounts import revision
+from dashboard.configuration import resolve_redis_url
+from dashboard.core import clusters
+from dashboard.core.errors import RequestError, make_problem
+from dashboard.live.hub import ClusterBoard, Hub
+from zkbridge import ipc
+from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.connections import ConnectionReply, ConnectionRequest, TryConnection
+
+# Longer than the launcher takes for a connection test, or waits for a new bridge.
+LAUNCHER_TIMEOUT_SECONDS = 50.0
+
+_decoder = msgspec.msgpack.Decoder(ConnectionReply)
+
+
+class Connections:
+    """The clusters of this process with their hubs. ``hubs`` is updated in place."""
+
+    def __init__(self, configured: Sequence[Cluster]) -> None:
+        self.hubs: list[tuple[Cluster, Hub]] = []
+        self._board = ClusterBoard()
+        self._lock = asyncio.Lock()  # Keeps an older reply from being applied after a newer one.
+        self._assign_hubs(configured)
+
+    async def call(self, request: ConnectionRequest) -> ConnectionReply:
+        """Send a request to the launcher, and adopt the clusters in its reply. Raise `RequestError` without a reply."""
+        if isinstance(request, TryConnection):
+            return await _send(request)
+        async with self._lock:
+            reply = await _send(request)
+            if tuple(reply.clusters) != settings.CLUSTERS:
+                await self._adopt(tuple(reply.clusters))
+            return reply
+
+    async def _adopt(self, current: tuple[Cluster, ...]) -> None:
+        retired = [(cluster, hub) for cluster, hub in self.hubs if cluster not in current]
+        for cluster in current:
+            if cluster not in settings.CLUSTERS:
+                clusters.reconfigured_at[cluster.name] = timezone.now()
+        settings.CLUSTERS = current
+        self._assign_hubs(current)
+        for _, hub in self.hubs:
+            hub.on_clusters_changed()
+        names = {cluster.name for cluster in current}
+        await asyncio.gather(*(hub.retire(is_replaced=cluster.name in names) for cluster, hub in retired))
+        await revision.increment()  # Open WebSockets then reload the clusters that their users can view.
+
+    def _assign_hubs(self, current: Sequence[Cluster]) -> None:
+        retained = {cluster.name: hub for cluster, hub in self.hubs if cluster in current}
+        self.hubs[:] = [
+            (cluster, retained.get(cluster.name) or Hub(resolve_redis_url(cluster), self._board)) for cluster in current
+        ]
+        self._board.replace(self.hubs)
+
+
+async def _send(request: ConnectionRequest) -> ConnectionReply:
+    try:
+        async with asyncio.timeout(LAUNCHER_TIMEOUT_SECONDS), ipc.connect(settings.CONNECT_SOCKET) as (reader, writer):
+            await ipc.send(writer, request)
+            return await ipc.receive(reader, _decoder, max_bytes=None)
+    except OSError:
+        message = "The 'zooscope serve' process did not respond, so the outcome is unknown."
+        raise RequestError(make_problem("unknown", message, "Check its terminal, and reload this page.")) from None

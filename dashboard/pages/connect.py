@@ -1,0 +1,212 @@
+"""The /connect page, where admins test, add, edit and remove clusters. ``/connect?cluster=prod`` edits one.
+
+The page's script submits the form, and gets JSON back. A password therefore survives a test or an error in the browser,
+and is never sent back to it.
+"""
+
+import asyncio
+from typing import Any, cast
+
+import msgspec
+from asgiref.sync import sync_to_async
+from django import forms
+from django.conf import settings
+from django.core.handlers.asgi import ASGIRequest
+from django.db import transaction
+from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.views.decorators.http import require_http_methods
+
+from dashboard.accounts import access_links, permissions, users
+from dashboard.accounts.forms import PasswordField
+from dashboard.accounts.models import Grant
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
+from dashboard.audit import audit_log
+from dashboard.audit.models import AuditEntry
+from dashboard.core import clusters, errors
+from dashboard.core.errors import RequestError, make_problem
+from dashboard.jobs import store
+from dashboard.live.connections import Connections
+from dashboard.pages.views import render_page, sign_in_required
+from zkbridge.protocol.clusters import derive_name
+from zkbridge.protocol.connections import (
+    AddConnection,
+    Connection,
+    ConnectionReply,
+    EditConnection,
+    ListConnections,
+    RemoveConnection,
+    TryConnection,
+)
+from zkbridge.protocol.topics import InvalidTopicError, check_path
+
+Action = TryConnection | AddConnection | EditConnection | RemoveConnection
+
+FORM_IS_OFF = make_problem(
+    "not-found",
+    "The clusters of this Zooscope are set in its configuration.",
+    "Change them there. The Connect form is available only if 'zooscope serve' is started without a cluster.",
+)
+ADMINS_ONLY = make_problem("not-permitted", "Only admins can manage clusters.", "Ask an administrator.")
+JOB_IS_RUNNING = make_problem(
+    "invalid-state", "A job is running on this cluster, so nothing was changed.", "Wait for it to finish, or cancel it."
+)
+
+# The event loop holds only weak references to tasks.
+_tasks: set[asyncio.Task[ConnectionReply]] = set()
+
+
+def _check_printable(text: str) -> None:
+    if not text.isprintable():
+        raise forms.ValidationError("Use only printable characters.")
+
+
+def _text_field(label: str, max_length: int, **options: Any) -> forms.CharField:
+    widget = forms.TextInput({"autocomplete": "off", "autocapitalize": "none", "spellcheck": "false"})
+    return forms.CharField(label=label, max_length=max_length, validators=[_check_printable], widget=widget, **options)
+
+
+class ConnectForm(forms.Form):
+    title = _text_field("Name", 60, required=False)
+    zookeeper = _text_field("Connect string", 2_000, initial="localhost:2181")
+    scheme = forms.ChoiceField(
+        label="Authentication", choices={"": "None", "digest": "Digest", "sasl": "SASL (DIGEST-MD5)"}, required=False
+    )
+    user = _text_field("Username", 200, required=False)
+    password = PasswordField("new-password", required=False, validators=[_check_printable])
+    redacted = forms.CharField(
+        label="Redacted paths",
+        max_length=5_000,
+        required=False,
+        widget=forms.Textarea({"rows": 2, "spellcheck": "false"}),
+    )
+    allow_changes = forms.BooleanField(required=False)
+    on_demand = forms.BooleanField(required=False)
+
+    def clean_user(self) -> str:
+        scheme = self.cleaned_data.get("scheme")
+        user: str = self.cleaned_data["user"] if scheme else ""
+        if scheme and not user:
+            raise forms.ValidationError("This field is required for authentication.")
+        if scheme == "digest" and ":" in user:
+            raise forms.ValidationError("A digest username cannot contain ':'.")
+        return user
+
+    def clean_redacted(self) -> tuple[str, ...]:
+        paths = tuple(filter(None, map(str.strip, self.cleaned_data["redacted"].splitlines())))
+        for path in paths:
+            try:
+                check_path(path)
+            except InvalidTopicError as error:
+                raise forms.ValidationError(error.problem.message) from None
+            if ",/" in path or " /" in path:  # That is a valid path, but it would redact nothing.
+                raise forms.ValidationError("Put each path on a line of its own.")
+        return paths
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@sign_in_required()
+async def connect_view(request: HttpRequest, user: SignedInUser, granted: ClusterPermissions) -> HttpResponse:
+    try:
+        if not settings.CONNECT_SOCKET:
+            raise RequestError(FORM_IS_OFF)
+        if not await _is_admin(user):
+            raise RequestError(ADMINS_ONLY)
+        connections: Connections = cast(ASGIRequest, request).scope["connections"]
+        stored = (await connections.call(ListConnections())).connections
+        selected = next((entry for entry in stored if entry.name == request.GET.get("cluster")), None)
+        if "cluster" in request.GET and selected is None:
+            raise RequestError(make_problem("not-found", "This cluster does not exist.", "It may have been removed."))
+        if request.method == "POST":
+            return await _submit(request, user, connections, _parse_action(request, selected))
+    except RequestError as error:
+        is_script = request.method == "POST"
+        return errors.json_response(error.problem) if is_script else errors.error_response(request, error.problem)
+    initial = msgspec.structs.asdict(selected) | {"redacted": "\n".join(selected.redacted)} if selected else {}
+    context = {"form": ConnectForm(initial=initial), "connections": stored, "selected": selected}
+    return await render_page(request, "connect.html", user, granted, context)
+
+
+@sync_to_async
+def _is_admin(user: SignedInUser) -> bool:
+    """Require all permissions of the role. The form lifts restrictions that ``users.manage`` alone cannot."""
+    own = permissions.load_user_grants(user)
+    required = permissions.load_group_grants(users.get_group(permissions.ADMINS)).grants
+    return all(own.covers(*grant) for grant in required)
+
+
+def _parse_action(request: HttpRequest, selected: Connection | None) -> Action:
+    action = request.POST.get("action")
+    if action == "remove" and selected is not None:
+        return RemoveConnection(selected.name)
+    form = ConnectForm(request.POST)
+    if not form.is_valid():
+        messages = (f"{field.label}: {message}" for field in form for message in field.errors)
+        raise RequestError(make_problem("bad-request", " ".join(messages)))
+    fields = dict(form.cleaned_data)
+    password = fields.pop("password")
+    fields["title"] = fields["title"] or fields["zookeeper"].partition(",")[0][:60]
+    # The name never changes, because URLs, grants and the audit log refer to it.
+    connection = Connection(name=selected.name if selected else derive_name(fields["title"]), **fields)
+    if action == "test":
+        return TryConnection(connection, password)
+    if action == "save":
+        return EditConnection(connection, password) if selected else AddConnection(connection, password)
+    raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
+
+
+async def _submit(request: HttpRequest, user: SignedInUser, connections: Connections, action: Action) -> HttpResponse:
+    name = action.name if isinstance(action, RemoveConnection) else action.connection.name
+    if isinstance(action, EditConnection | RemoveConnection) and await store.has_running_job(name):
+        raise RequestError(JOB_IS_RUNNING)
+    actor = audit_log.Actor(user.get_username(), request.META.get("REMOTE_ADDR") or "")
+    task = asyncio.create_task(_perform(actor, connections, action, name))
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
+    reply = await asyncio.shield(task)  # The action must finish even if the browser disconnects.
+    if isinstance(action, TryConnection):  # A diagnosis is the result of a test, not a failed request.
+        return JsonResponse(msgspec.to_builtins({"problem": reply.problem} if reply.problem else reply.trial))
+    if reply.problem is not None:
+        raise RequestError(reply.problem)
+    is_removed = isinstance(action, RemoveConnection)
+    return JsonResponse(
+        {"location": f"{settings.PREFIX}/connect" if is_removed else f"{clusters.get_url_prefix(name)}/"}
+    )
+
+
+async def _perform(actor: audit_log.Actor, connections: Connections, action: Action, name: str) -> ConnectionReply:
+    """Run an action under an audit entry. The entry belongs to no cluster, so it stays visible after a removal."""
+    entry = AuditEntry(
+        user=actor.username, client_ip=actor.client_ip, action=f"cluster.{action.__struct_config__.tag}", target=name
+    )
+    if not isinstance(action, RemoveConnection):
+        entry.parameters = msgspec.structs.asdict(action.connection) | {"new_password": bool(action.password)}
+    await sync_to_async(audit_log.open_entry)(entry)
+    previous_address = _get_address(name)
+    try:
+        reply = await connections.call(action)
+    except RequestError as error:
+        reply = ConnectionReply([], [], problem=error.problem)
+    if problem := reply.problem:
+        result = audit_log.Result.UNKNOWN if problem.code == "unknown" else audit_log.Result.FAILED
+        await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(problem)}, problem.code)
+        return reply
+    if isinstance(action, RemoveConnection):
+        await _revoke_access(name, actor)
+    elif isinstance(action, EditConnection) and _get_address(name) != previous_address:
+        await sync_to_async(access_links.revoke_invites)(name, actor)
+    await audit_log.close_entry(entry, audit_log.Result.OK, {"result": "ok"})
+    return reply
+
+
+def _get_address(name: str) -> str:
+    return next((cluster.zookeeper for cluster in settings.CLUSTERS if cluster.name == name), "")
+
+
+@sync_to_async
+@transaction.atomic
+def _revoke_access(name: str, actor: audit_log.Actor) -> None:
+    """Revoke a cluster's grants and invite links, which would otherwise open the next cluster of that name."""
+    access_links.revoke_invites(name, actor)
+    for grant in Grant.objects.filter(cluster=name):
+        if grantee := grant.user or grant.group:
+            users.revoke(grantee, grant.permission, grant.prefix, name, actor)

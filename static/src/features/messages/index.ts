@@ -1,0 +1,2 @@
+import "./message_diagram";
+import "./recent_messages";

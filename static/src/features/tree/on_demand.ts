@@ -1,0 +1,69 @@
+// What the tree adds in on-demand mode: a notice with the age of its data, and a question before a very long list.
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement } from "lit/decorators.js";
+import { formatCount } from "../../format/numbers";
+import { formatAge } from "../../format/times";
+import { isConnected } from "../../live/staleness";
+import { AppComponent } from "../../ui/app_component";
+import { ClockController } from "../../ui/clock";
+import { Dialog } from "../../ui/dialog";
+import { closeButton, note, pathHeading, problemNote } from "../../ui/form";
+
+/** Lists are normally reread every 3 s. */
+const OUTDATED_AFTER_MS = 15_000;
+
+/** Says why znodes are read on demand, how old the displayed rows are, and why a list could not be read. */
+@customElement("zs-on-demand-notice")
+export class OnDemandNotice extends AppComponent {
+  constructor() {
+    super();
+    new ClockController(this);
+  }
+
+  protected override render(): unknown {
+    const reason = this.view.status?.on_demand;
+    if (!reason) return nothing;
+    const { lists } = this.services.tree;
+    // A list that is read only on request shows its own time.
+    const readTimes = lists.flatMap(({ requestedAt, readAt }) => (readAt && !requestedAt ? [readAt] : []));
+    const ageMs = this.view.serverNow - Math.min(...readTimes);
+    const age = readTimes.length ? `Read ${formatAge(ageMs)} ago.` : "Not read yet.";
+    const failedList = lists.find((list) => list.problem && !list.withheldCount);
+    // The page's banner explains a lost connection.
+    const problem = failedList && isConnected(this.view) ? failedList.problem : null;
+    const text = html`<b>On-demand mode.</b> <span class="read-age">${age}</span> ${reason.message} History, time travel
+      and data previews are not available.`;
+    return html`<div class="on-demand-notice">
+      ${note(ageMs > OUTDATED_AFTER_MS ? "unknown" : "plain", text)} ${problemNote(problem)}
+    </div>`;
+  }
+}
+
+@customElement("zs-list-all-dialog")
+export class ListAllDialog extends Dialog {
+  readonly kind = "list-all";
+
+  constructor(
+    private readonly path: string,
+    private readonly childCount: number,
+    private readonly onConfirm: () => void,
+  ) {
+    super();
+  }
+
+  protected override render(): TemplateResult {
+    const confirm = (): void => {
+      this.close();
+      this.onConfirm();
+    };
+    return html`${pathHeading(`List ${formatCount(this.childCount)} children of`, this.path, "?")}
+      <p>
+        ZooKeeper sends all their names in one response, which takes memory on the server and can delay its other
+        clients. The list is read once, and does not update.
+      </p>
+      <div class="button-row">
+        ${closeButton(this.close, "Cancel")}
+        <button type="button" class="btn-main" @click=${confirm}>List children</button>
+      </div>`;
+  }
+}

@@ -1,0 +1,77 @@
+// Submits the forms of the /connect page without leaving it, because the server never sends a password back.
+import { csrfToken } from "../api/csrf";
+import "./connect_form.css";
+
+interface Problem {
+  message: string;
+  hint?: string;
+}
+
+/** See `dashboard/pages/connect.py`. */
+type Reply = { location: string } | { problem: Problem } | { server: string; warning?: Problem };
+
+/** Longer than the web process waits for the launcher. */
+const TIMEOUT_MS = 60_000;
+
+const NO_REPLY: Problem = { message: "Zooscope did not reply, so the outcome is unknown.", hint: "Reload the page." };
+const SIGNED_OUT: Problem = { message: "Your session has ended.", hint: "Sign in again in another tab, and retry." };
+
+const describe = ({ message, hint = "" }: Problem): string => `${message} ${hint}`.trim();
+
+/** Editing a field or submitting again cancels a running test. A change cannot be canceled once it has been sent. */
+export function enhanceConnectForm(form: HTMLFormElement): void {
+  const output = form.querySelector("output")!;
+  let test: AbortController | undefined;
+  let isChanging = false;
+
+  function show(state: "pending" | "ok" | "warning" | "failed", text: string): void {
+    output.dataset["state"] = state;
+    output.textContent = text;
+    output.scrollIntoView({ block: "nearest" });
+  }
+
+  function setChanging(value: boolean): void {
+    isChanging = value;
+    for (const button of form.querySelectorAll("button")) button.ariaDisabled = String(value);
+  }
+
+  async function submit(button: HTMLButtonElement): Promise<void> {
+    const request = new AbortController();
+    test?.abort();
+    if (button.value === "test") test = request;
+    else setChanging(true);
+    show("pending", button.dataset["progress"] ?? "");
+    const reply = await send(new FormData(form, button), request.signal);
+    if (request.signal.aborted) return;
+    setChanging(false);
+    if ("location" in reply) location.assign(reply.location);
+    else if ("problem" in reply) show("failed", describe(reply.problem));
+    else if (reply.warning) show("warning", `Connected to ${reply.server}. ${describe(reply.warning)}`);
+    else show("ok", `Connected to ${reply.server}.`);
+  }
+
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    if (!isChanging) void submit(event.submitter as HTMLButtonElement);
+  });
+  form.closest("details")?.addEventListener("toggle", () => form.scrollIntoView());
+  // A result describes the values that were submitted.
+  form.addEventListener("input", () => {
+    if (isChanging) return;
+    test?.abort();
+    delete output.dataset["state"];
+    output.textContent = "";
+  });
+}
+
+async function send(body: FormData, canceled: AbortSignal): Promise<Reply> {
+  try {
+    const signal = AbortSignal.any([canceled, AbortSignal.timeout(TIMEOUT_MS)]);
+    const headers = { "X-CSRFToken": csrfToken() };
+    const response = await fetch(location.href, { method: "POST", body, headers, signal });
+    if (response.headers.get("Content-Type") === "application/json") return (await response.json()) as Reply;
+    return { problem: [401, 403].includes(response.status) ? SIGNED_OUT : NO_REPLY };
+  } catch {
+    return { problem: NO_REPLY };
+  }
+}

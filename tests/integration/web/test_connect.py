@@ -1,0 +1,158 @@
+"""The Connect form of a real ``zooscope serve``."""
+
+from __future__ import annotations
+
+import base64
+import os
+import signal
+import socket
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import requests
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import connect
+from websockets.typing import Origin
+
+from dashboard.live.hub import CLOSE_CLUSTER_EDITED, CLOSE_FORBIDDEN
+from tests.support.cli import Client, Command, serving
+from tests.support.ensemble import connected, wait_for
+from tests.support.secured_server import secured_server
+from tests.support.signed_in_user import SignedInUser
+from tests.support.timeouts import TIMEOUT_SECONDS
+
+pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(600)]
+
+PASSWORD = "canary-password"  # noqa: S105
+
+
+def encode(data: str) -> str:
+    return base64.b64encode(data.encode()).decode()
+
+
+class FormUser(SignedInUser):
+    def fetch(self, path: str, form: dict[str, str] | None = None) -> requests.Response:
+        headers = {"Cookie": self.cookie, "X-CSRFToken": self.csrf}
+        response = requests.request(
+            "POST" if form else "GET",
+            self.origin + path,
+            data=form,
+            headers=headers,
+            timeout=TIMEOUT_SECONDS,
+            allow_redirects=False,
+        )
+        assert PASSWORD not in response.text
+        return response
+
+    def submit(self, action: str, cluster: str = "", **fields: str) -> str:
+        """Return the problem code, or "ok"."""
+        reply = self.fetch(f"/connect?cluster={cluster}" if cluster else "/connect", fields | {"action": action}).json()
+        return str(reply.get("problem", reply.get("warning", {"code": "ok"}))["code"])
+
+    def read_close_code(self, action: str, cluster: str, **fields: str) -> int:
+        """Submit the form while a WebSocket of the cluster is open, and return the code with which that closes."""
+        url = f"{self.origin.replace('http', 'ws')}/c/{cluster}/live"
+        with connect(url, origin=Origin(self.origin), additional_headers={"Cookie": self.cookie}) as live:
+            live.recv(TIMEOUT_SECONDS)
+            assert self.submit(action, cluster, **fields) == "ok"
+            with pytest.raises(ConnectionClosed) as closed:
+                while True:
+                    live.recv(TIMEOUT_SECONDS)
+        assert closed.value.rcvd is not None
+        return closed.value.rcvd.code
+
+    def wait_for_text(self, path: str, text: str) -> None:
+        wait_for(f"{path} has {text}", lambda: text in self.fetch(path).text)
+
+
+@pytest.fixture(scope="module")
+def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with secured_server(tmp_path_factory.mktemp("server"), password=PASSWORD) as server:
+        yield f"127.0.0.1:{server.plain_port}"
+
+
+@pytest.fixture(scope="module")
+def serve(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
+    """An instance without clusters. Each test removes those that it adds."""
+    with serving(tmp_path_factory.mktemp("home")) as command:
+        yield command
+
+
+@pytest.fixture(scope="module")
+def admin(serve: Command) -> FormUser:
+    return FormUser(serve.link("Admin"))
+
+
+def test_instance_without_clusters_is_usable_but_not_healthy(serve: Command, admin: FormUser) -> None:
+    expected = dict.fromkeys(("/connect", "/users", "/audit", "/tokens", "/metrics", "/readyz", "/api/me"), 200)
+    expected |= {"/": 302, "/healthz": 503, "/api/overview": 404, "/api/znodes?path=/": 404}
+    assert {path: admin.fetch(path).status_code for path in expected} == expected
+    Client(serve.home).text("status", status=2)
+
+
+def test_password_reaches_only_its_own_servers(serve: Command, admin: FormUser, hosts: str) -> None:
+    fields = {"title": "secured", "zookeeper": hosts, "scheme": "sasl", "user": "zooscope"}
+    assert admin.submit("test", **fields, password=PASSWORD.upper()) == "auth-refused"
+    assert admin.submit("save", **fields, password=PASSWORD, digest_file="/etc/passwd", digest_env="HOME") == "ok"
+    assert "digest_" not in (serve.home / "state/clusters/zooscope.toml").read_text()
+    assert admin.submit("test", "secured", **fields) == "ok"
+    assert admin.fetch("/connect?cluster=secured").ok
+    admin.wait_for_text("/api/znodes?path=/", "czxid")
+    with socket.create_server(("127.0.0.1", 0)) as eavesdropper:
+        fields["zookeeper"] = f"127.0.0.1:{eavesdropper.getsockname()[1]},{hosts}"
+        assert [admin.submit(action, "secured", **fields) for action in ("test", "save")] == ["bad-request"] * 2
+        eavesdropper.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            eavesdropper.accept()
+    assert admin.submit("remove", "secured") == "ok"
+
+    entries = admin.fetch("/api/audit").json()["entries"]
+    assert [(entry["action"], entry["result"]) for entry in reversed(entries) if entry["target"] == "secured"] == [
+        ("cluster.test", "failed"),
+        ("cluster.add", "ok"),
+        ("cluster.test", "ok"),
+        ("cluster.test", "failed"),
+        ("cluster.edit", "failed"),
+        ("cluster.remove", "ok"),
+    ]
+    assert not [path for path in serve.home.rglob("*") if path.is_file() and PASSWORD.encode() in path.read_bytes()]
+
+
+def test_edit_applies_at_once_and_removal_keeps_the_history(serve: Command, admin: FormUser, hosts: str) -> None:
+    fields = {"title": "prod", "zookeeper": hosts}
+    with connected(hosts) as client:
+        assert admin.submit("test", zookeeper=f"{hosts}/missing") == "no-chroot"
+        assert admin.submit("save", **fields, allow_changes="on") == "ok"
+        assert admin.fetch("/znodes?path=/a").headers["Location"] == "/c/prod/znodes?path=/a"
+        admin.wait_for_text("/api/znodes?path=/", "czxid")
+        client.create("/keys", b"private")
+        client.create("/color", b"blue")
+        admin.wait_for_text("/api/history?path=/color", encode("blue"))
+        admin.wait_for_text("/api/history?path=/keys", encode("private"))
+        client.set("/color", b"red")
+    viewer = FormUser(serve.create_link("viewer"))
+
+    assert admin.read_close_code("save", "prod", **fields, redacted="/keys") == CLOSE_CLUSTER_EDITED
+    viewer.wait_for_text("/api/history?path=/color", encode("red"))
+    admin.wait_for_text("/api/znodes?path=/keys", "czxid")
+    responses = "".join(admin.fetch(f"/api/{name}?path=/keys").text for name in ("znodes", "history"))
+    assert "private" not in responses and encode("private") not in responses
+    assert admin.get("/api/me")["read_only"]
+
+    os.kill(serve.running()["web"], signal.SIGKILL)
+    serve.wait_until_web_reaches_bridge()
+    assert admin.read_close_code("remove", "prod") == CLOSE_FORBIDDEN
+    assert list(serve.running()) == ["web"]
+
+    assert admin.submit("save", **fields) == "ok"
+    admin.wait_for_text("/api/history?path=/color", encode("blue"))
+    assert viewer.fetch("/api/me").status_code == 401
+    assert admin.submit("save", "prod", **fields, on_demand="on") == "ok"
+    wait_for("the mode is on-demand", lambda: admin.get("/api/overview")["cluster"]["connection"] == "on-demand")
+    assert admin.submit("remove", "prod") == "ok"
+
+
+def test_form_is_off_if_a_variable_names_a_cluster(tmp_path: Path, hosts: str) -> None:
+    with serving(tmp_path, ZOOSCOPE_ZOOKEEPER=hosts) as configured:
+        assert FormUser(configured.link("Admin")).submit("save", zookeeper=hosts) == "not-found"

@@ -1,0 +1,199 @@
+"""Measure on-demand mode on a server that starts from a generated snapshot.
+
+The server needs about 600 MB of heap per million znodes. ZNODES sets the size of both trees.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import os
+import re
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from unittest.mock import patch
+
+import psutil
+
+from tests.support.api_client import ApiClient
+from tests.support.data_files import encode_snapshot, encode_znode
+from tests.support.embedded_bridge import running_bridge
+from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.stack import LiveClient, Stack
+from tests.tools.benchmarks.initial_load import make_reader_command, run_reader
+from tests.tools.benchmarks.metrics import Metric
+from tests.tools.benchmarks.runner import Rounds
+from zkbridge.launcher.readiness import read_topic
+from zkbridge.mirror.memory import DEFAULT_MEMORY_FRACTION
+from zkbridge.protocol.znodes import Children
+from zkbridge.znodes.on_demand.reader import Reader
+from zkbridge.znodes.on_demand.walk import StreamingWalk
+
+TREE_ZNODES = int(os.environ.get("ZNODES") or 5_000_000)
+LEAK_ZNODES = int(os.environ.get("ZNODES") or 2_000_000)
+CHILDREN_PER_PARENT = 10_000
+
+# The bridge's memory limit in the Helm chart. A smaller leak gets a smaller mirror, so that it does not fit either.
+CHART_LIMIT_MB = 2_147
+MIRROR_MEMORY_MB = max(1, int(CHART_LIMIT_MB * DEFAULT_MEMORY_FRACTION * min(1, LEAK_ZNODES / 2_000_000)))
+
+VIEWER_COUNT = 50
+COUNTED_POLLS = 3
+IDLE_SECONDS = 8
+LONG_TIMEOUT_SECONDS = 3_600
+
+
+@contextlib.contextmanager
+def generated_server(znode_count: int, children_per_parent: int) -> Iterator[RunningEnsemble]:
+    """Run a server whose znodes are in /forest/d0, /forest/d1 and so on."""
+    parts = [encode_znode("/forest", zxid=1)]
+    for number in range(max(1, znode_count // children_per_parent)):
+        parent = f"/forest/d{number}"
+        children = (f"{parent}/task-{child:010}" for child in range(min(znode_count, children_per_parent)))
+        parts += (encode_znode(parent, zxid=1), b"".join(encode_znode(path, zxid=1) for path in children))
+
+    class Server(RunningEnsemble):
+        def launch(self, server: str) -> None:
+            directory = self.home(server) / "data/version-2"
+            directory.mkdir()
+            (directory / "snapshot.1").write_bytes(encode_snapshot(*parts))
+            parts.clear()
+            super().launch(server)
+
+        def wait_until_serving(self, timeout: float = LONG_TIMEOUT_SECONDS / 6) -> None:
+            super().wait_until_serving(timeout)
+
+    heap_mb = 256 + 600 * znode_count // 1_000_000
+    with tempfile.TemporaryDirectory(prefix="zs") as directory, Server(Path(directory), 1, heap_mb) as ensemble:
+        yield ensemble
+
+
+def create_stack(ensemble: RunningEnsemble) -> Stack:
+    stack = Stack(ensemble.hosts)
+    stack.environment["ZOOSCOPE_MIRROR_MEMORY_MB"] = str(MIRROR_MEMORY_MB)
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "history")
+    return stack
+
+
+def read_peak_mb(stack: Stack) -> float:
+    status = Path(f"/proc/{stack.process('bridge').pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) * 1_024 / 1e6
+
+
+def count_requests(ensemble: RunningEnsemble) -> int:
+    """Return how many requests the server has received from the open sessions."""
+    return sum(map(int, re.findall(r"recved=(\d+),sent=\d+,sid", ensemble.four_letter_word("cons"))))
+
+
+def count_tree_reads(ensemble: RunningEnsemble) -> int:
+    """Return how often the server has read a znode under /forest."""
+    return sum(map(int, re.findall(r"zk_cnt_forest_read_per_namespace\t(\d+)", ensemble.four_letter_word("mntr"))))
+
+
+async def time_first_rows(ensemble: RunningEnsemble) -> float:
+    with contextlib.ExitStack() as cleanup:
+        stack = create_stack(ensemble)
+        cleanup.callback(stack.stop)
+        await asyncio.to_thread(stack.start, bridge=False)
+        socket = Path(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"])
+        start = time.monotonic()
+        stack.launch_bridge()
+        async with asyncio.timeout(60):
+            while not ((children := await read_topic(socket, "children?path=/", Children)) and children.rows):  # noqa: ASYNC110
+                await asyncio.sleep(0.02)
+        return time.monotonic() - start
+
+
+async def count_requests_per_poll(stack: Stack, ensemble: RunningEnsemble, viewer_count: int) -> float:
+    topic = "children?path=/forest/d0"
+    async with contextlib.AsyncExitStack() as cleanup:
+        client, *_ = [await cleanup.enter_async_context(LiveClient(stack, topic)) for _ in range(viewer_count)]
+        first = len(client.frames_of_type("delta")) + 1
+        await client.until("the first poll", lambda: len(client.frames_of_type("delta")) >= first)
+        before = count_requests(ensemble)
+        await client.until("the last poll", lambda: len(client.frames_of_type("delta")) >= first + COUNTED_POLLS)
+        return (count_requests(ensemble) - before) / COUNTED_POLLS
+
+
+async def measure_browsing(stack: Stack, ensemble: RunningEnsemble) -> list[Metric]:
+    before = count_tree_reads(ensemble)
+    await asyncio.sleep(IDLE_SECONDS)
+    idle_reads = count_tree_reads(ensemble) - before
+    for number in range(min(100, TREE_ZNODES // CHILDREN_PER_PARENT)):
+        topic = f"children?path=/forest/d{number}&offset=5000"
+        async with LiveClient(stack, "children?path=/forest", topic) as client:
+            await client.until("rows", lambda: client.values.get(topic, {}).get("rows"))  # noqa: B023
+    assert count_tree_reads(ensemble) > before, "the server must count reads"
+    many, baseline = [await count_requests_per_poll(stack, ensemble, count) for count in (VIEWER_COUNT, 1)]
+    helpers = psutil.Process(stack.process("bridge").pid).children()
+    return [
+        Metric("  reads of the tree without a viewer", idle_reads, "", limit=0),
+        Metric("  bridge memory while browsing, peak", read_peak_mb(stack), "MB", limit=150),
+        Metric("  memory of its history process", sum(helper.memory_info().rss for helper in helpers) / 1e6, "MB"),
+        Metric(f"  requests per poll, {VIEWER_COUNT} viewers", many, "", baseline, "one viewer", max_ratio=1.05),
+    ]
+
+
+@patch("zkbridge.zookeeper.scan_reads.MAX_BYTES_PER_SECOND", math.inf)
+async def time_walk(hosts: str) -> float:
+    async with running_bridge(hosts, on_demand=True) as bridge:
+        reader = Reader(bridge.services.connection, math.inf)
+        walk = StreamingWalk(reader, "/")
+        start = time.monotonic()
+        count = 0
+        while not walk.is_done:
+            count += len(await walk.step())
+        assert count > TREE_ZNODES
+        return time.monotonic() - start
+
+
+def wait_for_connection(api: ApiClient, state: str) -> None:
+    wait_for(state, lambda: api.get("/api/overview")["cluster"]["connection"] == state)
+
+
+def run_browsing_rounds() -> Rounds:
+    with generated_server(TREE_ZNODES, CHILDREN_PER_PARENT) as large, generated_server(100, 100) as small:
+        while True:
+            baseline, first_rows = (asyncio.run(time_first_rows(ensemble)) for ensemble in (small, large))
+            with create_stack(large) as stack:
+                api = ApiClient(stack)
+                wait_for_connection(api, "on-demand")
+                browsing = asyncio.run(measure_browsing(stack, large))
+                scan = api.get("/api/usage", scan="true", path="/forest")["scan"]
+            bare = run_reader(make_reader_command("bare", large.hosts))
+            walk_seconds = asyncio.run(time_walk(large.hosts))
+            yield [
+                Metric(f"first rows of {TREE_ZNODES:,} znodes", first_rows, "s", baseline, "100 znodes", max_ratio=1.2),
+                *browsing,
+                Metric("  one getAllChildrenNumber", scan["duration_ms"] / scan["calls"], "ms"),
+                Metric("  unthrottled walk", walk_seconds, "s", bare.seconds, "bare MultiRead loop", max_ratio=1.5),
+            ]
+
+
+def run_leak_rounds() -> Rounds:
+    """Find and delete the children of one znode, with the requests that the browser sends. There is only one round."""
+    with generated_server(LEAK_ZNODES, LEAK_ZNODES) as ensemble, create_stack(ensemble) as stack:
+        api = ApiClient(stack)
+        wait_for_connection(api, "on-demand")
+        times = [time.monotonic()]
+        path = max(api.get("/api/usage", scan="true")["subtrees"], key=lambda subtree: subtree["children"])["path"]
+        times.append(time.monotonic())
+        approval: dict[str, object] = {"dry_run": True}
+        for _ in range(2):
+            response = api.post("/api/jobs/delete", {"path": path, "confirm": path} | approval)
+            job = api.wait_for_job(response, LONG_TIMEOUT_SECONDS)
+            assert job["state"] == "done", (job["message"], job.get("problem"))
+            approval = {"dry_run_id": job["id"]}
+            times.append(time.monotonic())
+        wait_for_connection(api, "live")
+        times.append(time.monotonic())
+        with ensemble.client() as client:
+            assert client.get_children("/forest") == []
+        steps = (f"finding a leak of {LEAK_ZNODES:,} znodes", "  dry run", "  delete", "  until the mirror is live")
+        yield [
+            *(Metric(step, end - start, "s") for step, start, end in zip(steps, times, times[1:], strict=False)),
+            Metric("  bridge memory, peak", read_peak_mb(stack), "MB", limit=CHART_LIMIT_MB),
+        ]

@@ -1,0 +1,128 @@
+"""The message diagram: a space-time diagram of what the lab's servers and a scenario's clients sent each other.
+
+Each zxid is text in the form ``epoch:counter``. A lane's ID is a server's ID, such as '2', or a client's name.
+Only a scenario's diagrams reach a recording file, and those take nothing from the tree but their own clients' replies.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from zkbridge.protocol.base import Exported, Message, Ms, Request
+
+ArrowKind = Literal["call", "reply", "broadcast", "vote", "join"]
+ArrowFate = Literal["delivered", "pending", "blocked", "lost"]
+LaneRole = Literal["unknown", "leader", "follower", "observer", "looking", "paused", "down"]
+LogState = Literal["proposed", "committed", "discarded"]
+
+
+class RoleChange(Message, frozen=True):
+    """A role that a server has from ``at`` on, as its messages show."""
+
+    at: Exported[Ms]
+    role: Exported[LaneRole]
+
+
+class LoggedWrite(Message, frozen=True):
+    """A transaction in one server's log."""
+
+    zxid: Exported[str]
+    operation: Exported[str]
+    """What it does, such as 'set /a', or the request of a scenario's client."""
+    state: Exported[LogState]
+    is_inferred: Exported[bool] = False
+    """Whether the state was deduced, for example from a snapshot, because no message names the transaction."""
+
+
+class MessageLane(Message, frozen=True):
+    """A server or a client. Only servers have roles and a log."""
+
+    id: Exported[str]
+    kind: Exported[Literal["server", "client"]]
+    roles: Exported[list[RoleChange]] = []
+    """Oldest first. The first is the role at the start of the diagram."""
+    log: Exported[list[LoggedWrite]] = []
+    """The last transactions that the diagram is about, oldest first."""
+
+
+class MessageArrow(Message, frozen=True):
+    """One message between two lanes."""
+
+    kind: Exported[ArrowKind]
+    name: Exported[str]
+    """ZooKeeper's name of the packet, such as 'PROPOSAL', or 'VOTE', or a client's request or response."""
+    sender: Exported[str]
+    receiver: Exported[str]
+    sent_at: Exported[Ms]
+    delivered_at: Exported[Ms | None] = None
+    fate: Exported[ArrowFate] = "delivered"
+    """A cut link has stopped a ``blocked`` message. A ``lost`` one was in transit when its connection closed."""
+    held_until: Exported[Ms | None] = None
+    """If a cut link held the message before it was delivered, when the link was healed."""
+    zxid: Exported[str] = ""
+    epoch: Exported[int | None] = None
+    """The epoch of a vote's candidate, or the one that a joining server and its leader exchange."""
+    candidate: Exported[str] = ""
+    """The server that a vote is for."""
+    is_settled: Exported[bool] = False
+    """Whether a vote comes from a server that is no longer looking, and so reports the leader that it has."""
+    count: Exported[int] = 1
+    """How many identical votes the arrow stands for."""
+    is_problem: Exported[bool] = False
+    """Whether a reply is an error or an outdated value."""
+
+
+class LaneNote(Message, frozen=True):
+    """A conclusion about one moment on a server's lane. It is inferred from the messages."""
+
+    kind: Exported[Literal["majority", "minority", "elected", "discarded", "read"]]
+    lane: Exported[str]
+    at: Exported[Ms]
+    text: Exported[str]
+    detail: Exported[str] = ""
+    zxid: Exported[str] = ""
+
+
+class LinkCut(Message, frozen=True):
+    """A period in which one direction of a link between two servers was cut."""
+
+    sender: Exported[str]
+    receiver: Exported[str]
+    started_at: Exported[Ms | None] = None
+    """None if the link was already cut at the start of the diagram."""
+    ended_at: Exported[Ms | None] = None
+
+
+class MessageDiagram(Message, frozen=True):
+    """The messages of one period. ``lanes`` is in drawing order, and ``arrows`` in the order of sending."""
+
+    lanes: Exported[list[MessageLane]] = []
+    arrows: Exported[list[MessageArrow]] = []
+    notes: Exported[list[LaneNote]] = []
+    cuts: Exported[list[LinkCut]] = []
+    notice: Exported[str] = ""
+    """Why messages are missing, if any are."""
+
+
+class ReadMessages(Request, frozen=True):
+    """``lab.messages``: list the recent activities, and draw one."""
+
+    id: str = ""
+    """The activity to draw. The default is the newest."""
+
+
+class Activity(Message, frozen=True):
+    """A write, or a fault with the election that followed it."""
+
+    id: str
+    at: Ms
+    description: str
+
+
+class RecentMessages(Message, frozen=True):
+    """The recent activities of the lab's servers, newest first, and the diagram of one."""
+
+    activities: list[Activity]
+    selected: str
+    """The ID of the activity in the diagram. Empty if the requested one is no longer listed."""
+    diagram: MessageDiagram
