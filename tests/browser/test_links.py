@@ -21,7 +21,7 @@ def desktop(tmp_path: Path) -> dict[str, str]:
     script = tmp_path / "browser"
     script.write_text(f'#!/bin/sh\ncd "{tmp_path}"\n(echo "$@"; env) >partial\nmv partial opened\n')
     script.chmod(0o700)
-    return {"DISPLAY": ":99", "SSH_CONNECTION": "", "BROWSER": str(script)}
+    return {"DISPLAY": ":99", "SSH_CONNECTION": "", "BROWSER": str(script), "TZ": "Asia/Tokyo"}
 
 
 def list_link_roles(admin: SignedInUser) -> list[str]:
@@ -42,6 +42,7 @@ def test_browser_opens_as_an_admin_who_is_warned_before_inviting_viewers(
         wait_for("the browser is started", (tmp_path / "opened").exists)
         opened = (tmp_path / "opened").read_text()
         assert "/login/link/" not in opened and BOB_CREDENTIALS not in opened
+        assert "TZ=Asia/Tokyo" in opened
         assert (serve.path / "open.html").stat().st_mode & 0o077 == 0
         tab = context.new_page()
         tab.goto(opened.splitlines()[0], wait_until="commit")

@@ -104,6 +104,9 @@ _ERASURE_WARNING = re.compile(
 # This variable may contain a password, so only the web process and database commands inherit it.
 DATABASE_VARIABLE = "DATABASE_URL"
 
+# The commands and Django later set TZ to UTC. A browser that inherited that would use it for every website.
+_ORIGINAL_ENVIRONMENT = dict(os.environ)
+
 
 class StartupError(Exception):
     """Raised if a startup step fails. The message names the step and the cause, and points to further details."""
@@ -328,7 +331,7 @@ class Site(ABC):
             DATABASE_VARIABLE,
             *(name for bridge in self.bridges for name in bridge.cluster.referenced_variables),
         }
-        environment = {name: value for name, value in os.environ.items() if name not in secrets}
+        environment = {name: value for name, value in _ORIGINAL_ENVIRONMENT.items() if name not in secrets}
         try:
             browser.open_link(url, self.run_dir.path / "open.html", environment)
         except OSError as error:
