@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from dashboard.cli.startup import find_instance
+from dashboard.core import state_dir
 from tests.support.cli import Client, Command
 from tests.support.stack import MANAGE
 from zkbridge.launcher.readiness import free_ports
@@ -46,3 +48,10 @@ def test_persistent_state_directories_are_not_reported_as_running(tmp_path: Path
     result = subprocess.run([*MANAGE, "users", "list"], env=environment, capture_output=True, text=True)
     assert "Found several stopped Zooscope instances" in result.stderr
     assert f"ZOOSCOPE_STATE_DIR={tmp_path}/kept-8001/web" in result.stderr
+
+
+def test_instance_is_found_if_its_secret_key_is_elsewhere(tmp_path: Path) -> None:
+    web = tmp_path / "state/web"
+    state_dir.prepare(web, tmp_path / "key")
+    state_dir.save_origin(web, "http://localhost:8000")
+    assert find_instance({"ZOOSCOPE_HOME": str(tmp_path)})["ZOOSCOPE_STATE_DIR"] == str(web)

@@ -287,7 +287,8 @@ def find_web_dirs(home: Path) -> tuple[list[Path], bool]:
         A tuple ``(directories, is_running)``. If any web processes are running, only their directories are returned.
         Otherwise, it is the directory that ``serve`` would use, or those that it would choose from.
     """
-    web_dirs = sorted(path.parent for path in home.glob("*/web/secret-key"))
+    # ZOOSCOPE_SECRET_KEY_FILE moves the key, but every start also stores the origin of the links.
+    web_dirs = sorted({path.parent for name in ("secret-key", "origin") for path in home.glob(f"*/web/{name}")})
     live_dirs = [web for web in web_dirs if is_in_use(web)]
     persistent_dirs = [web for web in web_dirs if web.parent.name == STATE_DIRECTORY]
     return live_dirs or persistent_dirs or web_dirs, bool(live_dirs)
