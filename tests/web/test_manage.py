@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 
 from dashboard.cli.startup import find_instance
+from dashboard.configuration import load
 from dashboard.core import state_dir
-from tests.support.cli import Client, Command
+from tests.support.cli import Client, Command, invoke
 from tests.support.stack import MANAGE
 from zkbridge.launcher.readiness import free_ports
 
@@ -55,3 +56,15 @@ def test_instance_is_found_if_its_secret_key_is_elsewhere(tmp_path: Path) -> Non
     state_dir.prepare(web, tmp_path / "key")
     state_dir.save_origin(web, "http://localhost:8000")
     assert find_instance({"ZOOSCOPE_HOME": str(tmp_path)})["ZOOSCOPE_STATE_DIR"] == str(web)
+
+
+def test_web_process_gets_the_files_that_relative_paths_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "zooscope.toml").write_text('[clusters.prod]\nzookeeper = "zk"\n')
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("ZOOSCOPE_CONFIG", "zooscope.toml")
+    monkeypatch.setenv("ZOOSCOPE_HOME", "home")
+    monkeypatch.setattr("dashboard.core.database.check", lambda: None)
+    loaded = []
+    monkeypatch.setattr("os.execv", lambda *_: loaded.append(load(os.environ)))
+    invoke("web")
+    assert (loaded[0].clusters[0].name, loaded[0].home) == ("prod", tmp_path / "home")
