@@ -76,7 +76,8 @@ class General(msgspec.Struct, frozen=True):
     `zooscope` in `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
     state_dir: AbsolutePath = ""
     """Directory for the SQLite database, the secret key and the bridge sockets if you run `web` and `bridge` yourself.
-    Defaults to `ZOOSCOPE_HOME`. It also selects the instance that commands such as `users` and `links` act on."""
+    Defaults to `ZOOSCOPE_HOME`. `serve` ignores it, and uses `state/web` in `ZOOSCOPE_HOME`.
+    It also selects the instance that commands such as `users` and `links` act on."""
     secret_key_file: AbsolutePath = ""
     """File with the key that signs sessions and invite links. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`. The
     file is created if it does not exist."""

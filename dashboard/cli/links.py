@@ -37,6 +37,7 @@ def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, 
 
     from dashboard.accounts import access_links
     from dashboard.accounts.access_links import Role
+    from dashboard.core import database
     from dashboard.core.errors import RequestError
 
     def create_token(role: Role) -> str:
@@ -57,6 +58,8 @@ def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, 
         base = settings.URL or state_dir.read_origin(settings.STATE_DIR) or settings.ORIGINS[0]
     if migrate:
         call_command("migrate", interactive=False, verbosity=0)
+    else:
+        database.check()  # Fail before creating a key, which marks the directory as an instance.
     state_dir.prepare(settings.STATE_DIR, settings.SECRET_KEY_FILE)
     settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # prepare() may have created a new key.
     try:

@@ -52,6 +52,8 @@ def serve(host: str, port: int, no_browser: bool, trace: bool, trace_port: int) 
     def create_site(run: RunDirectory, address: Address, terminal: Terminal) -> Serve:
         if configuration.general.state_dir and configuration.state_dir != run.web:
             terminal.print_line("  ZOOSCOPE_STATE_DIR does not apply to serve. Set ZOOSCOPE_HOME to choose its state.")
+        elif (configuration.home / "secret-key").exists():
+            terminal.print_line(f"  'migrate' has set up {configuration.home} for 'web'. serve has its own state.")
         try:
             previous = read_config_file(run.web / CONFIG_FILE)
         except ConfigError:

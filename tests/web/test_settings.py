@@ -151,7 +151,7 @@ def run_commands(run: Path, *commands: str) -> list[subprocess.CompletedProcess[
 def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     run = tmp_path / "run"
     before_migration = manage(run, "links")
-    assert before_migration.returncode != 0
+    assert before_migration.returncode != 0 and not run.exists()
     assert "migrate" in before_migration.stderr and "Traceback" not in before_migration.stderr
     assert manage(run, "migrate").returncode == 0
     with closing(sqlite3.connect(run / "zooscope.sqlite3")) as database:
