@@ -22,7 +22,7 @@ def accept(cluster: str) -> None:
     This is needed after a restore from backup, for example. The ensemble is not modified. The action is recorded in the
     audit log. CLUSTER is required if there are several.
     """
-    selected = startup.select_cluster(cluster)
+    selected = startup.select_served_cluster(cluster)
     asyncio.run(_accept(selected, startup.get_audit_actor()))
     click.echo(f"Accepted the current state of {selected.title or selected.name}. Zooscope is reloading its tree.")
 

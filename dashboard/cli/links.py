@@ -43,7 +43,8 @@ def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, 
     def create_token(role: Role) -> str:
         if role != Role.VIEWER:
             return access_links.create_login_link(role)
-        return access_links.get_or_create_invite_token(startup.select_cluster(cluster), startup.get_audit_actor())
+        selected = startup.select_served_cluster(cluster)
+        return access_links.get_or_create_invite_token(selected, startup.get_audit_actor())
 
     if cluster and set(roles) != {"viewer"}:
         raise click.UsageError("--cluster applies only to --role viewer. A login link is for all clusters.")

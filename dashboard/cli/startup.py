@@ -93,7 +93,7 @@ def use_django(configuration: Configuration) -> Iterator[None]:
         raise click.ClickException(database.explain_error(error)) from None
 
 
-def select_cluster(name: str) -> Cluster:
+def select_served_cluster(name: str) -> Cluster:
     """Return a cluster of the instance that Django is set up for. ``name`` can be empty if there is only one."""
     from django.conf import settings
 

@@ -19,6 +19,7 @@ These are the frames and topic values of the [WebSocket protocol](protocol.md). 
 
 - In the *Default* column, `always` marks a required field, and `–` a field that is omitted when it is unknown or does
   not apply. Any other entry is the value of an omitted field. Values are never `null`: "None" means omitted.
+- *Meaning* is empty if the field's name, its type or the text above the table explains it.
 - Timestamps are fractional milliseconds since 1970-01-01 UTC, by the clock of the Zooscope host.
 - Zxids and session IDs are hexadecimal strings (`0x100000019`), because they have 64 bits."""
 

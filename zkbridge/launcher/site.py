@@ -58,7 +58,7 @@ def plan_bridges(clusters: Sequence[Cluster], sockets: Path) -> tuple[BridgeSpec
 def write_config(directory: Path, clusters: Sequence[BridgeSpec]) -> Path:
     """Write ``clusters.json`` atomically, readable only by its owner, and return its path.
 
-    The file is written to the web process's state directory, where management commands also look for it. It is a copy
+    The file is written to the web process's state directory, where other commands also look for it. It is a copy
     of the configuration that was validated at startup. Later edits to the user's configuration file therefore cannot
     affect a process that restarts.
     """
@@ -273,7 +273,7 @@ class Site(ABC):
 
     def launch_bridge(self, bridge: BridgeSpec, *options: str) -> None:
         data_options = ("--data-dir", str(self.run_dir.history))
-        command = self._manage_command("bridge", "--cluster", bridge.cluster.name, *data_options, *options)
+        command = self._build_command("bridge", "--cluster", bridge.cluster.name, *data_options, *options)
         self.supervisor.launch(self._build_helper(bridge.program, command, respawn=True, needed_secrets=bridge.secrets))
 
     async def start_web(self, *, invites_viewers: bool = False) -> None:
@@ -339,7 +339,7 @@ class Site(ABC):
 
     async def _create_links(self, roles: Sequence[str]) -> dict[str, list[str]]:
         options = ("--migrate", "--connect", self.address.local_origin, *(f"--role={role}" for role in roles))
-        command = self._manage_command("links", "--base", self.address.public_origin, *options)
+        command = self._build_command("links", "--base", self.address.public_origin, *options)
         program = self._build_helper("links", command)
         program = msgspec.structs.replace(program, log=self.run_dir.web / "links")
         program.log.touch(mode=0o600)
@@ -381,7 +381,7 @@ class Site(ABC):
             self._format_failure(first.program, f"was not {' or '.join(states)} after {STEP_TIMEOUT_SECONDS:g} s")
         )
 
-    def _manage_command(self, *arguments: str) -> list[str]:
+    def _build_command(self, *arguments: str) -> list[str]:
         return [sys.executable, "-m", "dashboard", *arguments]
 
     def _build_helper(
