@@ -7,6 +7,7 @@ import os
 import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
 
 import click
 
@@ -15,7 +16,10 @@ from dashboard.configuration import Configuration, activate, load, read_config_f
 from dashboard.paths import get_home
 from zkbridge.launcher.run_dir import find_web_dirs
 from zkbridge.launcher.site import CONFIG_FILE
-from zkbridge.protocol.clusters import Cluster, ConfigError
+from zkbridge.protocol.clusters import Cluster, ConfigError, get_variable_name
+
+# The settings of the web process that can be relative paths. It runs in another directory than the command.
+_PATH_SETTINGS = ("config", "home", "database_password_file", "oidc_client_secret_file", "auth_proxy_password_file")
 
 
 def load_configuration(environ: Mapping[str, str]) -> Configuration:
@@ -23,6 +27,9 @@ def load_configuration(environ: Mapping[str, str]) -> Configuration:
     configuration = load(environ)
     check_variable_names(configuration.clusters)
     _configure_logging(configuration)
+    for name in map(get_variable_name, _PATH_SETTINGS):
+        if path := os.environ.get(name, "").strip():
+            os.environ[name] = str(Path(path).absolute())
     return configuration
 
 

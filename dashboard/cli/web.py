@@ -37,8 +37,5 @@ def web(host: str, port: int, socket: Path | None) -> None:
             click.echo(f"Starting without the database. Nobody can sign in until it is reachable. {error}", err=True)
     listen_options = ["--socket", os.path.abspath(socket)] if socket else ["--host", host, "--port", str(port)]
     command = build_web_command(*listen_options)
-    for name in ("ZOOSCOPE_CONFIG", "ZOOSCOPE_HOME"):  # The web process's other paths must already be absolute.
-        if path := os.environ.get(name, "").strip():
-            os.environ[name] = str(Path(path).absolute())
     os.chdir(IMPORT_ROOT)
     os.execv(command[0], command)  # noqa: S606 - Runs this interpreter, without a shell.
