@@ -112,7 +112,7 @@ def test_commands_and_database_specific_tests_pass_on_postgresql(tmp_path: Path)
             assert "Traceback" not in stderr and (code == 0 or "zooscope migrate'" in stderr)
             return stdout
 
-        finish(start("manage.py", "links"))
+        finish(start("manage.py", "links"), code=2)
         finish(start("manage.py", "migrate", "-v", "0"))  # This also creates the secret key.
         # The tests can run alongside the commands below, because they use a separate database.
         tests = start("-m", "pytest", "-v", "-x", "-p", "no:cacheprovider", *pytest_arguments)
