@@ -150,7 +150,8 @@ def _parse_action(request: HttpRequest, selected: Connection | None) -> Action:
     if action == "test":
         return TryConnection(connection, password)
     if action == "save":
-        return EditConnection(connection, password) if selected else AddConnection(connection, password)
+        etag = request.POST.get("etag", "")
+        return EditConnection(connection, password, etag) if selected else AddConnection(connection, password)
     raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
 
 

@@ -45,7 +45,7 @@ def test_stored_password_is_used_only_for_the_same_login(store: ConnectionStore,
 
 def test_replaced_and_removed_passwords_are_deleted(store: ConnectionStore) -> None:
     directory = store.file.parent
-    store.apply(EditConnection(PROD, "new"))
+    store.apply(EditConnection(PROD, "new", PROD.etag))
     assert [path.read_text() for path in directory.glob("*.secret")] == ["new"]
     store.apply(RemoveConnection(PROD.name))
     assert list(directory.iterdir()) == [store.file] and ConnectionStore(directory).clusters == ()
@@ -63,3 +63,11 @@ def test_settings_that_the_form_would_drop_are_refused(store: ConnectionStore) -
     store.file.write_text('[clusters.a]\nzookeeper = "zk1"\nhidden = ["/a"]\n')
     with pytest.raises(ConfigError, match="hidden"):
         ConnectionStore(store.file.parent)
+
+
+def test_outdated_form_does_not_lift_newer_restrictions(store: ConnectionStore) -> None:
+    restricted = replace(PROD, redacted=("/keys",))
+    store.apply(EditConnection(restricted, etag=PROD.etag))
+    with pytest.raises(CommandError, match="has been edited"):
+        store.apply(EditConnection(replace(PROD, title="New"), etag=PROD.etag))
+    assert store.entries[PROD.name].connection == restricted

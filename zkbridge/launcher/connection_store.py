@@ -112,6 +112,9 @@ class ConnectionStore:
                 raise CommandError("exists", f"Another cluster already has the URL /c/{name}/.", "Choose another name.")
         elif name not in self.entries:
             raise CommandError("invalid-state", f"{name} has been removed.", "Reload the page.")
+        elif isinstance(change, EditConnection) and change.etag != self.entries[name].connection.etag:
+            message = f"{name} has been edited since you opened this page, so nothing was saved."
+            raise CommandError("invalid-state", message, "Reload the page, and make your changes again.")
         if isinstance(change, RemoveConnection):
             self._save({other: entry for other, entry in self.entries.items() if other != name})
         else:

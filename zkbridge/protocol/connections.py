@@ -6,6 +6,7 @@ so the form cannot make Zooscope read one.
 
 from __future__ import annotations
 
+import hashlib
 from typing import Literal
 
 from zkbridge.protocol.base import ErrorInfo, Message, Request
@@ -26,6 +27,10 @@ class Connection(Request, frozen=True):
     redacted: tuple[str, ...] = ()
     allow_changes: bool = False
     on_demand: bool = False
+
+    @property
+    def etag(self) -> str:
+        return hashlib.sha256(repr(self).encode()).hexdigest()
 
 
 class ListConnections(Request, frozen=True, tag="list"):
@@ -48,7 +53,9 @@ class AddConnection(Submission, frozen=True, tag="add"):
 
 
 class EditConnection(Submission, frozen=True, tag="edit"):
-    pass
+    """``etag`` identifies the settings that the form showed. An outdated form would lift newer restrictions."""
+
+    etag: str = ""
 
 
 class RemoveConnection(Request, frozen=True, tag="remove"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import os
+import re
 import signal
 import socket
 from collections.abc import Iterator
@@ -47,7 +48,9 @@ class FormUser(SignedInUser):
 
     def submit(self, action: str, cluster: str = "", **fields: str) -> str:
         """Return the problem code, or "ok"."""
-        reply = self.fetch(f"/connect?cluster={cluster}" if cluster else "/connect", fields | {"action": action}).json()
+        path = f"/connect?cluster={cluster}" if cluster else "/connect"
+        fields.update(re.findall(r'name="(etag)" value="(\w+)"', self.fetch(path).text))
+        reply = self.fetch(path, fields | {"action": action}).json()
         return str(reply.get("problem", reply.get("warning", {"code": "ok"}))["code"])
 
     def read_close_code(self, action: str, cluster: str, **fields: str) -> int:
