@@ -71,3 +71,8 @@ def test_outdated_form_does_not_lift_newer_restrictions(store: ConnectionStore) 
     with pytest.raises(CommandError, match="has been edited"):
         store.apply(EditConnection(replace(PROD, title="New"), etag=PROD.etag))
     assert store.entries[PROD.name].connection == restricted
+
+
+def test_connect_string_that_could_not_be_loaded_again_is_rejected(store: ConnectionStore) -> None:
+    with pytest.raises(CommandError):
+        store.apply(AddConnection(Connection("test", "Test", "[[zk]:2181")))

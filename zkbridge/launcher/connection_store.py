@@ -62,7 +62,10 @@ class ConnectionStore:
         except FileNotFoundError:
             pass
         except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, SettingError, ConnectStringError) as error:
-            raise ConfigError(f"Cannot load the clusters in {self.file}: {error}") from None
+            raise ConfigError(
+                f"Cannot load the clusters in {self.file}: {str(error).rstrip('.')}. Correct the file, or delete the "
+                "affected cluster from it and connect to that cluster again. Its history is kept."
+            ) from None
 
     def _read_entry(self, name: str, table: dict[str, Any]) -> Entry:
         fields = {"name": name, "title": name} | {key: table[key] for key in SHARED_KEYS if key in table}
@@ -87,7 +90,8 @@ class ConnectionStore:
     def resolve(self, submission: Submission) -> Entry:
         """Validate a submission, and fill in the stored password if it has none. Raise `CommandError` if invalid."""
         try:
-            hosts = parse_connect_string(submission.connection.zookeeper)
+            # Parse the stored spelling too. If that were invalid, as for "[[zk]", Zooscope could not start again.
+            hosts = parse_connect_string(parse_connect_string(submission.connection.zookeeper).normalized)
         except ConnectStringError as error:
             raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
         connection = msgspec.structs.replace(submission.connection, zookeeper=hosts.normalized)
