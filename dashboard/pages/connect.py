@@ -5,6 +5,7 @@ and is never sent back to it.
 """
 
 import asyncio
+import re
 from typing import Any, cast
 
 import msgspec
@@ -81,6 +82,13 @@ class ConnectForm(forms.Form):
     )
     allow_changes = forms.BooleanField(required=False)
     on_demand = forms.BooleanField(required=False)
+
+    def clean_zookeeper(self) -> str:
+        """Reject a URL such as Mesos's ``zk://user:password@host`` before the audit log records it for good."""
+        zookeeper: str = self.cleaned_data["zookeeper"]
+        if re.search(r"://|^[^/]*@", zookeeper):
+            raise forms.ValidationError("Enter host:port, not a URL. Credentials belong under Authentication.")
+        return zookeeper
 
     def clean_user(self) -> str:
         scheme = self.cleaned_data.get("scheme")

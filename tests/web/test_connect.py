@@ -38,7 +38,16 @@ async def test_copy_counts_as_running_on_both_clusters(database: None) -> None:
 
 
 @pytest.mark.parametrize(
-    ("field", "value"), [("redacted", "/a, /b"), ("redacted", "a"), ("user", ""), ("user", "a:b"), ("password", "a\nb")]
+    ("field", "value"),
+    [
+        ("redacted", "/a, /b"),
+        ("redacted", "a"),
+        ("user", ""),
+        ("user", "a:b"),
+        ("password", "a\nb"),
+        ("zookeeper", "zk://ann:secret@zk1/mesos"),
+        ("zookeeper", "ann:secret@zk1"),
+    ],
 )
 def test_invalid_field_is_rejected(field: str, value: str) -> None:
     assert list(ConnectForm({"zookeeper": "zk", "scheme": "digest", "user": "a", field: value}).errors) == [field]
