@@ -5,6 +5,7 @@ and is never sent back to it.
 """
 
 import asyncio
+import itertools
 import re
 from typing import Any, cast
 
@@ -154,13 +155,21 @@ def _parse_action(request: HttpRequest, selected: Connection | None) -> Action:
     password = fields.pop("password")
     fields["title"] = fields["title"] or fields["zookeeper"].partition(",")[0][:60]
     # The name never changes, because URLs, grants and the audit log refer to it.
-    connection = Connection(name=selected.name if selected else derive_name(fields["title"]), **fields)
+    connection = Connection(name=selected.name if selected else _choose_name(fields["title"]), **fields)
     if action == "test":
         return TryConnection(connection, password)
     if action == "save":
         etag = request.POST.get("etag", "")
         return EditConnection(connection, password, etag) if selected else AddConnection(connection, password)
     raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
+
+
+def _choose_name(title: str) -> str:
+    """Add a number if a different title has the same name. All titles without ASCII characters share one."""
+    taken = {cluster.name.lower() for cluster in settings.CLUSTERS if cluster.title.lower() != title.lower()}
+    base = derive_name(title)
+    numbered = (f"{base[:57]}-{number}" for number in itertools.count(2))
+    return next(name for name in itertools.chain([base], numbered) if name.lower() not in taken)
 
 
 async def _submit(request: HttpRequest, user: SignedInUser, connections: Connections, action: Action) -> HttpResponse:

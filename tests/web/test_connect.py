@@ -9,9 +9,10 @@ from dashboard.accounts import users
 from dashboard.audit.models import AuditEntry
 from dashboard.jobs import store
 from dashboard.jobs.models import Job
-from dashboard.pages.connect import ConnectForm
+from dashboard.pages.connect import ConnectForm, _choose_name
 from tests.web.support import FakeHub, problem
 from tests.web.test_user_administration import create_and_sign_in, grant, submit
+from zkbridge.protocol.clusters import Cluster
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
@@ -51,3 +52,8 @@ async def test_copy_counts_as_running_on_both_clusters(database: None) -> None:
 )
 def test_invalid_field_is_rejected(field: str, value: str) -> None:
     assert list(ConnectForm({"zookeeper": "zk", "scheme": "digest", "user": "a", field: value}).errors) == [field]
+
+
+def test_different_titles_get_different_names(settings: Any) -> None:
+    settings.CLUSTERS = (Cluster("cluster", title="生产"), Cluster("cluster-2", title="测试"))
+    assert [_choose_name(title) for title in ("开发", "测试", "prod")] == ["cluster-3", "cluster-2", "prod"]
