@@ -196,21 +196,23 @@ async def _perform(actor: audit_log.Actor, connections: Connections, action: Act
     entry = AuditEntry(
         user=actor.username, client_ip=actor.client_ip, action=f"cluster.{action.__struct_config__.tag}", target=name
     )
+    entry.parameters = {"cluster": name}  # This hides the entry from users who cannot view the cluster.
     if not isinstance(action, RemoveConnection):
-        entry.parameters = msgspec.structs.asdict(action.connection) | {"new_password": bool(action.password)}
+        entry.parameters |= msgspec.structs.asdict(action.connection) | {"new_password": bool(action.password)}
     await sync_to_async(audit_log.open_entry)(entry)
     previous_address = _get_address(name)
     try:
         reply = await connections.call(action)
     except RequestError as error:
         reply = ConnectionReply([], [], problem=error.problem)
+    # A removal with an unknown outcome has probably been stored, and then cannot be repeated.
+    if isinstance(action, RemoveConnection) and (reply.problem is None or reply.problem.code == "unknown"):
+        await _revoke_access(name, actor)
     if problem := reply.problem:
         result = audit_log.Result.UNKNOWN if problem.code == "unknown" else audit_log.Result.FAILED
         await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(problem)}, problem.code)
         return reply
-    if isinstance(action, RemoveConnection):
-        await _revoke_access(name, actor)
-    elif isinstance(action, EditConnection) and _get_address(name) != previous_address:
+    if isinstance(action, EditConnection) and _get_address(name) != previous_address:
         await sync_to_async(access_links.revoke_invites)(name, actor)
     await audit_log.close_entry(entry, audit_log.Result.OK, {"result": "ok"})
     return reply

@@ -6,13 +6,18 @@ import pytest
 from asgiref.sync import sync_to_async
 
 from dashboard.accounts import users
+from dashboard.accounts.models import Grant
+from dashboard.audit.audit_log import Actor
 from dashboard.audit.models import AuditEntry
+from dashboard.audit.search import Filters, Visibility, search
 from dashboard.jobs import store
 from dashboard.jobs.models import Job
-from dashboard.pages.connect import ConnectForm, _choose_name
+from dashboard.live.connections import Connections
+from dashboard.pages.connect import ConnectForm, _choose_name, _perform
 from tests.web.support import FakeHub, problem
 from tests.web.test_user_administration import create_and_sign_in, grant, submit
 from zkbridge.protocol.clusters import Cluster
+from zkbridge.protocol.connections import AddConnection, Connection, RemoveConnection
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
@@ -57,3 +62,17 @@ def test_invalid_field_is_rejected(field: str, value: str) -> None:
 def test_different_titles_get_different_names(settings: Any) -> None:
     settings.CLUSTERS = (Cluster("cluster", title="生产"), Cluster("cluster-2", title="测试"))
     assert [_choose_name(title) for title in ("开发", "测试", "prod")] == ["cluster-3", "cluster-2", "prod"]
+
+
+async def test_audit_log_shows_a_connect_string_only_to_users_of_the_cluster(database: None, settings: Any) -> None:
+    settings.CONNECT_SOCKET = "missing.sock"
+    await _perform(Actor("ann", ""), Connections(()), AddConnection(Connection("prod", "Prod", "zk1")), "prod")
+    assert await search(Filters(), Visibility("test")).aexists()
+    assert not await search(Filters(), Visibility("test", hidden_clusters=("prod",))).aexists()
+
+
+async def test_removal_with_an_unknown_outcome_revokes_the_grants(database: None, settings: Any) -> None:
+    settings.CONNECT_SOCKET = "missing.sock"
+    await grant(await sync_to_async(users.get_group)("viewers"), "write", "/app", "prod", "a test")
+    await _perform(Actor("ann", ""), Connections(()), RemoveConnection("prod"), "prod")
+    assert not await Grant.objects.aexists()
