@@ -6,6 +6,7 @@ from msgspec import Struct
 
 from dashboard.accounts import access_links, permissions
 from dashboard.accounts.api_request import ApiRequest
+from dashboard.accounts.viewers import Viewer
 from dashboard.api.actions import read_topic
 from dashboard.api.routing import Router
 from dashboard.audit.audit_log import Actor
@@ -54,9 +55,13 @@ async def create_invite(request: ApiRequest) -> InviteLink:
 
 
 async def _require_operator_session(request: ApiRequest) -> None:
-    """Reject viewers, and API tokens, whose holders could otherwise keep their access after the token has expired."""
+    """Reject viewers. Also reject API tokens and invite links, whose holders could otherwise outlast their expiry."""
     role = permissions.get_role(request.auth, await permissions.get_permissions(request.auth))
-    if role not in ("operator", "admin") or permissions.uses_api_token(request.auth):
+    if (
+        role not in ("operator", "admin")
+        or permissions.uses_api_token(request.auth)
+        or isinstance(request.auth, Viewer)
+    ):
         message = "Only a signed-in operator or admin can invite viewers."
         raise RequestError(
             make_problem("not-permitted", message, "Ask one of them, or run 'zooscope links --role viewer'.")
