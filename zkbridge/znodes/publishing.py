@@ -119,10 +119,12 @@ class PublishedTopics:
             mirror = self._services.connection.mirror
             # A preview must not count as a request by path, which would restore the rows of an unreadable parent.
             opened = paths & self._acl_recheck.opened_paths
+            # Only mirrored znodes have a preview. Each made-up path would cost up to 500 reads of its ancestors.
+            previewed = [path for path in paths - opened if path in self._context.tree]
             succeeded = False
             with contextlib.suppress(TimeoutError):  # The check can time out while the tree is being reloaded.
                 async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
-                    succeeded = await mirror.check_requested(opened) and await mirror.recheck(paths - opened)
+                    succeeded = await mirror.check_requested(opened) and await mirror.recheck(previewed)
             succeeded = succeeded or self._last_known.is_in_use
             self._acl_recheck.finish_check(paths, succeeded=succeeded)
             self._context.topics.changed.send()

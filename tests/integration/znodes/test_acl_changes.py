@@ -9,9 +9,11 @@ import json
 import time
 from base64 import b64encode
 from collections.abc import Iterator
+from unittest import mock
 
 import pytest
 
+from tests.support.embedded_bridge import running_bridge
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import REVOCATION_TIMEOUT_SECONDS
@@ -140,3 +142,14 @@ async def test_unlistable_children_are_counted_and_reachable_by_path(
             client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
         await page.until("the unreadable znode is listed", lambda: "private" in page.values[app]["order"])
         assert page.values[app]["rows"]["private"]["unreadable"]
+
+
+@pytest.mark.thorough
+async def test_previews_of_missing_znodes_cause_no_reads(shared_ensemble: RunningEnsemble) -> None:
+    async with running_bridge(shared_ensemble.hosts) as bridge:
+        await bridge.watch("status", lambda status: status["state"] == "live")
+        self_check = bridge.services.connection.mirror.self_check
+        with mock.patch.object(self_check, "request", wraps=self_check.request) as request:
+            await bridge.watch(format_topic("previews", paths="/zookeeper\n/made/up"))
+        paths = {path for call in request.call_args_list for path in call.args[0]}
+        assert "/zookeeper" in paths and "/made/up" not in paths
