@@ -199,13 +199,14 @@ def test_election_matches_the_roles_epochs_and_last_logged_zxids(lab: Lab) -> No
 
     assert get_roles(diagram) == lab.read_modes() == {lab.leader: "down", winner: "leader", lagging: "follower"}
     votes = [arrow for arrow in diagram.arrows if arrow.kind == "vote" and not arrow.is_settled]
-    assert {(vote.candidate, vote.epoch, vote.zxid) for vote in votes} == {
-        (server, epoch, zxid) for server, zxid in last_logged.items()
-    }
-    (note,) = diagram.notes
-    assert (note.kind, note.lane) == ("elected", winner)
-    assert f"{last_logged[winner]} > {last_logged[lagging]}" in note.detail
+    # The servers repeat the election in a new epoch if the follower acknowledges the missed write before NEWLEADER
+    # (ZOOKEEPER-4685), which happens on a busy machine.
+    assert {vote.epoch for vote in votes} == set(range(epoch, read_epoch(winner)))
+    assert {(vote.candidate, vote.zxid) for vote in votes if vote.epoch == epoch} == set(last_logged.items())
+    assert {(note.kind, note.lane) for note in diagram.notes} == {("elected", winner)}
+    assert f"{last_logged[winner]} > {last_logged[lagging]}" in diagram.notes[0].detail
     join = [arrow for arrow in diagram.arrows if arrow.kind == "join"]
+    join = join[max(index for index, arrow in enumerate(join) if arrow.name == "FOLLOWERINFO") :]
     assert " ".join(arrow.name for arrow in join[:7]) == "FOLLOWERINFO LEADERINFO ACKEPOCH DIFF NEWLEADER ACK UPTODATE"
     assert (join[1].epoch, join[2].zxid) == (read_epoch(winner), last_logged[lagging])
 
