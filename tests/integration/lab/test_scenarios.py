@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
+import msgspec
 import pytest
 from kazoo.client import KazooClient
 
@@ -25,6 +26,7 @@ from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.node_names import is_node
+from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.scenario_cli import ScenarioClient, ScenarioUnavailableError
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.workload.model import (
@@ -40,6 +42,7 @@ from zkbridge.launcher import run_dir
 from zkbridge.model.znode import next_sequence_number
 from zkbridge.protocol import calls
 from zkbridge.protocol.lab import PauseNode, Target
+from zkbridge.protocol.message_diagram import MessageDiagram
 from zkbridge.protocol.scenarios import FinishedRun, Picture, ScenarioRun
 
 pytestmark = pytest.mark.ensemble
@@ -50,6 +53,8 @@ SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS if not scenario.
 # `make test` runs `test_scenario_passes_and_resets_the_lab` for this scenario only. It also covers "kinds" through a
 # command line test and "kill-leader" through a browser test.
 QUICK_SCENARIO = "two-leaders"
+
+FAULT_ACTIONS = ("node.stop", "node.kill", "node.pause", "server.stop", "server.kill", "server.pause", "link.cut")
 
 
 @contextlib.asynccontextmanager
@@ -70,12 +75,12 @@ async def scenario_client(demo: Command) -> AsyncIterator[ScenarioClient]:
 
 
 async def run_and_verify_playback(
-    user: SignedInUser, scenario_client: ScenarioClient, name: str, updates: list[ScenarioRun]
+    user: SignedInUser, scenario_client: ScenarioClient, name: str, on_update: Callable[[ScenarioRun], None]
 ) -> ScenarioRun:
     """Run a scenario, check that the recording matches the live frames, and return the finished run."""
     async with LiveClient(user, *RECORDED_TOPICS) as browser:  # type: ignore[arg-type]
         started_at = time.time() * 1000
-        final_run = await scenario_client.run_scenario(name, updates.append)
+        final_run = await scenario_client.run_scenario(name, on_update)
     assert await asyncio.to_thread(assert_recorded, browser, user, started_at) > len(RECORDED_TOPICS)
     return final_run
 
@@ -94,6 +99,12 @@ def capture_state(demo: Command) -> tuple[set[str], int, set[str]]:
         sum(is_node(process_name) for process_name in running),
         top_level,
     )
+
+
+def read_fault_times(demo: Command) -> list[float]:
+    lines = (demo.path / "records.jsonl").read_bytes().splitlines()
+    requests = [msgspec.json.decode(line, type=ProcessRecord) for line in lines if b'"requested"' in line]
+    return [request.at for request in requests if request.action in FAULT_ACTIONS]
 
 
 def on_activity(prefix: str, action: Callable[[ScenarioRun], object]) -> Callable[[ScenarioRun], None]:
@@ -123,6 +134,12 @@ def has_rejection_between_two_leaders(picture: Picture) -> bool:
     return [verdicts.get(number) for number in sorted(believers)] == ["refused", "accepted"]
 
 
+def predict_winner(diagram: MessageDiagram) -> str:
+    """Apply the rule that "two-leaders" states. With three servers, both survivors must vote, so it always holds."""
+    votes = [arrow for arrow in diagram.arrows if arrow.candidate == arrow.sender and not arrow.is_settled]
+    return max(votes, key=lambda vote: (vote.epoch, *map(int, vote.zxid.split(":")), int(vote.candidate))).candidate
+
+
 # What the picture of one of the scenario's answers must show.
 KEY_PICTURES: dict[str, Callable[[Picture], bool]] = {
     "stale-read": has_bad_reply_behind_a_cut,
@@ -142,13 +159,22 @@ async def test_scenario_passes_and_resets_the_lab(
 ) -> None:
     """This test also checks the scenario's questions, pictures and recording."""
     before = await asyncio.to_thread(capture_state, demo)
-    updates: list[ScenarioRun] = []
-    final_run = await run_and_verify_playback(operator, scenario_client, name, updates)
+    updates: list[tuple[float, ScenarioRun]] = []
+    final_run = await run_and_verify_playback(
+        operator, scenario_client, name, lambda run: updates.append((time.time() * 1000, run))
+    )
     assert final_run.state == "passed", final_run.message
-    steps = list({run.step.number: run.step for run in updates if run.step}.values())
+    steps = list({run.step.number: run.step for _, run in updates if run.step}.values())
     scenario = next(candidate for candidate in SCENARIOS if candidate.name == name)
     kinds = [step.kind for step in steps if step.kind != "statement"]
     assert kinds == [*["question", "answer"] * len(scenario.questions), "conclusion"]
+    assert all(len(set(step.question.options)) == 3 for step in steps if step.question)
+    question_shown_at = next(at for at, run in updates if run.step and run.step.kind == "question")
+    early_faults = [at for at in read_fault_times(demo) if final_run.started_at <= at < int(question_shown_at)]
+    assert not early_faults, "a question must be shown before any fault"
+    if name == "two-leaders":
+        election = next(step.picture.messages for step in steps if step.picture.messages)
+        assert steps[-1].picture.ensemble.leader == predict_winner(election)
     assert all(step.picture != Picture(step.picture.at) for step in steps), "every step needs a picture"
     assert any(KEY_PICTURES.get(name, bool)(step.picture) for step in steps if step.kind == "answer")
     assert await asyncio.to_thread(capture_state, demo) == before
@@ -164,7 +190,8 @@ async def test_single_server_scenario_passes(tmp_path: Path) -> None:
     try:
         single.wait_until_ready()
         async with open_scenario_client(single) as scenario_client:
-            final_run = await run_and_verify_playback(SignedInUser(single.link("Admin")), scenario_client, name, [])
+            admin = SignedInUser(single.link("Admin"))
+            final_run = await run_and_verify_playback(admin, scenario_client, name, lambda run: None)
     finally:
         single.destroy()
     assert final_run.state == "passed", final_run
