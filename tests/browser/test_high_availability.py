@@ -20,7 +20,6 @@ from playwright.sync_api import TimeoutError as PlaywrightTimeoutError
 from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.ha_deployment import PROCESS_NAMES, WEB_NAMES, HaDeployment
 from tests.browser.page import Page, znode_url
-from tests.browser.player import play_to_end
 from tests.support import postgres
 
 pytestmark = [
@@ -187,11 +186,19 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
         ann.wait_until("the run or an error is shown", lambda: scenario_run.count() or error_toast.count())
         return scenario_run.count() > 0
 
+    def advance_scenario() -> bool:
+        ann.tab.keyboard.press("ArrowRight")  # Unlike the button, the key does nothing at the last step.
+        return ann.button("Finish").is_visible()
+
+    def play_scenario() -> bool:
+        return ann.open().wait_until("the last step is shown", advance_scenario)
+
     # Killing a bridge would abort its scenario, so kill only the web processes while the scenario runs.
-    with deployment.restarting_processes(WEB_NAMES):
+    with deployment.restarting_processes(WEB_NAMES) as has_killed_all:
         retry_until_applied(ann, "start a scenario", start_scenario, scenario_run.count)
-    ann.open()
-    assert play_to_end(ann) == "conclusion"
+        ann.wait_until("the scenario has been played", partial(try_task, ann, play_scenario), 240)
+        ann.wait_until("every web process has been killed", has_killed_all, 240)
+    expect(ann.open().find(".player")).to_have_attribute("data-kind", "conclusion")
     ann.button("Finish").click()
     expect(ann.find(".scenario-last")).to_be_visible()
 
