@@ -28,14 +28,14 @@ class WatchesByPath(msgspec.Struct, frozen=True):
 
 async def play(script: Script) -> None:
     driver = script.driver
-    before = get_candidates(driver, minimum=1)
+    before = get_candidates(driver)
     script.show(
         f"Each node has created a numbered znode, and {before.leader.name} leads because it has the lowest number.",
         change_nodes(driver.draw_nodes(), watches=[]),
     )
     script.ask(leader=before.leader.name, last=before.nodes[-1].name)
     for number in range(JOINING_NODES):
-        last = get_candidates(driver, minimum=1).nodes[-1]
+        last = get_candidates(driver).nodes[-1]
         await script.proceed("Starting a node")
         new_id = str((await driver.call("node.add"))["id"])
         node = await driver.wait_until(
@@ -144,5 +144,5 @@ SCENARIO = Scenario(
     ),
     conclusion="Each candidate creates an ephemeral sequential znode, and the lowest number leads. Every other "
     "candidate watches only the znode just ahead of its own.",
-    min_nodes=1,
+    min_nodes=2,  # With one, all three options would be right.
 )

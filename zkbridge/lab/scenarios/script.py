@@ -99,7 +99,7 @@ class Script:
     def ask(self, **names: object) -> None:
         """Record the next question as a step that keeps the picture. ``names`` fills in its placeholders."""
         template = self._questions[len(self._recorded_questions)]
-        options = list({option.format(**names) for option in template.options})
+        options = [option.format(**names) for option in template.options]
         random.shuffle(options)
         question = ScenarioQuestion(len(self._recorded_questions) + 1, template.text.format(**names), options)
         self._recorded_questions.append(question)
