@@ -2,6 +2,7 @@ import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { isBurst } from "../features/events";
 import { toPlainText } from "../features/summary";
+import { overviewHooks } from "../live/overview";
 import type { ViewState } from "../live/view";
 import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock";
@@ -56,7 +57,10 @@ export class Announcer extends AppComponent {
 }
 
 /** Returns the lab's latest sentence or, in production, the latest event that is not a routine change to znodes. */
-function describeLatestEvent({ summary, store }: ViewState): string {
+function describeLatestEvent(view: ViewState): string {
+  // The lab can be ahead of a scenario's step, so its events would give away answers.
+  if (overviewHooks.hidesExplanations(view)) return "";
+  const { summary, store } = view;
   const entry = summary?.entries[summary.order.at(-1) ?? ""];
   if (entry) return toPlainText(entry.parts);
   const event = store.value("events")?.events?.find((candidate) => !isBurst(candidate));

@@ -1,6 +1,7 @@
 import { html } from "lit";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { MAX_DELAY_MS, SETTLE_DELAY_MS } from "../../src/app/announcer";
+import { overviewHooks } from "../../src/live/overview";
 import type { Summary } from "../../src/live/protocol";
 import type { ViewState } from "../../src/live/view";
 import { EVENTS } from "../../gallery/health";
@@ -41,6 +42,14 @@ it("announces an event once its text is stable", async () => {
   expect((await announce(viewWithEvent("atlas was killed; boreas leads", NOW + 500 + SETTLE_DELAY_MS))).polite).toBe(
     "atlas was killed; boreas leads",
   );
+});
+
+it("announces no event while it could give away an answer", async () => {
+  const hook = vi.spyOn(overviewHooks, "hidesExplanations").mockReturnValue(true);
+  onTestFinished(() => hook.mockRestore());
+  const announce = await mountAnnouncer();
+  await announce(viewWithEvent("boreas leads", NOW));
+  expect((await announce(viewWithEvent("boreas leads", NOW + MAX_DELAY_MS))).polite).toBe("");
 });
 
 it("announces the latest event of a production cluster, but no changes to znodes", async () => {
