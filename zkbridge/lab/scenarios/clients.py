@@ -104,9 +104,13 @@ async def open_client(driver: LabDriver, server: str, name: str = "Client") -> A
 async def draw_messages(
     driver: LabDriver, since: Ms, *clients: Client, until: Ms | None = None, elections: bool = False
 ) -> Picture:
-    """Record the message diagram of the clients' calls. See `LabDriver.draw_messages`."""
+    """Record the messages of a period: the clients' calls, the packets that they caused, and optionally ``elections``.
+
+    The logs also show the writes of earlier calls. Without ``until``, wait briefly for outstanding ACKs.
+    """
+    assert driver.context.messages is not None
     calls = [call for client in clients for call in client.calls]
-    messages = await driver.draw_messages(since, calls, until=until, elections=elections)
+    messages = await driver.context.messages.draw(since, calls, until, elections)
     return Picture(until or driver.now, messages=messages)
 
 

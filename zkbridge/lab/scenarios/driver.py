@@ -16,7 +16,6 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
-from zkbridge.lab.messages.diagram import ClientCall
 from zkbridge.lab.messages.source import MessageSource
 from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN
@@ -27,7 +26,6 @@ from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Groups, Node, NodeState
 from zkbridge.protocol.lab import Lab
-from zkbridge.protocol.message_diagram import MessageDiagram
 from zkbridge.protocol.scenarios import Picture, ScenarioTable
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, format_topic, parse_topic
@@ -205,16 +203,6 @@ class LabDriver:
 
     def draw_table(self, title: str, columns: Sequence[str], rows: Sequence[Sequence[object]]) -> Picture:
         return Picture(self.now, table=ScenarioTable(title, list(columns), [list(map(str, row)) for row in rows]))
-
-    async def draw_messages(
-        self, since: Ms, calls: Sequence[ClientCall] = (), until: Ms | None = None, *, elections: bool = True
-    ) -> MessageDiagram:
-        """Draw the messages of a period: ``calls``, the packets that they caused, and optionally votes and joins.
-
-        The logs also show the writes of earlier ``calls``. Without ``until``, wait briefly for outstanding ACKs.
-        """
-        assert self.context.messages is not None
-        return await self.context.messages.draw(since, calls, until, elections)
 
     # Actions
 

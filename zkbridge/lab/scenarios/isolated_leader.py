@@ -65,8 +65,9 @@ async def play(script: Script) -> None:
         await a.catch_up()
         value = await a.get()
         # This step is about the synchronization, so it begins after the votes.
-        arrows = (await driver.draw_messages(healed_at)).arrows
-        joined_at = next((arrow.sent_at for arrow in arrows if arrow.kind == "join"), healed_at)
+        messages = (await draw_messages(driver, healed_at, elections=True)).messages
+        assert messages is not None
+        joined_at = next((arrow.sent_at for arrow in messages.arrows if arrow.kind == "join"), healed_at)
         rejoined = await draw_messages(driver, joined_at, a, b, elections=True)
         whole_story = await draw_messages(driver, cut_at, a, b)
         values = await read_all_servers(driver)
