@@ -164,7 +164,7 @@ def _list_elections(evidence: Evidence, replay: Replay) -> list[ActivityPeriod]:
     }
     groups: list[list[tuple[Ms, str]]] = []
     started_at = previous_at = -math.inf
-    for at, text in sorted([*faults, *effects], key=lambda moment: moment[0]):
+    for at, text in sorted([*faults, *effects], key=lambda event: event[0]):
         if at - previous_at > SAME_ELECTION_MS or ((at, text) in faults and at - started_at > SAME_FAULT_MS):
             groups.append([])
             started_at = at

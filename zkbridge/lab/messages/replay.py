@@ -290,8 +290,8 @@ class Replay:
             self._start_serving(receiver, role, sender.announced_epoch, at)
         elif packet.name in ("SNAP", "TRUNC"):
             for zxid, entry in receiver.log.items():
-                is_kept = zxid in self._committed or (zxid in sender.log and sender.log[zxid].state != "discarded")
-                if entry.state != "discarded" and not is_kept:
+                survives = zxid in self._committed or (zxid in sender.log and sender.log[zxid].state != "discarded")
+                if entry.state != "discarded" and not survives:
                     receiver.log[zxid] = LogEntry("discarded", is_inferred=packet.name == "SNAP")
                     label = format_zxid(zxid)
                     note = LaneNote("discarded", receiver.id, at, f"Discards {label}", "the leader lacks it", label)

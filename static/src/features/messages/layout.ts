@@ -143,7 +143,7 @@ interface Leg {
 class LayoutBuilder {
   private readonly layout: Layout;
   private readonly rows: Row[];
-  private readonly events: { at: number; place: () => void }[] = [];
+  private readonly events: { at: number; addToLayout: () => void }[] = [];
   /** No event is placed to the left of this, so that events on different lanes keep their order. */
   private floorX = GAP;
   private lastReplyX = 0;
@@ -163,14 +163,14 @@ class LayoutBuilder {
 
   build(): Layout {
     let previousAt = Infinity;
-    for (const { at, place } of this.events.sort((a, b) => a.at - b.at)) {
+    for (const { at, addToLayout } of this.events.sort((a, b) => a.at - b.at)) {
       if (at - previousAt > LONG_WAIT_MS) {
         const x = Math.max(this.getRightEdge() + WAIT_WIDTH / 2, (this.layout.waits.at(-1)?.x ?? 0) + 48);
         this.layout.waits.push({ x, durationMs: at - previousAt });
         this.advanceAll(x + WAIT_WIDTH / 2);
       }
       previousAt = at;
-      place();
+      addToLayout();
     }
     return { ...this.layout, width: this.getRightEdge() + 2 * GAP };
   }
@@ -199,11 +199,11 @@ class LayoutBuilder {
     const [initial, ...changes] = lane.roles ?? [];
     if (initial) begin(initial.role, 0);
     for (const { at, role } of changes) {
-      const place = () => {
+      const addToLayout = () => {
         this.floorX = roles.at(-1)!.to = Math.max(this.floorX, row.usedX + 4);
         begin(role, this.floorX);
       };
-      this.events.push({ at, place });
+      this.events.push({ at, addToLayout });
     }
     this.layout.lanes.push({ lane, y: row.y, roles });
   }
@@ -231,15 +231,15 @@ class LayoutBuilder {
         this.layout.heals.push({ lines: ["healed"], width, x: barrier.to + width / 2, y: row.y });
         row.eventX = row.textX = row.usedX = barrier.to + width;
       };
-      if (started_at) this.events.push({ at: started_at, place: begin });
+      if (started_at) this.events.push({ at: started_at, addToLayout: begin });
       else begin();
-      if (ended_at) this.events.push({ at: ended_at, place: end });
+      if (ended_at) this.events.push({ at: ended_at, addToLayout: end });
       this.layout.barriers.push(barrier);
     }
   }
 
   private addNote(note: LaneNote): void {
-    const place = () => {
+    const addToLayout = () => {
       const row = this.rows[this.indexOf(note.lane)];
       if (!row) return;
       const lines = note.detail ? [note.text, note.detail] : [note.text];
@@ -248,12 +248,12 @@ class LayoutBuilder {
       this.layout.notes.push({ note, lines, width, x: left + width / 2, y: row.y });
       row.eventX = row.textX = row.usedX = left + width;
     };
-    this.events.push({ at: note.at, place });
+    this.events.push({ at: note.at, addToLayout });
   }
 
   private addArrows(group: MessageArrow[]): void {
     const legs: Leg[] = [];
-    this.events.push({ at: group[0]!.sent_at, place: () => this.placeLegs(legs) });
+    this.events.push({ at: group[0]!.sent_at, addToLayout: () => this.placeLegs(legs) });
     for (const arrow of group) {
       const [from, to] = [this.indexOf(arrow.sender), this.indexOf(arrow.receiver)];
       if (from < 0 || to < 0) continue;
@@ -265,10 +265,10 @@ class LayoutBuilder {
       const at = arrow.delivered_at;
       if (barrier >= 0 && (arrow.fate === "blocked" || arrow.held_until)) {
         legs.push({ placed, from, to: barrier });
-        if (at) this.events.push({ at, place: () => this.placeLegs([{ placed, from: barrier, to }]) });
+        if (at) this.events.push({ at, addToLayout: () => this.placeLegs([{ placed, from: barrier, to }]) });
       } else {
         legs.push({ placed, from, to, stopsShort: !at || isDelayed(arrow) });
-        if (at && isDelayed(arrow)) this.events.push({ at, place: () => this.placeArrival(placed, to) });
+        if (at && isDelayed(arrow)) this.events.push({ at, addToLayout: () => this.placeArrival(placed, to) });
       }
     }
   }
@@ -351,7 +351,7 @@ interface Claim extends Span {
   sets: "eventX" | "usedX" | "belowX";
 }
 
-/** Describes links that were cut together, such as "cut 3 → 1" or "cut 3 ↔ 1, 2". */
+/** Describes links that were cut together, such as "link cut: 3 → 1" or "link cut: 3 ↔ 1, 2". */
 function describeCuts(cuts: LinkCut[]): string {
   const ids = [...new Set(cuts.flatMap((cut) => [cut.sender, cut.receiver]))];
   const hub = ids.find((id) => cuts.every((cut) => cut.sender === id || cut.receiver === id));
