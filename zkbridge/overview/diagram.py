@@ -59,16 +59,15 @@ class DiagramRenderer:
         self.listed_watches = ListedWatches()
 
     @property
-    def followed_group(self) -> Path:
-        """The group that is shown by default."""
+    def default_group(self) -> Path:
         return self._slots.main.path
 
     def on_listed_watches(self, listed_watches: ListedWatches) -> None:
         self.listed_watches = listed_watches
 
     def value(self, path: Path, now: Ms) -> Diagram:
-        """Return the diagram of the group at ``path``, or of `followed_group` if ``path`` is ''."""
-        group_slots = self._slots.get(path or self.followed_group, now)
+        """Return the diagram of the group at ``path``, or of `default_group` if ``path`` is ''."""
+        group_slots = self._slots.get(path or self.default_group, now)
         group = self._detector.get(group_slots.path)
         watches = self._find_watch_targets(group_slots, now)
         is_ordered = group is not None and group.is_queue and is_succession_order(group.members, group.leader)
@@ -97,7 +96,7 @@ class DiagramRenderer:
             blocked_by=queue[0] if is_blocked else "",
             watches_listed_at=self.listed_watches.at if shows_stale_watches else None,
             leaderless=not self._sessions.has_quorum,
-            default_group=self.followed_group,
+            default_group=self.default_group,
         )
 
     def get_leader_name(self, path: Path) -> str:

@@ -347,7 +347,7 @@ class Diagram(Message, frozen=True):
     successor: Exported[str] = ""
     """The ID of the leader's successor."""
     failover: Exported[Failover | None] = None
-    """The last leader change, in the lab. Failovers from before the start of a scenario are omitted."""
+    """The last leader change, in the lab."""
     min_detection_ms: Exported[int] = 0
     """The shortest time, in ms, from killing a node until the deletion of its znodes."""
     max_detection_ms: Exported[int] = 0

@@ -121,7 +121,7 @@ class NarrativeFeature:
         self.changed.send()
 
     def _build_timeline(self, topic: Topic, now_ms: Ms) -> Timeline:
-        group = topic.parameters.get("group") or self.diagram.followed_group
+        group = topic.parameters.get("group") or self.diagram.default_group
         server_ids = {probe.member.id for probe in self._features.ensemble.state.probes}
         return self._timeline.value(self.diagram.list_lanes(group, now_ms), group, server_ids, now_ms)
 

@@ -323,8 +323,7 @@ class SummaryBuilder:
             if cause_chain is newest or is_implied(event) or not can_start_chain:
                 return cause_chain
         # Writes during startup are part of the initial state.
-        is_startup_write = isinstance(event, ev.ZnodeEvent) and not self._is_startup_over
-        if is_startup_write:
+        if isinstance(event, ev.ZnodeEvent) and not self._is_startup_over:
             return None if cause_chain is initial else cause_chain
         category = self._categorize(event)
         for chain in reversed(self._chains):
@@ -364,7 +363,7 @@ class SummaryBuilder:
     def _categorize(self, event: Event) -> str:
         """Return the category of the event's chain. Server failures and recoveries have different categories."""
         if isinstance(event, (ev.WorkloadUpdated, ev.RollingRestartFinished)):
-            return f"{event.tag} {event.id}"
+            return f"event {event.id}"
         if isinstance(event, ev.BULK_EVENTS):
             return "znodes"
         if is_node(event.subject) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):

@@ -1,11 +1,10 @@
-"""The event types, defined as a tagged union of structs.
+"""The event types.
 
-Events hold only data, which `descriptions` renders as text. The tag of an event is its class name in snake case.
+Events hold only data, which `descriptions` renders as text.
 """
 
 from __future__ import annotations
 
-import re
 from enum import Enum, auto
 from typing import Literal
 
@@ -15,11 +14,7 @@ from zkbridge.model.members import MembershipChange
 from zkbridge.protocol.base import Hex, Ms, Path
 
 
-def _tag(class_name: str) -> str:
-    return re.sub(r"(?<!^)(?=[A-Z])", "_", class_name).lower()
-
-
-class Event(msgspec.Struct, eq=False, tag=_tag):
+class Event(msgspec.Struct, eq=False):
     """The fields that all events share.
 
     Events are mutable because observations arrive in any order: a later one can correct ``at`` or supply ``cause``.
@@ -39,10 +34,6 @@ class Event(msgspec.Struct, eq=False, tag=_tag):
     # True while the cause is expected but has not been observed.
     awaits_cause: bool = False
     id: int = 0
-
-    @property
-    def tag(self) -> str:
-        return str(self.__struct_config__.tag)
 
     @property
     def ms_since_cause(self) -> Ms:

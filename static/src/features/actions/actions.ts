@@ -57,7 +57,7 @@ export const LINK_ACTIONS: readonly Action[] = [
 ];
 
 const SCENARIO_ACTIONS: readonly Action[] = [
-  { ...defineAction("scenario.run", "Run", "i-play", "destructive"), needsConfirmation: false },
+  { ...defineAction("scenario.run", "Start", "i-play", "destructive"), needsConfirmation: false },
   { ...defineAction("scenario.step", "Show a step of", "i-play"), permission: "scenario.run" },
   { ...defineAction("scenario.reset", "Reset", "i-undo"), permission: "scenario.run" },
 ];
