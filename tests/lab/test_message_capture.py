@@ -9,7 +9,7 @@ import pytest
 
 from zkbridge.lab.messages.capture import MAX_BROADCAST_PACKETS, Capture, Packet, PacketRecorder, Tap
 from zkbridge.lab.messages.diagram import ClientCall, draw_calls
-from zkbridge.lab.messages.replay import Evidence
+from zkbridge.lab.messages.replay import Evidence, ProcessChange
 from zkbridge.zookeeper.quorum_packets import AUTH_HEADER, AUTH_MAGIC, PacketType
 from zkbridge.zookeeper.snapshots import STORED_FIELDS
 
@@ -69,3 +69,32 @@ def test_repeated_votes_are_folded() -> None:
     votes = [Packet("VOTE", "1", "2", at, ZXID, at, epoch=1, candidate=choice) for at, choice in enumerate("1112", 1)]
     diagram = draw_calls(Evidence(Capture(votes), (), ("1", "2")), 0, 100, [], elections=True)
     assert [(arrow.candidate, arrow.count) for arrow in diagram.arrows] == [("1", 3), ("2", 1)]
+
+
+def get_last_role(evidence: Evidence, server: str) -> str:
+    lanes = draw_calls(evidence, 0, 100, [], elections=True).lanes
+    return next(lane.roles[-1].role for lane in lanes if lane.id == server)
+
+
+def test_follower_that_repeats_its_old_vote_to_a_restarted_server_is_not_looking(recorder: PacketRecorder) -> None:
+    vote = encode_field(struct.pack("!iqqqq", 0, 1, ZXID, 1, 1))
+    to_leader = Tap(recorder, "1", "3", "election")
+    to_leader.on_sent(vote)
+    Tap(recorder, "1", "3", "quorum").on_sent(encode_packet(PacketType.FOLLOWERINFO))
+    Tap(recorder, "1", "2", "election").on_sent(vote)
+    assert get_last_role(Evidence(recorder.read(), (), ("1", "2", "3")), "1") == "follower"
+    to_leader.on_sent(vote)
+    assert get_last_role(Evidence(recorder.read(), (), ("1", "2", "3")), "1") == "looking"
+
+
+@pytest.mark.parametrize(("killed", "role"), [("2", "follower"), ("23", "looking")])
+def test_follower_that_cannot_reach_a_server_is_looking_only_without_a_majority(killed: str, role: str) -> None:
+    capture = Capture([Packet("FOLLOWERINFO", "1", "3", 1), Packet("UNREACHABLE", "1", "2", 3)])
+    kills = [ProcessChange(2, server, "killed") for server in killed]
+    assert get_last_role(Evidence(capture, kills, ("1", "2", "3")), "1") == role
+
+
+def test_single_server_is_not_down_for_lack_of_messages() -> None:
+    evidence = Evidence(Capture(), [ProcessChange(1, "1", "running")], ("1",))
+    assert get_last_role(evidence, "1") == "unknown"
+    assert draw_calls(evidence, 0, 100, [], elections=True).notice

@@ -57,6 +57,7 @@ class Packet(msgspec.Struct, array_like=True, gc=False):
         created_at: When the leader created the transaction, rounded down to a millisecond.
         path: The first path of a transaction, unless it is longer than `MAX_PATH_CHARS`.
         voters: The voters of the configuration in a NEWLEADER packet or a reconfiguration.
+        is_first_vote: Whether no vote preceded it on its connection.
     """
 
     name: str
@@ -75,6 +76,7 @@ class Packet(msgspec.Struct, array_like=True, gc=False):
     candidate: str = ""
     is_settled: bool = False
     voters: tuple[str, ...] = ()
+    is_first_vote: bool = False
 
     @property
     def is_broadcast(self) -> bool:
@@ -149,6 +151,7 @@ class Tap:
         self._delivered_bytes = 0
         self._sent_at: Ms = 0
         self._closed_at: Ms | None = None
+        self._has_voted = False
         # Each packet with the stream position of its end. The pipe's backpressure limits their number.
         self._in_transit: deque[tuple[int, Packet]] = deque()
 
@@ -208,6 +211,7 @@ class Tap:
         end = skip_field(self._buffer, offset, MAX_PACKET_BYTES)
         state, candidate, zxid, epoch = _VOTE.unpack_from(self._buffer[offset:end])
         packet = Packet("VOTE", self.sender, self.receiver, self._sent_at, is_settled=state != _LOOKING)
+        packet.is_first_vote, self._has_voted = not self._has_voted, True
         if candidate >= 0:  # An observer only asks who leads, and sends Long.MIN_VALUE.
             packet.candidate, packet.zxid, packet.epoch = str(candidate), max(zxid, 0), epoch
         self._record(packet, end)

@@ -209,6 +209,8 @@ def _draw(
         notice = "Earlier messages of this period are missing, because only the latest are kept."
     arrows = arrows[-MAX_ARROWS:]
     ids = {*replay.voters, *(arrow.sender for arrow in arrows), *(arrow.receiver for arrow in arrows)}
+    if len(ids) == 1:
+        notice = "A single server has nobody to send messages to. Add a server to see them."
     cuts = [
         LinkCut(cut.sender, cut.receiver, start if start >= since else None, end if end <= replay.until else None)
         for cut in replay.capture.cuts

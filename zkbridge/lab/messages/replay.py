@@ -71,6 +71,7 @@ class ServerState(msgspec.Struct):
         announced_epoch: The last epoch that it started as the leader.
         candidacy: Its vote for itself in the current election.
         choice: The candidate of its last vote.
+        votes: The candidate, epoch and zxid of each vote that it has sent while looking.
         commits: The zxids of the commits that it has received. One can arrive before the proposal is logged.
         syncs: The syncs that it has forwarded. The leader answers them in order, and does not name them.
     """
@@ -83,9 +84,14 @@ class ServerState(msgspec.Struct):
     announced_epoch: int = 0
     candidacy: Packet | None = None
     choice: str = ""
+    votes: set[tuple[str, int | None, int]] = set()
     log: dict[int, LogEntry] = {}
     commits: set[int] = set()
     syncs: deque[Operation] = msgspec.field(default_factory=deque)
+
+    @property
+    def has_joined(self) -> bool:
+        return self.role in ("leader", "follower", "observer")
 
     def set_role(self, role: LaneRole, at: Ms) -> None:
         self.role = role
@@ -152,16 +158,20 @@ class Replay:
         server.process = change.state
         if change.state == "paused" or (change.state == "running" and was_paused):
             server.set_role(server.role, change.at)
-        else:  # A server that is starting counts as down until its first message.
+        else:  # A server that is starting counts as down until its first message. A single server sends none.
             server.serving_epoch = 0
             server.candidacy = None
-            is_observed = change.state != "running" or change.at >= self.capture.elections_since
-            server.set_role("down" if is_observed else "unknown", change.at)
+            is_observed = change.at >= self.capture.elections_since and self.voters != (server.id,)
+            server.set_role("down" if is_observed or change.state != "running" else "unknown", change.at)
 
     def _on_sent(self, packet: Packet) -> None:
         sender = self.servers[packet.sender]
         if packet.name == "UNREACHABLE":
-            sender.set_role("looking", packet.sent_at)
+            # A serving server may only be answering a vote whose sender has since died. If it is looking, its votes
+            # to the running servers show that.
+            running_count = sum(self.servers[voter].process == "running" for voter in self.voters)
+            if not sender.has_joined or 2 * running_count <= len(self.voters):
+                sender.set_role("looking", packet.sent_at)
         elif packet.name == "VOTE":
             self._on_vote_sent(packet, sender)
         elif not packet.is_broadcast:
@@ -173,9 +183,13 @@ class Replay:
 
     def _on_vote_sent(self, vote: Packet, sender: ServerState) -> None:
         if not vote.is_settled:
-            if vote.epoch is not None and vote.epoch < sender.serving_epoch:
+            content = (vote.candidate, vote.epoch, vote.zxid)
+            # The epoch is not enough to tell, because a server can rejoin its leader within one epoch.
+            is_repeated = vote.is_first_vote and sender.has_joined and content in sender.votes
+            if is_repeated or (vote.epoch is not None and vote.epoch < sender.serving_epoch):
                 return  # On a new connection, QuorumCnxManager repeats the last vote of an election that is over.
             sender.set_role("looking", vote.sent_at)
+            sender.votes.add(content)
             sender.choice = vote.candidate
             if vote.candidate == sender.id:
                 sender.candidacy = vote
