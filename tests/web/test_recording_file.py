@@ -21,6 +21,7 @@ from zkbridge.protocol.narrative import SentencePart, Summary, SummaryEntry
 from zkbridge.protocol.problems import Health, Silence
 from zkbridge.protocol.recording import EncodedSegment, RecordedMarker, RecordingOverview
 from zkbridge.protocol.recording_export import TopicExporter
+from zkbridge.protocol.scenarios import FinishedRun, Picture, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.tree_playback import ExportScope, RecordedTree
 
 SCOPE = ExportScope(
@@ -119,6 +120,14 @@ def test_summary_entry_is_exported_only_if_its_parts_and_the_whole_tree_are_publ
     exported: Any = exporter.export("summary", msgspec.to_builtins(summary))
     assert exported["order"] == list(exported["entries"]) == ["path", "name", "lab node"]
     assert not export("summary", summary)["entries"]
+
+
+def test_scenario_text_is_omitted_unless_the_whole_tree_is_public() -> None:
+    step = Step(1, "failure", "secret", Picture(0))
+    run = ScenarioRun("1", "one", "One", "failed", "ann", 0, step, activity="secret", message="secret")
+    finished = FinishedRun("1", "one", "One", "failed", "ann", 0, 1, "secret")
+    exported = export("scenario", Scenarios({}, [], run, [finished]))
+    assert exported["past"] and "secret" not in str(exported)
 
 
 def test_text_from_before_the_time_range_is_omitted_although_its_subtree_is_public() -> None:

@@ -51,6 +51,8 @@ class TopicExporter:
             problems.Problem: self._export_problem,
             problems.Silence: self._omit_reason,
             problems.SkippedChecks: self._omit_reason,
+            scenarios.ScenarioRun: self._export_scenario_run,
+            scenarios.FinishedRun: self._export_scenario_run,
             scenarios.Step: self._export_scenario_step,
             scenarios.PicturedZnode: self._has_allowed_path,
         }
@@ -244,6 +246,12 @@ class TopicExporter:
     def _omit_reason(self, record: Json) -> bool:
         """Replace the ``reason`` field with a placeholder, because it is free text that could name any znode."""
         record["reason"] = "The reason is not part of this recording."
+        return True
+
+    def _export_scenario_run(self, run: Json) -> bool:
+        """Treat the run's text like its steps, whose failed checks it quotes."""
+        if self._scope.has_exclusions:
+            _remove(run, "activity", "message")
         return True
 
     def _export_scenario_step(self, step: Json) -> bool:
