@@ -16,7 +16,7 @@ from dashboard.api.schemas import StaleSince
 from dashboard.api.znodes import NO_ZNODE, validate_path
 from dashboard.core.errors import RequestError, make_problem
 from dashboard.jobs.filtered_delete import compile_name_pattern
-from dashboard.jobs.subtree import name_of
+from dashboard.jobs.subtree import from_entry, name_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.abbreviation import abbreviate_path
 from zkbridge.protocol.base import AllowStale, Request, ZnodePath
@@ -134,12 +134,14 @@ def _filter(entries: list[SubtreeEntry], query: FindQuery) -> tuple[list[Subtree
     """Return the matches and `FoundZnodes.omitted_count`. Raise `InvalidTopicError` if a pattern is invalid."""
     # Unlisted children do not count on the last level, where they would not be examined anyway.
     max_segments = math.inf if query.depth is None else _count_segments(query.path) + query.depth
-    omitted_count = sum(entry.unlisted for entry in entries if _count_segments(entry.path) < max_segments)
+    parents = [entry for entry in entries if _count_segments(entry.path) < max_segments]
+    omitted_count = sum(entry.unlisted for entry in parents)
+    omitted = {entry.path for entry in parents if entry.unreadable and from_entry(entry, "/").is_child_count_unknown}
     if query.pattern:
         pattern = compile_name_pattern(query.pattern, query.syntax)
         entries = [entry for entry in entries if pattern.fullmatch(name_of(entry.path).encode())]
     if query.data or query.older_than_seconds or query.min_children:
-        omitted_count += sum(entry.unreadable for entry in entries)
+        omitted |= {entry.path for entry in entries if entry.unreadable}
         entries = [entry for entry in entries if not entry.unreadable and entry.children >= query.min_children]
     if query.older_than_seconds:
         cutoff_ms = (time.time() - query.older_than_seconds) * 1000
@@ -147,7 +149,7 @@ def _filter(entries: list[SubtreeEntry], query: FindQuery) -> tuple[list[Subtree
     if query.data:
         pattern = compile_regex(query.data if query.syntax == "regex" else re2.escape(query.data))
         entries = [entry for entry in entries if pattern.search(entry.data or b"")]
-    return entries, omitted_count
+    return entries, omitted_count + len(omitted)
 
 
 def _count_segments(path: str) -> int:

@@ -107,7 +107,7 @@ class SubtreeDiff:
         levels += [parent_has_unlisted] * (level + 1 - len(levels))
         if item is None:
             return parent_has_unlisted
-        levels[level] = item.unlisted > 0
+        levels[level] = item.unlisted > 0 or item.is_child_count_unknown
         return False
 
     def format_progress(self) -> str:

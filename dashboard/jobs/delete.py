@@ -59,12 +59,13 @@ class Deletion(SubtreeOperation):
 
     def _check_listable(self, items: Sequence[ZnodeItem]) -> None:
         if parent := next((item for item in items if item.unlisted), None):
-            path = join_path(self._root, parent.path)
-            message = (
-                f"Cannot delete {path}: Zooscope is not allowed to list {format_znodes(parent.unlisted)} under it."
-            )
-            hint = "Grant Zooscope read access, or use a client that has it."
-            raise JobFailedError(ErrorInfo("acl-denied", message, hint))
+            raise self._build_unlisted_error(parent, format_znodes(parent.unlisted))
+
+    def _build_unlisted_error(self, parent: ZnodeItem, children: str) -> JobFailedError:
+        path = join_path(self._root, parent.path)
+        message = f"Cannot delete {path}: Zooscope is not allowed to list {children} under it."
+        hint = "Grant Zooscope read access, or use a client that has it."
+        return JobFailedError(ErrorInfo("acl-denied", message, hint))
 
     async def _apply(self) -> None:
         if self._include_changes:
@@ -92,6 +93,9 @@ class Deletion(SubtreeOperation):
                 self._root, data=False, acl=False, stat=number > 0, leaves_first=True
             ):
                 self._check_listable(items)
+                parent = next((item for item in items if item.is_child_count_unknown), None)
+                if parent and number == MAX_PASSES - 1:  # Without children, it would be gone by now.
+                    raise self._build_unlisted_error(parent, "the znodes")
                 batch: list[Operation] = []
                 batch_bytes = 0
                 for item in items:

@@ -125,6 +125,7 @@ class FilteredDeletion(SubtreeOperation):
         self._skip_counts: Counter[SkipReason] = Counter()
         self._restorable = {"data": 0, "acls": 0, "unchecked": 0}
         self._unlisted_count = 0
+        self._is_unlisted_count_known = True
 
     async def _plan(self) -> str:
         subtree_count = await self._count_root()
@@ -141,8 +142,8 @@ class FilteredDeletion(SubtreeOperation):
                 self._restorable["unchecked"] += match.unchecked
         self._report.fields |= {"as_of": now_ms, "restorable": self._restorable}
         self._summary.notes = format_skipped(self._skip_counts)
-        if self._unlisted_count:
-            unlisted = format_znodes(self._unlisted_count)
+        if self._unlisted_count or not self._is_unlisted_count_known:
+            unlisted = format_znodes(self._unlisted_count) if self._is_unlisted_count_known else "everything"
             self._summary.notes += f" Zooscope is not allowed to list {unlisted} under {self._root}."
         deleted = format_znodes(self._report.counts["delete"])
         return f"{deleted} would be deleted.{self._format_restorable(history.error)}"
@@ -193,6 +194,7 @@ class FilteredDeletion(SubtreeOperation):
             matching_paths = await asyncio.to_thread(self._filter.match_names, items)
             for item in items:
                 self._unlisted_count += item.unlisted
+                self._is_unlisted_count_known &= not item.is_child_count_unknown
                 if match is not None and is_below(item.path, match.path):
                     match.add(item)
                 else:

@@ -53,6 +53,11 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     def revision(self) -> Revision:
         return Revision(self.czxid, self.version, self.aversion, self.mtime_ms, self.pzxid)
 
+    @property
+    def is_child_count_unknown(self) -> bool:
+        """Whether ``unlisted`` is 0 only because the Stat is unknown. Since ZooKeeper 3.8.4, an ACL withholds it."""
+        return self.unreadable and not (self.unlisted or self.czxid or self.missing_reason)
+
 
 def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
     """Convert an entry that was read at or under ``root``."""

@@ -399,7 +399,8 @@ class Transfer(SubtreeOperation):
                 await self._plan_delete(self._target, step)
 
     async def _finish_deletes(self) -> None:
-        if self._delete_extra and (self._source.is_partial or self._unlisted_count):
+        # Any unreadable znode may have children, because its Stat can be unknown or outdated.
+        if self._delete_extra and (self._source.is_partial or self._report.is_incomplete):
             raise JobFailedError(SOURCE_IS_INCOMPLETE)
         await self._finish_extra()
 

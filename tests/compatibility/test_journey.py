@@ -152,6 +152,21 @@ def test_unreadable_znode_is_reported_as_denied(cli: Client, api: Api, zk: Kazoo
     assert read(zk, "/secret") == b"private"
 
 
+def test_unreadable_parent_is_not_taken_for_a_leaf(cli: Client, zk: KazooClient) -> None:
+    zk.ensure_path("/whole/locked/child")
+    zk.create("/partial")
+    zk.create("/partial/locked", acl=BOB_ONLY_ACL)
+    zk.create("/partial/locked/child", acl=BOB_ONLY_ACL)
+    assert b"does not see the whole source" in cli.run("cp /partial /whole --delete -y").stderr
+    assert zk.exists("/whole/locked/child")
+    counts = json.loads(cli.run("diff /partial /whole --format json").stdout)["report"]["counts"]
+    assert (counts["unreadable"], counts["only-right"]) == (2, 0)
+    cli.text("ls /partial/locked", 2)
+    for flags in ("--name child --depth 2 --dry-run", "--recursive --include-changes -y"):
+        assert "not allowed to list" in str(cli.run(f"rm /partial {flags}").stderr)
+    zk.delete("/partial", recursive=True)
+
+
 def test_admin_permission_alone_shows_the_acl(api: Api, zk: KazooClient) -> None:
     zk.create("/administered", acl=[make_acl("world", "anyone", admin=True)])
     assert [entry["perms"] for entry in api.get("/acl", path="/administered")["acl"]] == ["a"]
