@@ -23,6 +23,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.znodes.on_demand import reader, subtrees, topics
+from zkbridge.znodes.on_demand.walk import StreamingWalk
 from zkbridge.zookeeper import connection
 from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, MultiRead
 
@@ -140,6 +141,24 @@ async def test_many_children_are_listed_once_for_each_consent(
 
     zk.set_acls("/wide", BOB_ONLY_ACL)
     await bridge.watch(key, lambda value: not value["rows"])
+
+
+async def test_walk_does_not_continue_on_a_server_that_may_be_behind(bridge: EmbeddedBridge, zk: KazooClient) -> None:
+    create_znodes(zk, generate_wide_parent(3))
+    job_reader = bridge.features.znodes.job_reader
+    session = job_reader.client.session
+    await job_reader.sync()
+    async with job_reader.open_separate_session() as client:
+        assert client.session.min_zxid >= zk.exists("/wide").pzxid
+
+    walk = StreamingWalk(job_reader, "/wide")
+    await walk.step()
+    epoch = session.epoch
+    session.drop_connection("the test moves the session")
+    await bridge.watch("status", lambda value: value["epoch"] > epoch and value["state"] == "on-demand")
+    with pytest.raises(CommandError, match="reconnected while") as raised:
+        await walk.step()
+    assert raised.value.problem.code == "not-live"  # A job retries this error from its cursor.
 
 
 async def test_oversized_list_fails_without_a_reconnection(

@@ -133,6 +133,9 @@ class Reader:
             tls=connection.config.tls,
             hidden=connection.visibility.configured,
         )
+        # A server that is cut off and read-only would return an outdated list. See `Mirror._update_min_zxid`.
+        if connection.session.zxid & 0xFFFFFFFF:
+            session.min_zxid = connection.session.zxid
         async with self._separate_session_lock, connect_temporarily(session):
             if not session.connected:
                 reason = f" {session.problem.message}" if session.problem else ""
