@@ -34,11 +34,13 @@ async def detect_capabilities(
     ip: str = "",
     tls: TlsContext | None = None,
     credentials: ClusterCredentials | DigestCredentials | None = None,
+    assumes_oldest: bool = False,
 ) -> Capabilities:
     """Read the version from ``srvr``, or else try requests on a throwaway connection.
 
     Args:
         ip: Selects one of several addresses of ``host``.
+        assumes_oldest: If both methods fail, assume ZooKeeper 3.4 instead of 3.6.
 
     Raises:
         ClickHouseKeeperError: If the reply to ``srvr`` has Keeper's banner.
@@ -63,8 +65,11 @@ async def detect_capabilities(
     except probe_session.ProbeSessionError as error:
         # A server at its connection limit admits no second connection, and is the one that most needs monitoring.
         # If a firewall enforces the limit, the probe times out.
-        log.info("Assuming ZooKeeper 3.6 for %s:%d, after a failed probe: %s", host, port, error)
-        return Capabilities(OLDEST_MIRRORED_VERSION)
+        assumed = Capabilities() if assumes_oldest else Capabilities(OLDEST_MIRRORED_VERSION)
+        log.info(
+            "Assuming ZooKeeper %d.%d for %s:%d, after a failed probe: %s", *assumed.version[:2], host, port, error
+        )
+        return assumed
 
 
 async def _try_requests(connection: WireConnection) -> Capabilities:

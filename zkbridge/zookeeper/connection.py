@@ -18,7 +18,7 @@ from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.capabilities import Capabilities, to_oldest_form
+from zkbridge.zookeeper.capabilities import OLDEST_MIRRORED_VERSION, OPCODE_SINCE, Capabilities, to_oldest_form
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, REPLY_TOO_LARGE, UNIMPLEMENTED
 from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, MalformedReplyError, ZooKeeperRequest, read_string
 
@@ -70,6 +70,7 @@ class WireConnection(asyncio.Protocol):
         capabilities: What the server is known to support. Any other request fails with `UNIMPLEMENTED`, and is not
             sent. Set this from `detect_capabilities` to use requests that are newer than ZooKeeper 3.4.
         is_authenticated: Whether the server has accepted digest or SASL credentials.
+        has_rejected_3_6_request: Whether the server has turned out to be older than ZooKeeper 3.6.
         zxid: The highest zxid in any reply header.
         close_reason: Resolves to a description once the connection is closed.
         transport_error: The exception that closed the transport, if any.
@@ -80,6 +81,7 @@ class WireConnection(asyncio.Protocol):
     ) -> None:
         self.capabilities = Capabilities()
         self.is_authenticated = False
+        self.has_rejected_3_6_request = False
         self.zxid = 0
         self.last_received_at: Ms = clock()
         self.close_reason: asyncio.Future[str] = asyncio.get_running_loop().create_future()
@@ -260,6 +262,8 @@ class WireConnection(asyncio.Protocol):
         expected, request, callback, sent_at = self._pending[0]
         if xid != expected:
             raise MalformedReplyError(f"a reply to request {xid} instead of {expected}")
+        if error == UNIMPLEMENTED and OPCODE_SINCE.get(request.type) == OLDEST_MIRRORED_VERSION:
+            self.has_rejected_3_6_request = True
         value = None if error else request.deserialize(frame, _REPLY_HEADER.size)
         self._pending.popleft()
         self._seconds_since_reply = 0.0

@@ -382,7 +382,13 @@ class Session:
                     )
                 # The connection is already open, so it cannot outlast a restart of the server with another version.
                 connection.capabilities = await detect_capabilities(
-                    host, port, ip=address, tls=self._tls, credentials=self._credentials
+                    host,
+                    port,
+                    ip=address,
+                    tls=self._tls,
+                    credentials=self._credentials,
+                    # The same wrong guess would end every connection.
+                    assumes_oldest=self._connection is not None and self._connection.has_rejected_3_6_request,
                 )
             except ClickHouseKeeperError as error:
                 await close_session(connection)

@@ -156,7 +156,10 @@ class Reader:
 async def send(client: CommandClient, requests: Sequence[ZooKeeperRequest]) -> list[Any]:
     """Return the value of each reply, or `NO_NODE`, `NO_AUTH` or `UNIMPLEMENTED`. Raise for any other error."""
     replies = await client.read(*requests, timeout_seconds=REPLY_TIMEOUT_SECONDS) if requests else []
-    for reply in replies:
+    for request, reply in zip(requests, replies, strict=True):
+        if isinstance(reply, ZooKeeperError) and reply.code == UNIMPLEMENTED and isinstance(request, MultiRead):
+            message = f"{client.session.server} is older than Zooscope assumed, and has closed the connection."
+            raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
         if isinstance(reply, ZooKeeperError) and reply.code not in (NO_NODE, NO_AUTH, UNIMPLEMENTED):
             message = f"A read from {client.session.server} failed with {format_error_code(reply.code)}."
             raise CommandError("too-large" if reply.code == REPLY_TOO_LARGE else "failed", message)
