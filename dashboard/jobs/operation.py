@@ -11,7 +11,7 @@ from dashboard.jobs.applier import Applier, Side
 from dashboard.jobs.context import JobContext, JobFailedError, Outcome, Report, format_size, format_znodes, shorten
 from dashboard.jobs.plan import Step, Steps
 from dashboard.jobs.subtree import join_path
-from dashboard.jobs.write_warnings import WriteWarningCheck
+from dashboard.jobs.write_warnings import UNCHECKED_WARNING, WriteWarningCheck
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import SubtreeCount
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
@@ -101,6 +101,8 @@ class SubtreeOperation(ABC):
         await self._deletes.flush()
         if self._deletes.page_count and self._context.client.is_on_demand:
             message += f" {NOT_RESTORABLE_NOTE}"
+        if self._context.client.is_on_demand and any(self._report.counts[status] for status in WRITE_STATUSES):
+            self._warnings.messages.append(UNCHECKED_WARNING)
         summary = self._summary
         summary.write_pages = self._writes.page_count
         summary.delete_pages = self._deletes.page_count

@@ -10,6 +10,8 @@ from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, WriteWarning, fin
 
 MAX_WARNINGS = 10
 
+UNCHECKED_WARNING = "In on-demand mode, Zooscope cannot check whether an application manages these znodes."
+
 # Every ClickHouse replica has this znode. It identifies a table that the job restores after a deletion.
 _CLICKHOUSE_REPLICA = re.compile(r"/replicas/[^/]+/log_pointer\Z")
 

@@ -13,6 +13,7 @@ from kazoo.client import KazooClient
 from kazoo.security import READ_ACL_UNSAFE, make_acl
 
 from dashboard.cli.api import Api, ApiError
+from dashboard.jobs.write_warnings import UNCHECKED_WARNING
 from tests.compatibility.conftest import Release, count_unknown_opcodes
 from tests.support.cli import Client
 from tests.support.embedded_bridge import running_bridge
@@ -87,6 +88,7 @@ def test_subtree_jobs_apply_their_plans(
             wait_for("the job has ended", lambda: api.get(url)["job"]["state"] != "running")  # noqa: B023
             jobs.append(api.get(url)["job"])
             assert jobs[-1]["state"] == "done", jobs[-1]
+        assert (UNCHECKED_WARNING in jobs[0]["report"].get("warnings", ())) == bool(release.on_demand)
         return str(jobs[0]["message"])
 
     for name in ("kept/a", "old-1", "old-2"):

@@ -31,8 +31,8 @@ export class OnDemandNotice extends AppComponent {
     const failedList = lists.find((list) => list.problem && !list.withheldCount);
     // The page's banner explains a lost connection.
     const problem = failedList && isConnected(this.view) ? failedList.problem : null;
-    const text = html`<b>On-demand mode.</b> <span class="read-age">${age}</span> ${reason.message} History, time travel
-      and data previews are not available.`;
+    const text = html`<b>On-demand mode.</b> <span class="read-age">${age}</span> ${reason.message} History, time
+      travel, data previews and application warnings are not available.`;
     return html`<div class="on-demand-notice">
       ${note(ageMs > OUTDATED_AFTER_MS ? "unknown" : "plain", text)} ${problemNote(problem)}
     </div>`;
