@@ -161,6 +161,16 @@ async def test_walk_does_not_continue_on_a_server_that_may_be_behind(bridge: Emb
     assert raised.value.problem.code == "not-live"  # A job retries this error from its cursor.
 
 
+async def test_missing_chroot_is_reported(
+    ensemble: RunningEnsemble, zk: KazooClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(topics, "RECHECK_INTERVAL_MS", 50)
+    async with running_bridge(f"{ensemble.hosts}/later", on_demand=True) as bridge:
+        await bridge.watch("children?path=/", has_problem("no-chroot"))
+        zk.create("/later")
+        await bridge.watch("children?path=/", lambda value: value["exists"] and "problem" not in value)
+
+
 async def test_oversized_list_fails_without_a_reconnection(
     ensemble: RunningEnsemble, zk: KazooClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:

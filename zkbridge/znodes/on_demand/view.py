@@ -26,6 +26,8 @@ from zkbridge.zookeeper.errors import NO_AUTH
 # Any other order would need the Stat of every child.
 ORDERS_BY_NAME = ("name", "number")
 
+NO_CHROOT = ErrorInfo("no-chroot", "The chroot does not exist.", "Check its spelling, or create the znode.")
+
 Value = messages.Znode | messages.Children
 
 
@@ -64,7 +66,7 @@ class View:
         znode = self._znode = await self._read_znode()
         queries = {topic.key: parse_children_query(topic) for topic in topics if topic.name == "children"}
         if znode is None or znode.is_unreadable or all(topic.name != "children" for topic in self.topics.values()):
-            self._set_names([], None)
+            self._set_names([], None, NO_CHROOT if znode is None and path == "/" else None)
             self._list_version = None
         elif queries:
             await self._update_names(znode, now_ms, capacity)
