@@ -92,7 +92,9 @@ class ZnodeCommands:
         *,
         allow_changes: bool = False,
         find_write_warning: Callable[[Path], WriteWarning | None] = lambda path: None,
+        count_read_bytes: Callable[[int], None] = lambda size_bytes: None,
     ) -> None:
+        self._count_read_bytes = count_read_bytes
         self._find_write_warning = find_write_warning
         self._last_known = last_known
         self._allow_changes = allow_changes
@@ -309,6 +311,7 @@ class ZnodeCommands:
         znode = _znode_from_replies(data, stat)
         if znode is None:
             return ZnodeContents(path, exists=False, zxid=zxid)
+        self._count_read_bytes(znode.data_length)
         redacted = self._hidden.redacts(path)
         entries = acl.value[0] if isinstance(acl, Reply) else None
         identities = whoami.value if isinstance(whoami, Reply) else None

@@ -151,6 +151,7 @@ class ZnodesFeature:
             last_known,
             allow_changes=dispatcher.allow_changes,
             find_write_warning=self._detector.find_write_warning,
+            count_read_bytes=viewer_reader.count_bytes,
         ).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)

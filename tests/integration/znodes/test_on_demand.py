@@ -26,6 +26,7 @@ from zkbridge.znodes.on_demand import reader, subtrees, topics
 from zkbridge.znodes.on_demand.walk import StreamingWalk
 from zkbridge.zookeeper import connection
 from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, MultiRead
+from zkbridge.zookeeper.scan_reads import Throttle
 
 pytestmark = pytest.mark.ensemble
 
@@ -169,6 +170,15 @@ async def test_missing_chroot_is_reported(
         await bridge.watch("children?path=/", has_problem("no-chroot"))
         zk.create("/later")
         await bridge.watch("children?path=/", lambda value: value["exists"] and "problem" not in value)
+
+
+async def test_whole_value_counts_toward_the_budget(
+    bridge: EmbeddedBridge, zk: KazooClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    charged: list[int] = []
+    monkeypatch.setattr(Throttle, "add_bytes", lambda self, size_bytes: charged.append(size_bytes))
+    await bridge.call("znode.read", path=zk.create("/large", bytes(100_000)))
+    assert charged == [100_000]
 
 
 async def test_oversized_list_fails_without_a_reconnection(

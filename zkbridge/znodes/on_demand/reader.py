@@ -62,7 +62,8 @@ class Reader:
 
     def count_bytes(self, size_bytes: int) -> None:
         """Charge the budget for data whose size was not known before it was read."""
-        self._throttle.add_bytes(size_bytes)
+        if self._connection.mirror.on_demand is not None:
+            self._throttle.add_bytes(size_bytes)
 
     async def sync(self) -> None:
         await _sync(self.client)
