@@ -45,16 +45,17 @@ export class ScenarioPlayer extends AppComponent {
   /** The buttons are never `disabled`, because they would lose the focus. */
   private renderControls(run: ScenarioRun): TemplateResult {
     const isLast = isLastStep(run.step);
+    // Next turns into Finish, so the second half of a double click would discard the run before its conclusion is read.
+    const advance = ({ detail: clickCount }: MouseEvent): void => {
+      if (!isLast) this.move(1);
+      else if (clickCount < 2) this.exit(run);
+    };
     return html`<div class="player-controls">
       ${isLast ? nothing : html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`}
       <button class="btn-line" aria-disabled=${!getStepCommand(this.view, -1)} @click=${() => this.move(-1)}>
         ${icon("i-left")}Back
       </button>
-      <button
-        class="btn-line player-next"
-        aria-disabled=${Boolean(run.activity)}
-        @click=${() => (isLast ? this.exit(run) : this.move(1))}
-      >
+      <button class="btn-line player-next" aria-disabled=${Boolean(run.activity)} @click=${advance}>
         ${isLast ? "Finish" : html`Next${icon("i-right")}`}
       </button>
     </div>`;
