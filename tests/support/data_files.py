@@ -91,9 +91,9 @@ def read_all(directory: Path) -> dict[Path, tuple[bytes, int]]:
     return {path: (path.read_bytes(), path.stat().st_mtime_ns) for path in directory.rglob("*") if path.is_file()}
 
 
-def encode_znode(path: str, acl_id: int = -1, zxid: int = 0) -> bytes:
+def encode_znode(path: str, acl_id: int = -1, zxid: int = 0, data: bytes = b"") -> bytes:
     stat = struct.pack("!qqqqiiiqq", zxid, zxid, 0, 0, 0, 0, 0, 0, zxid)
-    return encode_buffer(path.encode()) + encode_buffer(b"") + struct.pack("!q", acl_id) + stat
+    return encode_buffer(path.encode()) + encode_buffer(data) + struct.pack("!q", acl_id) + stat
 
 
 def encode_snapshot(*znodes: bytes, end_zxid: int | None = None) -> bytes:

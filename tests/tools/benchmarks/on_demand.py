@@ -1,6 +1,7 @@
 """Measure on-demand mode on a server that starts from a generated snapshot.
 
-The server needs about 600 MB of heap per million znodes. ZNODES sets the size of both trees.
+ZNODES sets the size of the tree. The server needs up to 1 GB per million. tests/browser/test_on_demand.py measures the
+deletion of a leak.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import contextlib
 import math
 import os
 import re
+import statistics
 import tempfile
 import time
 from collections.abc import Iterator
@@ -19,9 +21,9 @@ from unittest.mock import patch
 import psutil
 
 from tests.support.api_client import ApiClient
-from tests.support.data_files import encode_snapshot, encode_znode
 from tests.support.embedded_bridge import running_bridge
 from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.preloaded_server import PreloadedServer
 from tests.support.stack import LiveClient, Stack
 from tests.tools.benchmarks.initial_load import make_reader_command, run_reader
 from tests.tools.benchmarks.metrics import Metric
@@ -33,41 +35,33 @@ from zkbridge.znodes.on_demand.reader import Reader
 from zkbridge.znodes.on_demand.walk import StreamingWalk
 
 TREE_ZNODES = int(os.environ.get("ZNODES") or 5_000_000)
-LEAK_ZNODES = int(os.environ.get("ZNODES") or 2_000_000)
 CHILDREN_PER_PARENT = 10_000
 
-# The bridge's memory limit in the Helm chart. A smaller leak gets a smaller mirror, so that it does not fit either.
+# The bridge's memory limit in the Helm chart. A smaller tree gets a smaller mirror, so that it does not fit either.
 CHART_LIMIT_MB = 2_147
-MIRROR_MEMORY_MB = max(1, int(CHART_LIMIT_MB * DEFAULT_MEMORY_FRACTION * min(1, LEAK_ZNODES / 2_000_000)))
+MIRROR_MEMORY_MB = max(1, int(CHART_LIMIT_MB * DEFAULT_MEMORY_FRACTION * min(1, TREE_ZNODES / 5_000_000)))
 
 VIEWER_COUNT = 50
 COUNTED_POLLS = 3
 IDLE_SECONDS = 8
-LONG_TIMEOUT_SECONDS = 3_600
+STARTS_PER_ROUND = 3
+
+
+def generate_forest(znode_count: int) -> Iterator[tuple[str, bytes]]:
+    yield "/forest", b""
+    for index in range(znode_count):
+        parent, child = divmod(index, CHILDREN_PER_PARENT)
+        if child == 0:
+            yield f"/forest/d{parent}", b""
+        yield f"/forest/d{parent}/task-{child:010}", b""
 
 
 @contextlib.contextmanager
-def generated_server(znode_count: int, children_per_parent: int) -> Iterator[RunningEnsemble]:
-    """Run a server whose znodes are in /forest/d0, /forest/d1 and so on."""
-    parts = [encode_znode("/forest", zxid=1)]
-    for number in range(max(1, znode_count // children_per_parent)):
-        parent = f"/forest/d{number}"
-        children = (f"{parent}/task-{child:010}" for child in range(min(znode_count, children_per_parent)))
-        parts += (encode_znode(parent, zxid=1), b"".join(encode_znode(path, zxid=1) for path in children))
-
-    class Server(RunningEnsemble):
-        def launch(self, server: str) -> None:
-            directory = self.home(server) / "data/version-2"
-            directory.mkdir()
-            (directory / "snapshot.1").write_bytes(encode_snapshot(*parts))
-            parts.clear()
-            super().launch(server)
-
-        def wait_until_serving(self, timeout: float = LONG_TIMEOUT_SECONDS / 6) -> None:
-            super().wait_until_serving(timeout)
-
-    heap_mb = 256 + 600 * znode_count // 1_000_000
-    with tempfile.TemporaryDirectory(prefix="zs") as directory, Server(Path(directory), 1, heap_mb) as ensemble:
+def generated_server(znode_count: int) -> Iterator[RunningEnsemble]:
+    with (
+        tempfile.TemporaryDirectory(prefix="zs") as directory,
+        PreloadedServer(Path(directory), generate_forest(znode_count)) as ensemble,
+    ):
         yield ensemble
 
 
@@ -97,7 +91,6 @@ async def time_first_rows(ensemble: RunningEnsemble) -> float:
     with contextlib.ExitStack() as cleanup:
         stack = create_stack(ensemble)
         cleanup.callback(stack.stop)
-        await asyncio.to_thread(stack.start, bridge=False)
         socket = Path(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"])
         start = time.monotonic()
         stack.launch_bridge()
@@ -122,12 +115,13 @@ async def measure_browsing(stack: Stack, ensemble: RunningEnsemble) -> list[Metr
     before = count_tree_reads(ensemble)
     await asyncio.sleep(IDLE_SECONDS)
     idle_reads = count_tree_reads(ensemble) - before
+    # Do this first, because lists are still polled for a moment after they have been closed.
+    many, baseline = [await count_requests_per_poll(stack, ensemble, count) for count in (VIEWER_COUNT, 1)]
     for number in range(min(100, TREE_ZNODES // CHILDREN_PER_PARENT)):
         topic = f"children?path=/forest/d{number}&offset=5000"
         async with LiveClient(stack, "children?path=/forest", topic) as client:
             await client.until("rows", lambda: client.values.get(topic, {}).get("rows"))  # noqa: B023
     assert count_tree_reads(ensemble) > before, "the server must count reads"
-    many, baseline = [await count_requests_per_poll(stack, ensemble, count) for count in (VIEWER_COUNT, 1)]
     helpers = psutil.Process(stack.process("bridge").pid).children()
     return [
         Metric("  reads of the tree without a viewer", idle_reads, "", limit=0),
@@ -150,17 +144,18 @@ async def time_walk(hosts: str) -> float:
         return time.monotonic() - start
 
 
-def wait_for_connection(api: ApiClient, state: str) -> None:
-    wait_for(state, lambda: api.get("/api/overview")["cluster"]["connection"] == state)
+def wait_until_on_demand(api: ApiClient) -> None:
+    wait_for("on-demand mode", lambda: api.get("/api/overview")["cluster"]["connection"] == "on-demand")
 
 
-def run_browsing_rounds() -> Rounds:
-    with generated_server(TREE_ZNODES, CHILDREN_PER_PARENT) as large, generated_server(100, 100) as small:
+def run_rounds() -> Rounds:
+    with generated_server(TREE_ZNODES) as large, generated_server(100) as small:
         while True:
-            baseline, first_rows = (asyncio.run(time_first_rows(ensemble)) for ensemble in (small, large))
+            starts = [asyncio.run(time_first_rows(ensemble)) for ensemble in (small, large) * STARTS_PER_ROUND]
+            baseline, first_rows = statistics.median(starts[::2]), statistics.median(starts[1::2])
             with create_stack(large) as stack:
                 api = ApiClient(stack)
-                wait_for_connection(api, "on-demand")
+                wait_until_on_demand(api)
                 browsing = asyncio.run(measure_browsing(stack, large))
                 scan = api.get("/api/usage", scan="true", path="/forest")["scan"]
             bare = run_reader(make_reader_command("bare", large.hosts))
@@ -171,29 +166,3 @@ def run_browsing_rounds() -> Rounds:
                 Metric("  one getAllChildrenNumber", scan["duration_ms"] / scan["calls"], "ms"),
                 Metric("  unthrottled walk", walk_seconds, "s", bare.seconds, "bare MultiRead loop", max_ratio=1.5),
             ]
-
-
-def run_leak_rounds() -> Rounds:
-    """Find and delete the children of one znode, with the requests that the browser sends. There is only one round."""
-    with generated_server(LEAK_ZNODES, LEAK_ZNODES) as ensemble, create_stack(ensemble) as stack:
-        api = ApiClient(stack)
-        wait_for_connection(api, "on-demand")
-        times = [time.monotonic()]
-        path = max(api.get("/api/usage", scan="true")["subtrees"], key=lambda subtree: subtree["children"])["path"]
-        times.append(time.monotonic())
-        approval: dict[str, object] = {"dry_run": True}
-        for _ in range(2):
-            response = api.post("/api/jobs/delete", {"path": path, "confirm": path} | approval)
-            job = api.wait_for_job(response, LONG_TIMEOUT_SECONDS)
-            assert job["state"] == "done", (job["message"], job.get("problem"))
-            approval = {"dry_run_id": job["id"]}
-            times.append(time.monotonic())
-        wait_for_connection(api, "live")
-        times.append(time.monotonic())
-        with ensemble.client() as client:
-            assert client.get_children("/forest") == []
-        steps = (f"finding a leak of {LEAK_ZNODES:,} znodes", "  dry run", "  delete", "  until the mirror is live")
-        yield [
-            *(Metric(step, end - start, "s") for step, start, end in zip(steps, times, times[1:], strict=False)),
-            Metric("  bridge memory, peak", read_peak_mb(stack), "MB", limit=CHART_LIMIT_MB),
-        ]
