@@ -269,7 +269,10 @@ class CommandClient:
             if len(replies) == len(requests) and not finished.done():
                 finished.set_result(None)
 
-        self.session.send_all([(request, partial(on_reply, index)) for index, request in enumerate(requests)])
+        pairs = [(request, partial(on_reply, index)) for index, request in enumerate(requests)]
+        if head_count := len(pairs) // 4:  # The server works on these while the rest are being encoded.
+            self.session.send_all(pairs[:head_count])
+        self.session.send_all(pairs[head_count:])
         await finished
         return [replies[index] for index in range(len(requests))]
 

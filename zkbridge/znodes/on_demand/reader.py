@@ -7,7 +7,7 @@ import heapq
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
-from itertools import islice
+from itertools import chain, islice
 from typing import Any
 
 from zkbridge.model.znode import Znode, unpack
@@ -77,7 +77,7 @@ class Reader:
     async def read_data(self, paths: Sequence[Path], preview_bytes: int) -> list[bytes | int]:
         """Return a packed znode, `NO_NODE` or `NO_AUTH` for each path. The server sends whole values regardless."""
         replies = await send(self.client, [MultiRead(batch, preview=preview_bytes) for batch in self._split(paths)])
-        return [result for reply in replies for result in reply]
+        return list(chain.from_iterable(replies))
 
     async def list_children(self, counts: dict[Path, int]) -> dict[Path, list[str] | None]:
         """Return the sorted names under each path, or None if its ACL forbids that.
@@ -92,7 +92,7 @@ class Reader:
             self.client.require_connection(reading=True)
             try:
                 replies = await send(self.client, [MultiRead(children=batch) for batch in self._split(short)])
-                results = dict(zip(short, (result for reply in replies for result in reply), strict=True))
+                results = dict(zip(short, chain.from_iterable(replies), strict=True))
             except CommandError as error:
                 self._failed_listings.extend(map(hash, short))
                 if error.problem.code != "too-large":

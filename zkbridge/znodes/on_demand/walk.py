@@ -173,9 +173,11 @@ class StreamingWalk:
                 paths += [prefix + name for name in part.names[part.start : part.start + limit]]
             counts.append(len(paths) - before)
         results = await self._reader.read_data(paths, self._preview_bytes)
-        denied = [path for path, result in zip(paths, results, strict=True) if result == NO_AUTH]
-        stats = zip(denied, await self._reader.read_stats(denied), strict=True)
-        unreadable = {path: pack(znode) for path, znode in stats if znode is not None}
+        unreadable = {}
+        if NO_AUTH in results:
+            denied = [path for path, result in zip(paths, results, strict=True) if result == NO_AUTH]
+            stats = zip(denied, await self._reader.read_stats(denied), strict=True)
+            unreadable = {path: pack(znode) for path, znode in stats if znode is not None}
 
         parts: list[_Part] = []
         size_bytes = sum(map(len, paths))
