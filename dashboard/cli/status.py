@@ -36,7 +36,7 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
     """Show the quorum, the servers, the applications and the active problems.
 
     APPLICATION is a type, name or path, and adds that application's table. The exit status is 1 if the status is
-    --fail-on or worse, 2 if it is unknown, and otherwise 0.
+    --fail-on or worse, 2 if it is unknown, and otherwise 0. In on-demand mode, it describes only the servers.
     """
     if (table or terms) and not application:
         raise click.UsageError("--table and --filter require an application.")
@@ -56,7 +56,13 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
     health = result["cluster"]["health"]
     if health in ("critical", fail_on):
         return EXIT_PROBLEMS
-    return EXIT_ERROR if health == "unknown" or (application and "table" not in result) else 0
+    return 0 if is_checked(overview["cluster"]) and (not application or "table" in result) else EXIT_ERROR
+
+
+def is_checked(cluster: Json) -> bool:
+    """Return whether Zooscope has checked what it can. In on-demand mode, the best possible status is unknown."""
+    has_quorum = bool(cluster.get("quorum", {}).get("has_quorum"))
+    return cluster["health"] != "unknown" or (cluster["connection"] == "on-demand" and has_quorum)
 
 
 def _list_applications(api: Api) -> list[Json] | None:

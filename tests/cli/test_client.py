@@ -20,7 +20,7 @@ from dashboard.cli.main import zooscope
 from dashboard.cli.options import ExportFile, Znode, parse_time
 from dashboard.cli.output import Table
 from dashboard.cli.reporting import escape
-from dashboard.cli.status import format_role
+from dashboard.cli.status import format_role, is_checked
 from dashboard.core import state_dir
 from tests.support.stack import ROOT
 from zkbridge.launcher import run_dir
@@ -41,6 +41,13 @@ def test_client_loads_no_heavy_packages_and_exits_with_2_if_unreachable() -> Non
     packages = set(re.findall(r"^import time:.*\| +(\w+)", result.stderr, re.MULTILINE))
     assert "urllib3" in packages and not packages & HEAVY_PACKAGES
     assert (result.returncode, result.stdout) == (2, "") and "Traceback" not in result.stderr
+
+
+def test_unknown_status_is_acceptable_only_on_demand_with_a_quorum() -> None:
+    cluster = {"health": "unknown", "connection": "on-demand", "quorum": {"has_quorum": True}}
+    assert is_checked(cluster)
+    assert not is_checked(cluster | {"connection": "live"})
+    assert not is_checked(cluster | {"quorum": {"has_quorum": False}})
 
 
 def test_times_are_relative_or_absolute() -> None:
