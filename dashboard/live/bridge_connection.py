@@ -19,7 +19,7 @@ from dashboard.core.errors import RequestError
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.backoff import Backoff, add_jitter
 from zkbridge.protocol.base import ErrorInfo, Ms, Request
-from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.calls import CANCELABLE_METHODS, Command, ParamsT, ResultT
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -27,6 +27,7 @@ from zkbridge.protocol.frames import (
     MAX_HUB_FRAME_BYTES,
     PROTOCOL_VERSION,
     Call,
+    Cancel,
     Delta,
     ErrorFrame,
     Heartbeat,
@@ -343,6 +344,10 @@ class _BridgeLink:
             result = await asyncio.wait_for(future, timeout_seconds)
         except TimeoutError:
             raise CallError(_unknown_outcome(f"The bridge did not respond within {timeout_seconds:g} s")) from None
+        except asyncio.CancelledError:
+            if command.name in CANCELABLE_METHODS:
+                self.send(Cancel(call_id))
+            raise
         finally:
             self._calls.pop(call_id, None)
         if result.problem is not None:

@@ -75,7 +75,8 @@ class UsageCommands:
         self._cache: dict[int, tuple[float, Usage]] = {}
 
     def register(self, dispatcher: Dispatcher) -> None:
-        dispatcher.register(calls.USAGE_READ, self.read)
+        # A canceled request must still fill the cache, which is what limits the cost of this command.
+        dispatcher.register(calls.USAGE_READ, lambda request: asyncio.shield(self.read(request)))
 
     async def read(self, request: ReadUsage) -> Usage:
         if "/" not in self._tree:

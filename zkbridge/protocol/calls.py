@@ -214,6 +214,9 @@ NEEDS_MIRROR: dict[Command[Any, Any], str] = {
     HEALTH_SCAN: "This scan",
 }
 
+# These reads can load the ensemble for many seconds, so they stop when their HTTP client disconnects.
+CANCELABLE_METHODS = frozenset({SEARCH_READ.name, SUBTREE_COUNT.name, USAGE_READ.name})
+
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
 SCENARIO_CONTROL_METHODS = (SCENARIO_STEP.name, SCENARIO_RESET.name)

@@ -2,7 +2,7 @@
 
 The hub is a client of the bridge and a server for the browsers, and both connections use the same frames.
 
-- Client to server: `Subscribe`, `Unsubscribe` and `Ack`. A hub also sends `Call` and `Presence`.
+- Client to server: `Subscribe`, `Unsubscribe` and `Ack`. A hub also sends `Call`, `Cancel` and `Presence`.
 - Server to client: `Hello`, `Heartbeat`, `Snapshot`, `Delta` and `ErrorFrame`. A hub also receives `Result` and
   `Limits`.
 - Through Redis, to all hubs: `Snapshot`, `Delta` and `Published`.
@@ -79,6 +79,12 @@ class Call(Request, frozen=True, tag_field="op", tag="call"):
     actor: str = ""
 
 
+class Cancel(Request, frozen=True, tag_field="op", tag="cancel"):
+    """Stop a running `Call` of one of `calls.CANCELABLE_METHODS`. There is no reply."""
+
+    id: int
+
+
 class Presence(Request, frozen=True, tag_field="op", tag="presence"):
     """Report a hub's browser connections. The bridge forwards the totals to the other hubs."""
 
@@ -95,7 +101,7 @@ class HubSubscribe(Subscribe, frozen=True, tag="subscribe"):
 
 
 ClientFrame = Subscribe | Unsubscribe | Ack
-HubFrame = HubSubscribe | Unsubscribe | Call | Presence
+HubFrame = HubSubscribe | Unsubscribe | Call | Cancel | Presence
 
 
 class ClusterTitle(Message, frozen=True):

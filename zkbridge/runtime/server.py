@@ -32,6 +32,7 @@ from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_HUB_FRAME_BYTES,
     Call,
+    Cancel,
     ErrorFrame,
     Heartbeat,
     Hello,
@@ -229,7 +230,7 @@ class _HubConnection:
             server.values, server.clock, server.tree_epoch, lambda: server.build_heartbeat(self), self._send
         )
         self._enqueue = self.writer.enqueue
-        self._running_call_count = 0
+        self._running_call_ids: dict[asyncio.Task[None], int] = {}
 
     async def run(self) -> None:
         self._enqueue(self._server.hello())
@@ -286,12 +287,17 @@ class _HubConnection:
                 self._server.redis_publisher.unsubscribe(frame.topic, self.writer)
         elif isinstance(frame, Presence):
             self.viewers = frame.viewers
-        elif self._running_call_count >= MAX_CONCURRENT_CALLS:
-            reason = f"{self._running_call_count} actions are already running, which is the limit."
+        elif isinstance(frame, Cancel):
+            for task, call_id in self._running_call_ids.items():
+                if call_id == frame.id:
+                    task.cancel()
+        elif len(self._running_call_ids) >= MAX_CONCURRENT_CALLS:
+            reason = f"{MAX_CONCURRENT_CALLS} actions are already running, which is the limit."
             self._enqueue(Result(frame.id, problem=ErrorInfo("too-many", reason, "Try again when one has finished.")))
         else:
-            self._running_call_count += 1
-            self._server.start_call(self._call(frame))
+            task = self._server.start_call(self._call(frame))
+            self._running_call_ids[task] = frame.id
+            task.add_done_callback(self._running_call_ids.pop)
 
     def _subscribe(self, frame: HubSubscribe) -> None:
         """Deliver a topic either on this connection or through Redis.
@@ -310,10 +316,7 @@ class _HubConnection:
             redis_publisher.unsubscribe(frame.topic, self.writer)
 
     async def _call(self, call: Call) -> None:
-        try:
-            self._enqueue(await self._server.answer(call))
-        finally:
-            self._running_call_count -= 1
+        self._enqueue(await self._server.answer(call))
 
 
 class _TlsListener(socket.socket):

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
+import time
 from collections.abc import AsyncIterator, Iterator
+from contextlib import closing
+from http.client import HTTPConnection
 from typing import Any
 
 import pytest
@@ -119,6 +123,55 @@ async def test_only_displayed_znodes_are_read(sent: list[Any], bridge: EmbeddedB
     bridge.unwatch(key)
     await wait_until("only the configuration is read", lambda: sent[-2:] == [GetConfigRequest()] * 2)
     assert len(bridge.features.context.tree) == 0
+
+
+async def test_viewers_share_one_budget_and_jobs_another(
+    bridge: EmbeddedBridge, zk: KazooClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    charges: dict[Throttle, int] = {}
+    wait = Throttle.wait
+
+    async def record(self: Throttle, read_count: int) -> None:
+        charges[self] = charges.get(self, 0) + read_count
+        await wait(self, read_count)
+
+    monkeypatch.setattr(Throttle, "wait", record)
+    create_znodes(zk, generate_wide_parent(300))
+    await bridge.call("subtree.page", path="/wide", acl=True)
+    await bridge.call("search.read", q="missing")
+    await bridge.call("subtree.count", path="/wide")
+    (job_reads,) = charges.values()
+    assert job_reads >= 4 * 300
+
+    started_at = time.monotonic()
+    await asyncio.gather(*(bridge.watch(f"children?path=/wide&offset={offset}&limit=100") for offset in (0, 100, 200)))
+    await bridge.call("znode.read", path="/wide")
+    assert time.monotonic() - started_at >= 300 / reader.VIEWER_READS_PER_SECOND
+    later_job_reads, viewer_reads = charges.values()
+    assert later_job_reads == job_reads and viewer_reads >= 300
+
+
+@pytest.mark.thorough
+def test_aborted_search_stops_reading(make_ensemble: Factory) -> None:
+    def count_reads() -> int:
+        lines = ensemble.four_letter_word("mntr").splitlines()
+        return sum(int(line.split()[1]) for line in lines if line.startswith("zk_cnt_large_read_per_namespace"))
+
+    ensemble = make_ensemble(1)
+    znode_count = 40  # The budget spreads these over 4 s.
+    with ensemble.client() as client:
+        create_znodes(client, generate_large_znodes("/large", znode_count, 1_000_000), 1)
+    stack = Stack(ensemble.hosts)
+    stack.environment["ZOOSCOPE_ON_DEMAND"] = "true"
+    with stack:
+        api = ApiClient(stack)
+        wait_for("a connection", lambda: api.get("/api/overview")["cluster"]["connection"] == "on-demand")
+        with closing(HTTPConnection("127.0.0.1", stack.port)) as aborted:
+            aborted.request("GET", "/api/search?q=missing&full_data=true", headers={"Cookie": stack.cookie})
+            wait_for("the search has started", count_reads)
+        # The two walks would take turns, so the first would end before the second.
+        api.get("/api/subtree", path="/large")
+        assert count_reads() < 2 * znode_count
 
 
 async def test_many_children_are_listed_once_for_each_consent(

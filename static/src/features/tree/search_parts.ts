@@ -92,7 +92,8 @@ function renderFullDataStatus(search: ZnodeSearch): unknown {
   if (!previewBytes) return nothing;
   if (!fullData) return renderAction("Search all data", () => void search.searchFullData());
   if (fullData.isLoading)
-    return html`<span>Searching all data…</span><progress aria-label="Searching all data"></progress>`;
+    return html`<span>Searching all data…</span
+      ><progress aria-label="Searching all data"></progress> ${renderAction("Cancel", () => search.cancelFullData())}`;
   if (fullData.problem) return renderProblem(fullData.problem);
   // `partialCount` is the number of znodes whose data could not be read in full.
   if (fullData.partialCount === 0) return html`<span>Searched all data.</span>`;

@@ -76,6 +76,7 @@ export class ZnodeSearch extends Observable {
   private problemsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
+  private fullDataRequest: AbortController | undefined;
   private subscriptions: (() => void)[] = [];
 
   constructor(private readonly services: Pick<Services, "store" | "api" | "query">) {
@@ -170,13 +171,21 @@ export class ZnodeSearch extends Observable {
 
   /** Searches the complete values once. The regular search sees only the start of each, which the bridge caches. */
   async searchFullData(): Promise<void> {
-    const pending: FullDataSearch = { isLoading: true, hits: [], partialCount: 0, problem: null };
-    this.fullData = pending;
+    this.fullDataRequest = new AbortController();
+    const { signal } = this.fullDataRequest;
+    this.fullData = { isLoading: true, hits: [], partialCount: 0, problem: null };
     this.notify();
-    const result = await fetchFullDataSearch(this.services.api, this.text, this.mode, this.limit);
-    const isSuperseded = this.fullData !== pending;
-    if (isSuperseded) return;
+    const result = await fetchFullDataSearch(this.services.api, this.text, this.mode, this.limit, signal);
+    if (signal.aborted) return;
     this.fullData = result;
+    this.notify();
+  }
+
+  /** Aborts the request of `searchFullData`, which makes the bridge stop reading. */
+  cancelFullData(): void {
+    if (!this.fullData?.isLoading) return;
+    this.fullDataRequest?.abort();
+    this.fullData = null;
     this.notify();
   }
 
@@ -194,6 +203,7 @@ export class ZnodeSearch extends Observable {
   /** Unsubscribes, but keeps the query. A walk cannot be resumed, so this cancels it. */
   suspend(): void {
     if (this.isOnDemand && this.isRunning) this.phase = "canceled";
+    this.cancelFullData();
     clearTimeout(this.debounceTimer);
     for (const unsubscribe of this.subscriptions) unsubscribe();
     this.subscriptions = [];
@@ -365,9 +375,10 @@ async function fetchFullDataSearch(
   text: string,
   mode: SearchMode,
   limit: number,
+  signal: AbortSignal,
 ): Promise<FullDataSearch> {
   const query = { q: text, mode, limit, full_data: true };
-  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS });
+  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS, signal });
   if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, problem };
   return {
     isLoading: false,

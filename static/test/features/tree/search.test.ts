@@ -1,6 +1,7 @@
 // Tests the search in the znode tree. A search is one subscription for paths and one for data. It covers only the first
 // 1,024 bytes of each znode's data, unless the user asks for more.
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ApiClient } from "../../../src/api/client";
 import { searchTopic } from "../../../src/live/topics";
 import { mountTree, numberedPaths } from "./search_harness";
 
@@ -161,6 +162,21 @@ test("searches all data on request, and reports what was skipped", async () => {
   expect(page.statusText).toContain(
     "None in paths, 2 in data. The search timed out. For 2 znodes, only the first 1,024 bytes were searched",
   );
+});
+
+test("aborts the search of all data on Cancel, and when the query changes", async () => {
+  const page = await mountTree();
+  page.type("never");
+  await page.waitForSearchEnd();
+  const request = vi.spyOn(ApiClient.prototype, "request").mockReturnValue(new Promise<never>(() => undefined));
+  onTestFinished(() => request.mockRestore());
+  for (const stop of [() => page.click("Cancel"), () => page.type("")]) {
+    await page.click("Search all data");
+    const { signal } = request.mock.lastCall![2] as { signal: AbortSignal };
+    expect(signal.aborted).toBe(false);
+    await stop();
+    expect(signal.aborted).toBe(true);
+  }
 });
 
 test("renders hostile names as text, and escapes invisible characters", async () => {
