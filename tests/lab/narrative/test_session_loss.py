@@ -51,6 +51,14 @@ def stop_leader(cluster: SimulatedCluster) -> None:
     cluster.now += 12
 
 
+def test_stopping_leader_no_longer_claims_to_lead() -> None:
+    cluster = SimulatedCluster().start_nodes(3)
+    assert cluster.diagram.nodes["atlas"].lab.elected_at is not None
+    stop_leader(cluster)
+    cluster.expire("atlas")
+    assert cluster.advance(100).diagram.nodes["atlas"].lab.elected_at is None
+
+
 def partition_leader(cluster: SimulatedCluster) -> None:
     partition(cluster, "atlas")
     cluster.advance(4_500)

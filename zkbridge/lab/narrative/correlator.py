@@ -453,6 +453,8 @@ class EventCorrelator:
             case "reassigned" if record.count:
                 self._on_tasks_reassigned(record)
             case "stopping":
+                # Its successor can be elected before it exits, which is no split brain.
+                process.elected_at = None
                 user = process.requested_by if process.requested_action == "stop" else ""
                 self._set_fault(self._log_record(ev.ProcessStopping, record, user=user), process)
 
