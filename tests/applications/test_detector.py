@@ -256,6 +256,15 @@ def apply_change(tree: Tree, detector: ApplicationDetector, path: str, owner: in
     detector.refresh(now)
 
 
+def test_empty_lab_registry_is_not_a_problem() -> None:
+    tree = build_tree(("/service_registry/n_0000000001", 1, b""))
+    detector = run_detector(tree)
+    apply_change(tree, detector, "/service_registry/n_0000000001", None, 1.0)
+    group = detector.get("/service_registry")
+    assert group is not None
+    assert (group.kind, group.problems, group.checks) == ("registry", [], [])
+
+
 def test_ephemerals_of_one_session_do_not_form_a_group() -> None:
     tree = build_tree(("/lab/eph", 1, b"x"))
     detector = run_detector(tree)

@@ -12,7 +12,10 @@ ELECTION = Declaration("course", rf"c_{SEQUENCE}", "election", is_ordered=True, 
 
 
 def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    return ApplicationStatus([(znode, znode.text) for znode in matches]) if "registry" in root.name else None
+    if "registry" not in root.name:
+        return None
+    # The leader deletes its own entry, so a single node leaves the registry empty.
+    return ApplicationStatus([(znode, znode.text) for znode in matches], may_be_empty=True)
 
 
 REGISTRY = Declaration("course", rf"n_{SEQUENCE}", "registry", _read_registry, is_tested=True)

@@ -366,6 +366,8 @@ class ApplicationStatus(NamedTuple):
     serves_without_leader: bool = False
     # True if members can run without a znode. The leader znode may then be persistent, and nobody counts as missing.
     has_external_members: bool = False
+    # True for a registry that can be empty while its application is running.
+    may_be_empty: bool = False
     # What users should know before they edit, import or restore znodes. List the most specific subtrees first.
     write_warnings: Sequence[WriteWarning] = ()
     # The leader of each shard by the shard's name, or '' while it has none. Changes become events.

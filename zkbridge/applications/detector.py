@@ -1071,7 +1071,7 @@ def _check_presence(
 ) -> Iterator[ApplicationProblem]:
     """Report a missing leader, or the absence of all members. An unused lock or election recipe is not a problem."""
     role = declaration.role or "leader"
-    if group.leader:
+    if group.leader or status.may_be_empty:
         return
     if group.kind == "election" and (group.members or group.product):
         yield ApplicationProblem(
@@ -1095,7 +1095,7 @@ def _list_checks(group: Group, status: ApplicationStatus, *, has_required_znodes
     elif not status.has_external_members:
         if group.kind == "election":
             checks.append(f"The {group.leader_title or 'leader'} is elected and stable")
-        elif group.product or group.kind == "registry":
+        elif (group.product or group.kind == "registry") and not status.may_be_empty:
             checks.append("A member is registered")
         if group.stable_names:
             checks.append("No known member is missing")
