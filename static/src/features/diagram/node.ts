@@ -24,11 +24,13 @@ interface NodeContext {
   view: ViewState;
   diagram: Diagram;
   columns: number;
+  /** Whether to name the server of the session, because no line leads to it. */
+  namesServer: boolean;
   steps: readonly LocatedStep[];
 }
 
 /** Renders a node in its cell, as a button that selects it. */
-export function renderNode(node: Node, { view, diagram, columns, steps }: NodeContext): TemplateResult {
+export function renderNode(node: Node, { view, diagram, columns, namesServer, steps }: NodeContext): TemplateResult {
   const { id } = node;
   const selectedId = view.selection?.kind === "node" ? view.selection.id : "";
   // Only one node is a tab stop. The arrow keys lead to the others.
@@ -39,6 +41,7 @@ export function renderNode(node: Node, { view, diagram, columns, steps }: NodeCo
   const state = getDisplayState(node, diagram);
   const isRival = getRivalLeaders(diagram).includes(node);
   const znodeName = node.state === "starting" ? "" : nameOf(node.znode ?? "");
+  const server = namesServer && node.state !== "dead" ? node.server : "";
   const lines = getNodeStatusLines(node, diagram, view.now);
   return html`<div class="node is-${state} ${isRival ? "rival" : ""}" data-slot=${node.slot}>
     ${renderWatches(node, diagram, columns, view.now)}
@@ -53,6 +56,7 @@ export function renderNode(node: Node, { view, diagram, columns, steps }: NodeCo
       <bdi class="node-name">${escapeInvisible(node.name)}</bdi>
       ${znodeName && znodeName !== node.name ? html`<span class="znode">${renderZnodeName(znodeName)}</span>` : nothing}
       ${lines.map(({ text, tone }) => html`<span class="line ${tone}">${text}</span>`)} ${renderWorkloadBar(view, node)}
+      ${server ? html`<span class="node-server">server ${escapeInvisible(server)}</span>` : nothing}
     </button>
     ${isRival ? html`<span class="claim" aria-hidden="true">I lead!</span>` : nothing} ${renderSteps(steps, "node", id)}
     ${state === "dead" ? renderDismissButton(view, node) : nothing}

@@ -127,10 +127,11 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
   const links = rows === 1 ? nodes.flatMap(getLink) : [];
   const animatesHeartbeats = allowsMotion() && view.connection.state === "LIVE" && !view.frozen;
 
+  const namesServer = rows > 1 && Boolean(ensemble) && !writes.length;
   const line = repeat(
     nodes,
     (node) => node.id,
-    (node) => renderNode(node, { view, diagram: diagram!, columns, steps }),
+    (node) => renderNode(node, { view, diagram: diagram!, columns, namesServer, steps }),
   );
   return html`<div
       class="node-line ${rows > 1 ? "is-crowded" : ""}"

@@ -34,6 +34,16 @@ it("offers to dismiss an exited node only with the permission", async () => {
   expect(page.texts(".dismiss")).toEqual([]);
 });
 
+it.each([
+  { count: 3, lines: 3, names: 0 },
+  { count: 13, lines: 0, names: 13 },
+])("shows the server of each of $count nodes", async ({ count, lines, names }) => {
+  const nodes = Array.from({ length: count }, (_, index) => node(index, { server: "2" }));
+  const page = await mountDiagram(buildDiagram(chain(nodes)));
+  expect(page.texts(".link")).toHaveLength(lines);
+  expect(page.texts(".node-server")).toEqual(Array(names).fill("server 2"));
+});
+
 it("draws no crown without a quorum", async () => {
   const page = await mountDiagram(buildDiagram(chain([node(0), node(1)]), { leaderless: true }));
   expect(page.texts(".crown, .is-leader")).toEqual([]);
