@@ -52,6 +52,17 @@ def test_scenario_advances_like_slides_and_cleans_up(operator: Page, viewer: Pag
 
 
 @pytest.mark.thorough
+def test_message_diagram_shows_the_outcome_and_the_roles_on_a_phone(operator: Page) -> None:
+    operator.tab.set_viewport_size({"width": 390, "height": 844})
+    operator.open("/lab").button("Start: How a write is committed").click()
+    assert play_to_end(operator) == "conclusion"
+    expect(operator.find(".messages-label[data-tone=reply]").last).to_be_in_viewport(ratio=0.9)
+    expect(operator.find(".messages-role[data-role=leader] text")).to_be_in_viewport(ratio=0.9)
+    operator.button("Finish").click()
+    expect(operator.button("Start: How a write is committed")).to_be_enabled()
+
+
+@pytest.mark.thorough
 def test_projector_view_enlarges_the_question_and_survives_a_change_of_page(operator: Page) -> None:
     def measure_question() -> float:
         return operator.find(".player-sentence").evaluate("(text) => parseFloat(getComputedStyle(text).fontSize)")

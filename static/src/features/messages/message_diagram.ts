@@ -1,4 +1,4 @@
-import { html, nothing, svg, type TemplateResult } from "lit";
+import { html, nothing, type PropertyValues, svg, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import type { LoggedWrite, MessageArrow, MessageDiagram, MessageLane } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
@@ -42,6 +42,13 @@ export class MessageDiagramView extends Component {
     </div>`;
   }
 
+  /** A step of a scenario is about its last messages, so a diagram that must scroll opens at its end. */
+  protected override updated(changed: PropertyValues): void {
+    if (!this.fillsParent || !changed.has("diagram")) return;
+    const plot = this.querySelector(".messages-plot")!;
+    plot.scrollLeft = plot.scrollWidth;
+  }
+
   /** Zooms as far as both dimensions allow, and spreads the lanes over the height that is left. */
   private renderFitted(layout: Layout, { width, height }: Size): TemplateResult {
     if (width < MIN_FITTED_WIDTH_PX) return this.renderFigure(layout, 1);
@@ -60,7 +67,7 @@ export class MessageDiagramView extends Component {
       ${diagram.notice ? html`<p class="messages-notice">${diagram.notice}</p>` : nothing}
       <div class="messages-body">
         <div class="messages-names" aria-hidden="true">${names}</div>
-        <div class="messages-plot" tabindex="0" role="group" aria-label="Message diagram">
+        <div class="messages-plot" tabindex="0" role="group" aria-label="Message diagram" @scroll=${exposeScrollLeft}>
           ${sized(
             { width: layout.width, height: 0 },
             () => ({}),
@@ -76,6 +83,12 @@ export class MessageDiagramView extends Component {
       </figcaption>
     </figure>`;
   }
+}
+
+/** Lets the style sheet keep the names of roles in view. SVG has no `position: sticky`. */
+function exposeScrollLeft(event: Event): void {
+  const plot = event.currentTarget as HTMLElement;
+  plot.style.setProperty("--scroll-left", `${plot.scrollLeft}px`);
 }
 
 const formatLane = ({ kind, id }: MessageLane): string => (kind === "server" ? `Server ${id}` : id);
@@ -143,7 +156,7 @@ class Plot {
     return roles.map(
       ({ role, from, to }) => svg`<g class="messages-role" data-role=${role}>
         <rect x=${this.x(from)} y=${y - LANE_HEIGHT / 2} width=${this.x(to) - this.x(from)} height=${LANE_HEIGHT}></rect>
-        <text x=${this.x(from) + 4} y=${y}>${role}</text>
+        <text x="4" y=${y} style=${styles({ "--from": `${this.x(from)}px`, "--to": `${this.x(to)}px` })}>${role}</text>
       </g>`,
     );
   }
