@@ -244,7 +244,8 @@ class LayoutBuilder {
       if (!row) return;
       const lines = note.detail ? [note.text, note.detail] : [note.text];
       const width = measure(lines) + 12;
-      const left = Math.max(this.floorX, row.usedX + 5);
+      // This note directly follows the proposals, which it would cover.
+      const left = Math.max(this.floorX, row.usedX + 5, note.kind === "minority" ? row.belowX : 0);
       this.layout.notes.push({ note, lines, width, x: left + width / 2, y: row.y });
       row.eventX = row.textX = row.usedX = left + width;
     };

@@ -128,6 +128,8 @@ class Plot {
   private renderPhases() {
     const runs: { name: string; from: number; to: number }[] = [];
     for (const { arrow, points } of this.layout.arrows) {
+      // A late answer to a vote does not interrupt the synchronization.
+      if (arrow.is_settled && runs.at(-1)?.name === PHASES.join) continue;
       const name = PHASES[arrow.kind];
       const previous = runs.at(-1);
       const [from, to] = [this.x(points[0]!.x), this.x(points[1]!.x)];

@@ -34,6 +34,11 @@ it("places each event after its cause", () => {
   expect(positions).toEqual([...new Set(positions)].sort((a, b) => a - b));
 });
 
+it("does not cover a proposal with the note that it has no majority", () => {
+  const { arrows, notes } = layOut({ ...DIAGRAM, notes: [{ kind: "minority", lane: "1", at: 10, text: "No" }] });
+  expect(notes[0]!.x - notes[0]!.width / 2).toBeGreaterThan(arrows[0]!.points[1]!.x);
+});
+
 it("stops messages at a cut link until it is healed, and labels the wait", () => {
   const { arrows, barriers, waits } = layOut(DIAGRAM);
   const { y, to } = barriers[0]!;
