@@ -105,6 +105,12 @@ def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None
         expect(dialog(operator).get_by_role("button", name="Restore 1 znode")).to_be_focused()
         tab.keyboard.press("Escape")
 
+    deletion = f"delete {ROOT_PATH}/c_0000000000"
+    operator.open("/lab?tab=messages").button(deletion).first.click()
+    expect(operator.find(".recent-messages h2")).to_contain_text(deletion)
+    expect(operator.find(".messages-label")).to_contain_text(["PROPOSAL", "ACK", "COMMIT"])
+    expect(operator.find(".messages-log [data-state=committed]", deletion)).to_have_count(len(demo.lab.members))
+
 
 @pytest.mark.thorough
 def test_path_scoped_user_can_write_only_under_granted_path(open_page: OpenPage, demo: Demo) -> None:
