@@ -67,9 +67,9 @@ def format_count(number: int, singular: str, plural: str = "") -> str:
     return f"{number:,} {noun}"
 
 
-def format_list(items: Sequence[str]) -> str:
+def format_list(items: Sequence[str], conjunction: str = "and") -> str:
     """Join items into an English list, such as 'a and b' or 'a, b and c'."""
-    return " and ".join([", ".join(items[:-1]), items[-1]] if len(items) > 1 else items)
+    return f" {conjunction} ".join([", ".join(items[:-1]), items[-1]] if len(items) > 1 else items)
 
 
 def format_names(names: Sequence[str], limit: int = 3) -> str:

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.driver import LabDriver
-from zkbridge.model.text import format_count
+from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Hex
 from zkbridge.protocol.scenarios import Picture, ScenarioCheck, ScenarioQuestion, ScenarioRun, Step
 
@@ -199,7 +199,7 @@ class Scenario(msgspec.Struct, frozen=True):
         if self.sizes == (1,):
             servers = "one server"
         elif self.sizes:
-            servers = " or ".join(map(str, self.sizes)) + " servers"
+            servers = format_list([str(size) for size in self.sizes], "or") + " servers"
         return f"{servers} and at least {format_count(self.min_nodes, 'node')}" if self.min_nodes else servers
 
     def supports_size(self, servers: int) -> bool:
