@@ -101,6 +101,16 @@ def test_late_exit_of_a_removed_server_is_reported_together_with_its_removal() -
     assert "Server 4 was stopped" in cluster.headline
 
 
+def test_removed_server_is_not_drawn_as_down_until_the_next_reconfiguration() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    probe(cluster, **THREE_VOTERS, s4="follower")
+    probe(cluster, **THREE_VOTERS)
+    cluster.report("server-4", "exited", code=143)
+    cluster.now += 10_000
+    probe(cluster, **THREE_VOTERS, s5="follower")
+    assert not [span for span in cluster.timeline.spans.values() if span.kind == "down" and span.end != span.start]
+
+
 def test_failed_join_is_reported_as_rolled_back() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.report("server-4", "spawned", pid=9)

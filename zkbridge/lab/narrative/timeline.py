@@ -64,7 +64,8 @@ class SpanTracker:
         self.closed = deque[tuple[str, Span]]()
         # Spans that closed before this time may have been evicted.
         self.complete_since: Ms = 0
-        self._reconfigured_at: Ms = 0
+        # When each server left the ensemble, by its ID.
+        self._left_at: dict[str, Ms] = {}
 
     def copy(self) -> SpanTracker:
         copied = SpanTracker()
@@ -72,7 +73,7 @@ class SpanTracker:
         copied._leader_lanes = dict(self._leader_lanes)
         copied.closed = self.closed.copy()
         copied.complete_since = self.complete_since
-        copied._reconfigured_at = self._reconfigured_at
+        copied._left_at = dict(self._left_at)
         return copied
 
     def prune(self, before: Ms) -> None:
@@ -83,8 +84,8 @@ class SpanTracker:
     def close_removed_servers(self, servers: Collection[str]) -> None:
         """Close the "down" spans of servers that are no longer in ``servers``, because they will never recover."""
         for subject in list(self._open.get((ENSEMBLE_LANE, "down"), ())):
-            if server_id_of(subject) not in servers:
-                self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
+            if (server_id := server_id_of(subject)) not in servers:
+                self._end(Event(self._left_at.get(server_id, 0)), ENSEMBLE_LANE, "down", scope=subject)
 
     def for_group(self, group: Path) -> list[Span]:
         """Return all spans except those that belong to other groups."""
@@ -97,7 +98,7 @@ class SpanTracker:
         if isinstance(event, ev.EnsembleReached):
             self._begin(event, ENSEMBLE_LANE, "alive")
         elif isinstance(event, ev.EnsembleReconfigured):
-            self._reconfigured_at = event.at
+            self._left_at.update(dict.fromkeys(event.change.left, event.at))
         elif subject in ("zooscope", "bridge"):
             if isinstance(event, (ev.BridgeDisconnected, ev.ProcessKilled, ev.ProcessExited)):
                 self._begin(event, ENSEMBLE_LANE, "gap")
