@@ -84,7 +84,7 @@ class UserAdministration:
         users.add(name, password, role, self._actor)
 
     def role(self, name: str, role: str) -> None:
-        old_role = users.get_highest_role(users.get_user(name).groups.all())
+        old_role = users.get_highest_role(users.get_user(name))
         affected_grants = list(self._get_role_grants(role))
         if old_role:
             affected_grants += self._get_role_grants(old_role)
@@ -130,7 +130,7 @@ class UserAdministration:
             "users": [
                 {
                     "name": user.get_username(),
-                    "role": users.get_highest_role(user.groups.all()),
+                    "role": users.get_highest_role(user),
                     "role_from_sso": user.pk in sso_groups,
                     "active": user.is_active,
                     "auth_method": _get_auth_method(user),

@@ -6,7 +6,7 @@ database and the secret key. `dashboard.accounts.administration` adds the checks
 
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from django.contrib.auth import get_user_model
@@ -115,6 +115,9 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
     Roles that came from single sign-on are removed too, but the next synchronization restores them.
     """
     user = get_user(name)
+    if user.is_superuser:  # From `manage.py createsuperuser`. The flag would override the new role.
+        user.is_superuser = False
+        user.save(update_fields=["is_superuser"])
     SsoGroupMembership.objects.filter(user=user).delete()
     user.groups.remove(*Group.objects.filter(name__in=ROLES.values()))
     user.groups.add(_group(ROLES[role]))
@@ -202,9 +205,11 @@ def list_users() -> Iterator[User]:
             yield user
 
 
-def get_highest_role(groups: Iterable[Group]) -> str:
-    """Return the highest role that these groups confer, or "" if they confer none."""
-    names = {group.name for group in groups}
+def get_highest_role(user: User) -> str:
+    """Return the user's highest role, or "" if there is none."""
+    if user.is_superuser:
+        return "admin"
+    names = {group.name for group in user.groups.all()}
     return next((role for role in reversed(ROLES) if ROLES[role] in names), "")
 
 

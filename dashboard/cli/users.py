@@ -71,7 +71,8 @@ def _list() -> None:
             click.echo(f"    {_format_grant(grant.permission, grant.prefix, grant.cluster)}")
 
     for user in users.list_users():
-        groups = ", ".join(sorted(group.name for group in user.groups.all())) or "no group"
+        names = sorted(group.name for group in user.groups.all())
+        groups = ", ".join(["superuser", *names] if user.is_superuser else names) or "no group"
         click.echo(f"{user.get_username()}  {groups}{'' if user.is_active else '  deactivated'}")
         print_grants(user)
         for token in api_tokens.active_tokens(user).order_by("id"):

@@ -53,7 +53,7 @@ async def submit(client: SignedInUser, url: str = "/users", **parameters: Any) -
 
 async def get_role(name: str) -> str:
     user = await get_user_model().objects.prefetch_related("groups").aget(username=name)
-    return get_highest_role(user.groups.all())
+    return get_highest_role(user)
 
 
 async def test_user_management_requires_permission(operator: SignedInUser, ann: SignedInUser) -> None:
@@ -116,6 +116,14 @@ async def test_invalid_change_is_rejected_with_reason(
     page = await submit(ann, action=action, **parameters)
     assert page.status_code == 400 and message.replace("'", "&#x27;") in page.content.decode()
     assert await AuditEntry.objects.acount() == before
+
+
+async def test_superuser_is_an_admin_until_given_another_role(hub: FakeHub, ann: SignedInUser) -> None:
+    await sync_to_async(get_user_model().objects.create_superuser)("bob", password=PASSWORD)
+    bob = await sign_in(hub, "bob")
+    assert (await bob.browser.get("/api/users")).json()["users"][1]["role"] == "admin"
+    await run_action(ann, "role", name="bob", role="viewer")
+    assert problem(await bob.browser.get("/api/users")) == "not-permitted"
 
 
 async def test_write_access_to_a_path_is_one_grant(hub: FakeHub, ann: SignedInUser) -> None:
