@@ -51,7 +51,7 @@ def test_truncated_value_is_reported_once_its_application_is_recognized() -> Non
     assert get_suggested_paths(cluster) == ["/pg/config"]
 
 
-def test_setting_keeps_the_redacted_paths_that_are_not_hidden() -> None:
-    cluster = Cluster(hidden=PathFilter(hidden=["/secret"], redacted=["/a", "/secret/b"]))
+def test_setting_keeps_the_redacted_paths_that_are_not_hidden_or_implied() -> None:
+    cluster = Cluster(hidden=PathFilter(hidden=["/secret"], redacted=["/a", "/secret/b", "/zookeeper/quota/a"]))
     cluster.put("/a/config/users/ann", "/b/config/users/ann", data_length=50)
     assert get_suggested_paths(cluster) == ["/a", "/b/config/users"]

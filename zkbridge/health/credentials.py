@@ -13,7 +13,7 @@ from zkbridge.health.check import ZOOSCOPE, Check, CheckResult, format_path
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.text import format_list
-from zkbridge.model.znode import join, name_of, parent_of
+from zkbridge.model.znode import QUOTA_ROOT, join, name_of, parent_of
 from zkbridge.protocol.abbreviation import MAX_ANCESTOR_CHARS
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.problems import UNREDACTED_CREDENTIALS
@@ -23,7 +23,7 @@ UNREDACTED = Check(
     "Unredacted credentials",
     "zooscope",
     impact="Everyone who can view this cluster in Zooscope can read them, also with an invite link.",
-    remedy="Redact them in the cluster's settings.",
+    remedy="Redact them. If you connected in the browser, use Manage clusters.",
     is_security=True,
 )
 
@@ -85,7 +85,9 @@ class CredentialIndex:
         added = [root for root, _ in listed if len(root) <= MAX_ANCESTOR_CHARS and root.isprintable()]
         if added:
             # The setting replaces the current one, so it repeats its paths, unless that would reveal a hidden one.
-            paths = [path for path in self._filter.redacted if not self._filter.hides(path)] + added
+            current = [path for path in self._filter.redacted if not self._filter.hides(path)]
+            implied = {QUOTA_ROOT + path for path in current}
+            paths = [path for path in current if path not in implied] + added
             remedy = problem.remedy
             if not any("," in path or "`" in path or path.endswith(" ") for path in paths):
                 remedy += f" With flags, set `ZOOSCOPE_REDACTED={shlex.quote(','.join(paths))}`."
