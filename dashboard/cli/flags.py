@@ -145,6 +145,7 @@ cluster = combine(
     zookeeper,
     setting("--name", "NAME", "Display name of the cluster, instead of its first server."),
     setting("--allow-changes", None, "Allow users with permission to write to the cluster.", is_flag=True),
+    setting("--on-demand", None, "Read only the znodes that someone opens, and record no history.", is_flag=True),
     setting(
         "--learner",
         None,

@@ -112,6 +112,10 @@ def test_files_and_variables_in_configuration_are_validated(lines: str, message:
     assert error_message.startswith(f"{tmp_path}/z.toml, {message.format(tmp_path=tmp_path)}")
 
 
+def test_on_demand_flag_selects_the_mode() -> None:
+    assert load_clusters(zookeeper="zk", on_demand=True)[0].on_demand
+
+
 def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("ZOOSCOPE_TLS_CA", "ca.pem")
     assert get_config_error(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
