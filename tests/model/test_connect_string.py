@@ -39,6 +39,7 @@ def test_parse_accepts_valid_connect_string(text: str, hosts: ConnectString) -> 
         ("a/x,b/y", "'/x' and '/y'"),
         ("a/x,b", "'/x' and none"),
         ("a,b/x,c/x", "none and '/x'"),
+        ("zk://a:1,b:1/x", "not a URL"),
         ("/x", "names no server"),
         ("[::1", "is not a valid address"),
         ("[::1]2181", "is not a valid address"),

@@ -55,6 +55,8 @@ def parse_connect_string(connect: str) -> ConnectString:
     Raises:
         ConnectStringError: The connect string is invalid.
     """
+    if "://" in connect:
+        raise ConnectStringError("A connect string is not a URL. Remove the scheme, such as zk://.")
     parts = [part.strip().partition("/") for part in connect.split(",") if part.strip()]
     servers = tuple(_parse_address(name) for name, _, _ in parts if name)
     if not servers:
