@@ -485,7 +485,8 @@ class Session:
         self.traffic.watches = 0
         if self.read_only:
             self._discard_session()
-        log.info("Lost the connection to %s: %s", self.server, reason)
+        if not self._is_closing:
+            log.info("Lost the connection to %s: %s", self.server, reason)
         if not self._is_closing and not self._has_drop_problem:
             if self._was_stable:
                 self._diagnoses.clear()
