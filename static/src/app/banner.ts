@@ -57,17 +57,20 @@ export class Banner extends AppComponent {
     const showsHealth = isOverview ? !isExplainedByConnection : isCritical && !isDemonstration;
     if (!showsHealth) return connectionBanner;
     const outageNote = renderOutageNote(view);
-    const note = outageNote === nothing && !isCritical ? renderConnectionNote(view) : outageNote;
+    const note =
+      outageNote === nothing && !isCritical ? renderConnectionNote(view, health.status === "unknown") : outageNote;
     return renderHealthBanner(this, health, note, renderAcceptButton(view, health.problems?.[0]));
   }
 }
 
 /** Says briefly that the data is not live, or what limits the connection. */
-function renderConnectionNote({ connection, status, now }: ViewState): unknown {
+function renderConnectionNote({ connection, status, now }: ViewState, isHealthUnknown: boolean): unknown {
   if (connection.state === "DATA DIRECTORY") return nothing;
   if (connection.state === "ON DEMAND") {
     // A tree that is too large is a health problem, which the banner already reports.
     const reason = status?.on_demand?.code === "tree-too-large" ? "" : status?.on_demand?.message;
+    // An unknown status already says what is not checked.
+    if (isHealthUnknown) return html`<p class="outage-note">${reason}</p>`;
     return html`<p class="outage-note"><b>On-demand mode:</b> only the servers are checked. ${reason}</p>`;
   }
   if (connection.state === "LIVE")

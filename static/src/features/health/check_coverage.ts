@@ -51,12 +51,10 @@ export function renderScans(reports: readonly Health[]): unknown {
 }
 
 /** Shows Zooscope's own load on the ensemble, and the result of comparing its copy of the tree with ZooKeeper. */
-export function renderOverhead({
-  watches = 0,
-  requests_per_second = 0,
-  checked = 0,
-  mismatches = 0,
-}: Overhead): unknown {
+export function renderOverhead(
+  { watches = 0, requests_per_second = 0, checked = 0, mismatches = 0 }: Overhead,
+  hasMirror: boolean,
+): unknown {
   const load = `${pluralize(watches, "watch", "watches")}, ${pluralize(Math.round(requests_per_second), "request")}/s`;
   const result = mismatches
     ? `${formatCount(mismatches)} differed and were corrected. This is a bug: please report it with the bridge’s log`
@@ -65,7 +63,7 @@ export function renderOverhead({
   return renderSection(
     "Zooscope",
     html`<li><b>Overhead:</b> ${load}.</li>
-      <li><b>Self-check:</b> ${selfCheck}.</li>`,
+      ${hasMirror ? html`<li><b>Self-check:</b> ${selfCheck}.</li>` : nothing}`,
   );
 }
 
@@ -98,7 +96,7 @@ export class ScanControl extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    if (isOnDemand(this.view)) return html`It is not available in on-demand mode.`;
+    if (isOnDemand(this.view)) return html`Not available in on-demand mode.`;
     const scan = this.scans[this.name];
     return html`${scan ? this.renderStatus(scan) : nothing} ${this.renderButton(scan)}`;
   }

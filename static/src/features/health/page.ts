@@ -3,6 +3,7 @@ import { customElement, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
 import { renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
+import { isOnDemand } from "../../live/on_demand";
 import { overviewHooks } from "../../live/overview";
 import type { Health } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
@@ -58,7 +59,8 @@ export class HealthPage extends AppComponent {
       <div>${this.renderProblems(health, reports)} ${this.renderIncidents()} ${renderSkippedChecks(reports)}</div>
       <div>
         ${this.isMonitoring ? html`${renderSilences(this)}<zs-notifications></zs-notifications>` : nothing}
-        ${renderScans(reports)} ${overhead ? renderOverhead(overhead) : nothing} ${renderPassedChecks(reports)}
+        ${renderScans(reports)} ${overhead ? renderOverhead(overhead, !isOnDemand(this.view)) : nothing}
+        ${renderPassedChecks(reports)}
       </div>
     </div>`;
     if (view.connection.stale)
