@@ -117,7 +117,7 @@ function renderCells(row: ChildRow, { preview, modified }: Cells): TemplateResul
 
 function renderDataCell(row: ChildRow, preview: Cells["preview"]): TemplateResult | typeof nothing {
   if (row.unreadable || row.redacted)
-    return html`<i class="tree-cell tree-cell-data">${row.unreadable ? "unreadable" : "data hidden"}</i>`;
+    return html`<i class="tree-cell tree-cell-data">${row.unreadable ? "unreadable" : "redacted"}</i>`;
   if (!row.size || preview === null) return nothing;
   const classes = `tree-cell tree-cell-data ${preview?.is_binary ? "is-binary" : ""}`;
   return html`<bdi class=${classes} dir="ltr">${escapeInvisible(preview?.text ?? "")}</bdi>`;
@@ -181,7 +181,7 @@ function renderInfo(row: ChildRow): TemplateResult | string {
 
 /** Renders the facts about a znode whose data is hidden. The size is omitted, because it describes that data. */
 function renderRedactedInfo(row: ChildRow): TemplateResult {
-  const notice = html`<span class="redacted-notice">data hidden</span>`;
+  const notice = html`<span class="redacted-notice">redacted</span>`;
   return row.children || row.is_leader || row.owner_name ? html`${renderInfo(row)} ${notice}` : notice;
 }
 

@@ -114,11 +114,11 @@ test("labels rows whose data is redacted", async () => {
   page.tree.add("/vault", { redacted: true });
   page.tree.add("/vault/x", { redacted: true });
   await page.advance();
-  expect(getRow("/keys").querySelector(".row-info")!.textContent).toBe("data hidden");
+  expect(getRow("/keys").querySelector(".row-info")!.textContent).toBe("redacted");
   expect(getRow("/keys").getAttribute("aria-label")).toContain("data redacted");
   // "1" is the number of children.
-  expect(getRow("/vault").querySelector(".row-info")!.textContent).toBe("1 child data hidden");
-  expect(getRow("/config").querySelector(".row-info")!.textContent).not.toContain("data hidden");
+  expect(getRow("/vault").querySelector(".row-info")!.textContent).toBe("1 child redacted");
+  expect(getRow("/config").querySelector(".row-info")!.textContent).not.toContain("redacted");
 });
 
 test("renders hostile names as text", async () => {
