@@ -28,7 +28,7 @@ async def play(script: Script) -> None:
         await driver.call("link.cut", **link)
         write = await a.set("new")
         duration = format_duration(driver.now - cut_at)
-        isolated = await draw_messages(driver, cut_at, a, b, until=driver.now)
+        isolated = await draw_messages(driver, cut_at, a, b)
         script.show(
             f"Server {old_leader} logs the write, but its proposals reach nobody, and after {duration} client A "
             f"gets {write}.",
