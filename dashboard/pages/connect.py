@@ -153,7 +153,9 @@ def _parse_action(request: HttpRequest, selected: Connection | None) -> Action:
         raise RequestError(make_problem("bad-request", " ".join(messages)))
     fields = dict(form.cleaned_data)
     password = fields.pop("password")
-    fields["title"] = fields["title"] or fields["zookeeper"].partition(",")[0][:60]
+    # A default title follows the connect string, or it would name a server that is no longer used.
+    if not fields["title"] or (selected and fields["title"] == _get_default_title(selected.zookeeper)):
+        fields["title"] = _get_default_title(fields["zookeeper"])
     # The name never changes, because URLs, grants and the audit log refer to it.
     connection = Connection(name=selected.name if selected else _choose_name(fields["title"]), **fields)
     if action == "test":
@@ -162,6 +164,10 @@ def _parse_action(request: HttpRequest, selected: Connection | None) -> Action:
         etag = request.POST.get("etag", "")
         return EditConnection(connection, password, etag) if selected else AddConnection(connection, password)
     raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
+
+
+def _get_default_title(zookeeper: str) -> str:
+    return zookeeper.partition(",")[0][:60]
 
 
 def _choose_name(title: str) -> str:

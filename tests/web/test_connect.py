@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
+from django.test import RequestFactory
 
 from dashboard.accounts import users
 from dashboard.accounts.models import Grant
@@ -13,11 +14,11 @@ from dashboard.audit.search import Filters, Visibility, search
 from dashboard.jobs import store
 from dashboard.jobs.models import Job
 from dashboard.live.connections import Connections
-from dashboard.pages.connect import ConnectForm, _choose_name, _perform
+from dashboard.pages.connect import ConnectForm, _choose_name, _parse_action, _perform
 from tests.web.support import FakeHub, problem
 from tests.web.test_user_administration import create_and_sign_in, grant, submit
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.connections import AddConnection, Connection, RemoveConnection
+from zkbridge.protocol.connections import AddConnection, Connection, EditConnection, RemoveConnection
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
@@ -76,3 +77,10 @@ async def test_removal_with_an_unknown_outcome_revokes_the_grants(database: None
     await grant(await sync_to_async(users.get_group)("viewers"), "write", "/app", "prod", "a test")
     await _perform(Actor("ann", ""), Connections(()), RemoveConnection("prod"), "prod")
     assert not await Grant.objects.aexists()
+
+
+@pytest.mark.parametrize(("title", "expected"), [("old:2181", "new:2181"), ("Prod", "Prod")])
+def test_only_a_default_title_follows_the_connect_string(title: str, expected: str) -> None:
+    request = RequestFactory().post("/connect", {"action": "save", "title": title, "zookeeper": "new:2181"})
+    action = _parse_action(request, Connection("a", title, "old:2181"))
+    assert isinstance(action, EditConnection) and action.connection.title == expected
