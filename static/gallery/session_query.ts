@@ -6,7 +6,7 @@ import { sessionId } from "./sessions";
 const ENDED_SESSION_ID = sessionId(500);
 
 const NO_ADMIN_SERVER_MESSAGE =
-  "Sessions without ephemeral znodes are missing, and expiry times are unknown: the AdminServer port is" +
+  "The list of sessions is incomplete, and expiry times are unknown: the AdminServer port is" +
   " not configured (admin_port in Zooscope's cluster settings). Set admin.enableServer=true and make " +
   "admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to " +
   "4lw.commands.whitelist.";

@@ -39,7 +39,7 @@ PING_GRACE_MS = 1_500.0
 _SRVR_NOT_ALLOWED = "srvr is not allowed: add it to 4lw.commands.whitelist"
 _NO_ADMIN_PORT = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
 _NO_SESSION_LIST_HINT = (
-    "Sessions without ephemeral znodes are missing, and expiry times are unknown: {}, and {}. Either source lists the "
+    "The list of sessions is incomplete, and expiry times are unknown: {}, and {}. Either source lists the "
     "sessions. Expiry times need AdminServer (admin.enableServer=true and a reachable admin.serverPort)."
 )
 _NO_EXPIRY_TIMES_HINT = (

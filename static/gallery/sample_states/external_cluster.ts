@@ -14,7 +14,7 @@ const LOCK_PATH = "/app/lock";
 const LOCK_RECIPE = "kazoo Lock or Election";
 
 const INCOMPLETE_SESSIONS_NOTICE =
-  "Sessions without ephemeral znodes are missing, and expiry times are unknown: connection refused. Set" +
+  "The list of sessions is incomplete, and expiry times are unknown: connection refused. Set" +
   " admin.enableServer=true and make admin.serverPort reachable from Zooscope. To list only the missing" +
   " sessions, add cons to 4lw.commands.whitelist.";
 

@@ -223,7 +223,7 @@ function renderLimitations(sessions: Sessions): unknown {
   const notes = [];
   if (hasLeader === false) notes.push("No quorum: sessions cannot expire until it is restored.");
   if (allServersListConnections === false)
-    notes.push("Some servers do not list their connections. Sessions without ephemeral znodes may be missing.");
+    notes.push("Some servers do not list their connections, so sessions may be missing.");
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.limitations) : nothing;
