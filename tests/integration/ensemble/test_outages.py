@@ -199,14 +199,15 @@ async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_ac
         assert "lost" in await observer.read_recorded_names()
         if not is_watching:
             await bridge.aclose()
-        await asyncio.to_thread(wipe)
-        if not is_watching:
+            await asyncio.to_thread(wipe)
             observer = await bridge.enter_async_context(observing(ensemble, history, "plain"))
 
         codes: list[str] = []
         observer.bridge.features.context.inputs.stream_problem.connect(
             lambda problem: codes.append(problem.code if problem else "")
         )
+        if is_watching:  # The problem is reported once, possibly before the last server is back.
+            await asyncio.to_thread(wipe)
         await observer.until(lambda: "data-loss" in observer.checks)
         await observer.until(lambda: observer.is_streaming or "learner-moved-backwards" in codes)
         assert "lost" in await observer.read_recorded_names()

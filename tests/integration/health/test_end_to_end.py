@@ -11,6 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
+from tests.support.ensemble import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
@@ -77,8 +78,13 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
                 lambda: "world-writable" in repr(operator_page.values.get("security", {}).get("advice")),
             )
         assert b"world-writable" in await asyncio.to_thread(operator.get_bytes, "/api/health")
-        for url in ("/api/health", f"/api/recording?at={time.time() * 1000:.0f}"):
-            content = await asyncio.to_thread(viewer.get_bytes, url)
+
+        def read_recording() -> bytes:
+            return viewer.get_bytes(f"/api/recording?at={time.time() * 1000:.0f}")
+
+        await asyncio.to_thread(wait_for, "the problem is recorded", lambda: PROBLEM_ID.encode() in read_recording())
+        for read in (lambda: viewer.get_bytes("/api/health"), read_recording):
+            content = await asyncio.to_thread(read)
             assert PROBLEM_ID.encode() in content and b"world-writable" not in content
         assert b"world-writable" not in await asyncio.to_thread(operator.get_bytes, "/metrics")
         (error,) = page.frames_of_type("error")
