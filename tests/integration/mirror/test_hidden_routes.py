@@ -115,6 +115,7 @@ def requests_for(path: str) -> list[ApiRequest]:
         ),
         ("GET", f"/api/applications/table?path={quoted}", None),
         ("GET", f"/api/watches?path={quoted}", None),
+        ("GET", f"/api/usage?path={quoted}&scan=true", None),
         ("GET", f"/api/audit?path={quoted}", None),
         ("GET", f"/api/audit.csv?path={quoted}", None),
         ("GET", f"/api/audit.json?path={quoted}", None),
