@@ -174,7 +174,7 @@ test("aborts the search of all data on Cancel, and when the query changes", asyn
     await page.click("Search all data");
     const { signal } = request.mock.lastCall![2] as { signal: AbortSignal };
     expect(signal.aborted).toBe(false);
-    await stop();
+    stop();
     expect(signal.aborted).toBe(true);
   }
 });
