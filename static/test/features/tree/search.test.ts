@@ -170,11 +170,11 @@ test("aborts the search of all data on Cancel, and when the query changes", asyn
   await page.waitForSearchEnd();
   const request = vi.spyOn(ApiClient.prototype, "request").mockReturnValue(new Promise<never>(() => undefined));
   onTestFinished(() => request.mockRestore());
-  for (const stop of [() => page.click("Cancel"), () => page.type("")]) {
+  for (const stop of [() => page.click("Cancel"), () => Promise.resolve(page.type(""))]) {
     await page.click("Search all data");
     const { signal } = request.mock.lastCall![2] as { signal: AbortSignal };
     expect(signal.aborted).toBe(false);
-    stop();
+    await stop();
     expect(signal.aborted).toBe(true);
   }
 });
