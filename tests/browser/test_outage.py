@@ -56,7 +56,7 @@ def serve(chromium: Browser, home: Path, port: int, hosts: str) -> Iterator[Page
     command = Command(home, "serve", "--config", str(config), ZOOSCOPE_PORT=str(port))
     try:
         command.wait_until_ready()
-        state = sign_in(chromium, command.link("Admin"), base)
+        state = sign_in(chromium, command.create_link("operator"), base)
         with chromium.new_context(storage_state=state, viewport=DESKTOP_VIEWPORT, reduced_motion="reduce") as context:
             page = Page(context, base)
             page.expected_errors.add("503")
