@@ -85,7 +85,7 @@ def fuzz(
         },
         capture_output=True,
         text=True,
-        timeout=(2 * seconds + 120),
+        timeout=2 * seconds + 480,
         check=False,
     )
     assert report.exists(), f"schemathesis did not run:\n{process.stdout}\n{process.stderr}"

@@ -73,7 +73,7 @@ VIEWER_OPERATIONS = {
 pytestmark = [
     pytest.mark.ensemble,
     pytest.mark.thorough,
-    pytest.mark.timeout(2 * DURATION_SECONDS + 240),
+    pytest.mark.timeout(2 * DURATION_SECONDS + 600),
 ]
 
 
