@@ -213,10 +213,9 @@ async def _replay_result(command: Command[ParamsT, ResultT], entry: AuditEntry) 
             raise RequestError(_RESULT_LOST)
         await asyncio.sleep(0.1)
         entry = await audit_log.get_entry(entry.pk)
-    response = entry.response or {}
-    if "problem" in response:
-        raise RequestError(ErrorInfo(**response["problem"]))
-    return Done(msgspec.convert(response, command.result))
+    if entry.error:
+        raise RequestError(ErrorInfo(**entry.error))
+    return Done(msgspec.convert(entry.response or {}, command.result))
 
 
 def get_hub(request: ApiRequest) -> AuthorizedHub:

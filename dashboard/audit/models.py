@@ -76,3 +76,8 @@ class AuditEntry(models.Model):
 
     def delete(self, *args: Any, **kwargs: Any) -> NoReturn:
         raise ImmutableEntryError("Audit log entries cannot be deleted.")
+
+    @property
+    def error(self) -> dict[str, Any] | None:
+        """The stored `ErrorInfo`. In the response of a successful action, such as a silence, "problem" is not one."""
+        return None if self.result == self.Result.OK else (self.response or {}).get("problem")

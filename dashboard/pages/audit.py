@@ -64,7 +64,6 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
 
 def _build_row(entry: AuditEntry) -> dict[str, Any]:
     response = entry.response or {}
-    problem = response.get("problem") or {}
     details = {key: value for key, value in response.items() if key not in ("problem", "result")}
     return {
         "entry": entry,
@@ -72,7 +71,7 @@ def _build_row(entry: AuditEntry) -> dict[str, Any]:
         # For an action on a network link, the entry's target already names both ends of the link.
         "destination": "" if entry.action.startswith("link.") else entry.parameters.get("to", ""),
         "parameters": _format_json(entry.parameters),
-        "error": problem.get("message", ""),
+        "error": (entry.error or {}).get("message", ""),
         "response": _format_json(details),
         "duration_ms": round((entry.ended_at - entry.at).total_seconds() * 1000) if entry.ended_at else None,
     }

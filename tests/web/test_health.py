@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from uuid import uuid4
 
 import msgspec
 import pytest
@@ -90,6 +91,15 @@ async def test_silences_need_a_permission_and_are_audited(operator: SignedInUser
         ("health.silence", "2"),
         ("health.unsilence", "size"),
     ]
+
+
+async def test_silenced_problem_is_not_mistaken_for_an_error(operator: SignedInUser, hub: FakeHub) -> None:
+    hub.outcome = {"problem": CRITICAL.id}
+    headers = {"X-Request-Id": str(uuid4())}
+    for _ in range(2):
+        response = await operator.post("/api/silences", make_silence(CRITICAL.id), headers=headers)
+        assert (response.status_code, response.json()["problem"]) == (200, CRITICAL.id)
+    assert (await operator.browser.get("/audit")).status_code == 200
 
 
 async def test_silencing_requires_an_existing_problem_a_reason_and_a_valid_duration(
