@@ -142,7 +142,9 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
     paths = ["/", "/huge", "/wide", ROOTS["deep"], "/members", *(f"/members{case.path}" for case in CASES[:1])]
     sessions = [hex(deployment.client.client_id[0])]
     groups = [None, *(f"/members{case.path}" for case in CASES[:8])]
-    topics = canary.list_topics({"path": paths, "group": groups, "id": sessions, "q": ["x"], "in": ["path"]})
+    topics = canary.list_topics(
+        {"path": paths, "paths": paths, "group": groups, "id": sessions, "q": ["x"], "in": ["path"]}
+    )
     incidents = [incident["id"] for incident in deployment.get("/api/incidents")["incidents"]]
     arguments: canary.Arguments = {
         "path": paths,
