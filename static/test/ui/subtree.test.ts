@@ -7,7 +7,13 @@ const REFRESH_DELAY_MS = 2_000;
 
 it("refreshes once per interval if its host reconnects during a count", async () => {
   const request = vi.fn(async () => ({ ok: true, value: { exists: true, znodes: 1 } }));
-  const host = { isConnected: true, services: { api: { request } }, addController: vi.fn(), requestUpdate: vi.fn() };
+  const host = {
+    isConnected: true,
+    view: { status: null },
+    services: { api: { request } },
+    addController: vi.fn(),
+    requestUpdate: vi.fn(),
+  };
   const counter = new SubtreeCounter(host as unknown as AppComponent, () => ["/app"], { shouldRefresh: () => true });
 
   // Reconnect before the first count has finished, then let the pending counts finish.
