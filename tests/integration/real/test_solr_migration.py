@@ -90,7 +90,8 @@ def test_solr_moves_to_another_ensemble_and_chroot(make_ensemble: Factory, tmp_p
 
             # The deleted copies never had a live node, and their disappearance is not a recovery.
             wait_for("only deleted copies are critical", lambda: list_critical() <= {"/carried", "/whole/solr"})
-            rows = cli.json("status /search --cluster new --filter collection:books")["table"]["rows"]
+            status = cli.run("status /search --cluster new --filter collection:books --format json")
+            rows = json.loads(status.stdout)["table"]["rows"]
             assert [row["cells"]["leader"] for row in rows] == [node, node]
         finally:
             serve.destroy()
