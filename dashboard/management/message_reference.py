@@ -52,7 +52,7 @@ def _describe_type(info: inspect.Type, sections: dict[str, str]) -> str:
                 sections[name] = "\n\n".join(_describe_message(info, sections))
             return f"[{name}](#{name.lower()})"
         case inspect.UnionType():
-            names = (_describe_type(each, sections) for each in info.types if each != inspect.NoneType())
+            names = (_describe_type(member, sections) for member in info.types if member != inspect.NoneType())
             return " or ".join(dict.fromkeys(names))
         case inspect.CollectionType():
             return f"list of {_describe_type(info.item_type, sections)}"

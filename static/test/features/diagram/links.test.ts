@@ -9,7 +9,7 @@ it.each([358, 745, 1060])("gives every session a line of its own that ends on it
   // Each digit of `assignment` in base 3 is the server of one node.
   for (let assignment = 0; assignment < SERVER_COUNT ** NODES.length; assignment++) {
     const targets = NODES.map(({ slot }) => Math.floor(assignment / SERVER_COUNT ** slot) % SERVER_COUNT);
-    const links = NODES.map((each) => ({ node: each, target: targets[each.slot]!, write: undefined }));
+    const links = NODES.map((source) => ({ node: source, target: targets[source.slot]!, write: undefined }));
     const routes = routeLinks(links, { widthPx, columns: NODES.length, targetCount: SERVER_COUNT });
     expect(routes.map(({ to }) => Math.floor((to / widthPx) * SERVER_COUNT))).toEqual(targets);
     const merged = routes.filter((a) =>
