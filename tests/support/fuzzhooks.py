@@ -20,6 +20,8 @@ PATHS = ("/", "/app", "/app/a", "/app/b", "/app/b/c", "/copy", "/missing", "/zoo
 LEAF_PATHS = ("/app/a", "/app/b/c")
 CREATE_OPERATION = "POST /api/znodes"
 DELETE_OPERATION = "DELETE /api/znodes"
+# The fuzzer cannot guess the ID of a dry run, so only the dry run itself can succeed.
+PLANNED_OPERATIONS = {f"POST /api/jobs/{kind}" for kind in ("acl", "copy", "delete", "move")}
 OPEN_ACL = [{"scheme": "world", "id": "anyone", "perms": "cdrwa"}]
 # Valid values for fields such as versions and ACLs, where the API would reject almost any random value.
 VALID_VALUES: dict[str, Any] = {
@@ -88,6 +90,9 @@ def before_call(context: Any, case: Any, kwargs: Any) -> None:
         likely_paths = (f"/app/new-{rng.randrange(1_000_000)}",) * len(PATHS)
     elif case.operation.label == DELETE_OPERATION:
         likely_paths = LEAF_PATHS * len(PATHS)
+    elif case.operation.label in PLANNED_OPERATIONS and isinstance(case.body, dict):
+        case.body.pop("dry_run_id", None)
+        case.body["dry_run"] = True
     for part in (case.query, case.body):
         if not isinstance(part, dict):
             continue

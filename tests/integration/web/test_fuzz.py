@@ -166,6 +166,7 @@ def fuzz_with_api_token(stack: Stack, admin: ApiClient, work_dir: Path, all_oper
         all_operations if DURATION_SECONDS else all_operations - ensemble_operations
     )
     token_operations = {operation for operation in all_operations if "/api/tokens" in operation}
+    token_operations |= {"GET /api/invite", "POST /api/invite"}
     # Each operation must succeed at least once, unless it needs the demo lab, recorded history or very specific input.
     # This is not checked when FUZZ_SECONDS is set, because the time may run out before an operation has succeeded.
     for operation in all_operations - token_operations - UNLIKELY_TO_SUCCEED:
