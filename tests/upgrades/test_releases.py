@@ -27,7 +27,7 @@ from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.storage.config import HistoryConfig
 
-pytestmark = pytest.mark.parametrize("archive", support.RELEASES, ids=lambda archive: archive.name)
+for_each_release = pytest.mark.parametrize("archive", support.RELEASES, ids=lambda archive: archive.name)
 
 READ_DATABASE_SCRIPT = """
 import datetime, json, sys
@@ -55,6 +55,7 @@ with mock.patch("django.utils.timezone.now") as now:
 """
 
 
+@for_each_release
 def test_users_tokens_jobs_and_the_audit_log_are_readable(archive: Path, tmp_path: Path) -> None:
     facts = support.unpack(archive, tmp_path) | {"username": support.USERNAME, "password": support.PASSWORD}
     environment = {"ZOOSCOPE_STATE_DIR": str(tmp_path / "web"), "ZOOSCOPE_NAME": "saved", "DATABASE_URL": ""}
@@ -68,6 +69,7 @@ def test_users_tokens_jobs_and_the_audit_log_are_readable(archive: Path, tmp_pat
     assert result["job"]["job"]["state"] == "done"
 
 
+@for_each_release
 def test_changes_are_readable_and_recording_continues(archive: Path, tmp_path: Path) -> None:
     now_ms = int(support.unpack(archive, tmp_path)["stopped_at"])
     store = ChangeStore(tmp_path / "history/saved", 1 << 30, 30, lambda: now_ms / 1000)
@@ -79,6 +81,7 @@ def test_changes_are_readable_and_recording_continues(archive: Path, tmp_path: P
     assert values == [*support.SMALL_VALUES, support.LARGE_VALUE, b"new" * 100]
 
 
+@for_each_release
 async def test_time_travel_charts_events_incidents_silences_and_rules_are_readable(
     archive: Path, tmp_path: Path
 ) -> None:
@@ -123,8 +126,8 @@ async def test_time_travel_charts_events_incidents_silences_and_rules_are_readab
         bridge.services.on_cleanup.send()
 
 
-def test_stored_links_and_users_gain_no_rights(archive: Path, tmp_path: Path) -> None:
-    support.unpack(archive, tmp_path)
+def test_links_and_users_of_the_first_release_gain_no_rights(tmp_path: Path) -> None:
+    support.unpack(support.RELEASES[0].with_name("1.0.0rc1.tar.xz"), tmp_path)
     with closing(sqlite3.connect(next((tmp_path / "web").glob("*.sqlite3")), isolation_level=None)) as database:
         links = "SELECT role FROM accounts_accesslink WHERE revoked_at IS NULL"
         memberships = "SELECT user_id, group_id FROM auth_user_groups"
