@@ -283,7 +283,7 @@ class Transfer(SubtreeOperation):
         # The latest subtree that exists only at the destination, and why it must be kept.
         self._extra: Candidate | None = None
         self._extra_keep_reason: SkipReason | None = None
-        self._kept_extra_counts: Counter[SkipReason] = Counter()
+        self._retained_extra_counts: Counter[SkipReason] = Counter()
 
     async def _plan(self) -> str:
         parent_operations = await self._plan_missing_parents()
@@ -392,7 +392,7 @@ class Transfer(SubtreeOperation):
             self._report.add("extra", extra.path)
             self._report.counts["extra"] += extra.size - 1
         elif reason := self._extra_keep_reason or extra.find_skip_reason():
-            self._kept_extra_counts[reason] += 1
+            self._retained_extra_counts[reason] += 1
             self._report.add("skip", extra.path, [reason])
         else:
             for step in extra.iterate_steps():
@@ -656,4 +656,4 @@ class Transfer(SubtreeOperation):
             notes += f" This omits {format_znodes(self._unlisted_count)} that Zooscope cannot list."
         if extra_count := self._report.counts["extra"]:
             notes += f" This keeps {format_znodes(extra_count, 'that is', 'that are')} not in the source."
-        return notes + format_skipped(self._kept_extra_counts)
+        return notes + format_skipped(self._retained_extra_counts)

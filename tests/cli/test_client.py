@@ -166,7 +166,7 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
     assert capsys.readouterr().err.count("Solr\\x1b owns it") == 1
 
 
-def test_roles_have_the_words_of_the_pages() -> None:
+def test_role_labels_match_the_pages() -> None:
     labels = (ROOT / "static/src/format/servers.ts").read_text().split("const ROLE_LABELS")[1].split("}")[0]
     roles = dict(re.findall(r'([\w-]+)"?: "(.*)"', labels))
     assert "leading" in roles and all(format_role({"role": role}) in label.split() for role, label in roles.items())
