@@ -400,34 +400,34 @@ async def import_(
         await permissions.require_anywhere(request.auth, "subtree.import")
     else:
         await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
-    upload = await import_uploads.receive(request)
-    source = FileSource(upload.file, acl=acl)
-    if path is None:
-        path = await _get_original_path(source)
-        await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
-    rules = TransferRules(existing, ephemerals, acl)
-    parameters = {
-        "path": path,
-        **msgspec.structs.asdict(rules),
-        "parents": parents,
-        "delete_extra": delete_extra,
-        **upload.audit_parameters,
-    }
-    topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, parents)
+    async with import_uploads.receive(request) as upload:
+        source = FileSource(upload.file, acl=acl)
+        if path is None:
+            path = await _get_original_path(source)
+            await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
+        rules = TransferRules(existing, ephemerals, acl)
+        parameters = {
+            "path": path,
+            **msgspec.structs.asdict(rules),
+            "parents": parents,
+            "delete_extra": delete_extra,
+            **upload.audit_parameters,
+        }
+        topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, parents)
 
-    def create_work(context: JobContext) -> Transfer:
-        return Transfer(
-            context,
-            source,
-            path,
-            rules,
-            "Imported",
-            delete_extra=delete_extra,
-            topmost_parent=topmost_parent,
-        )
+        def create_work(context: JobContext) -> Transfer:
+            return Transfer(
+                context,
+                source,
+                path,
+                rules,
+                "Imported",
+                delete_extra=delete_extra,
+                topmost_parent=topmost_parent,
+            )
 
-    body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
-    return await start_operation(request, "subtree.import", body, parameters, create_work)
+        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
+        return await start_operation(request, "subtree.import", body, parameters, create_work)
 
 
 async def _get_original_path(source: FileSource) -> str:
@@ -462,28 +462,28 @@ async def upload_zip(
     if delete_extra:
         _validate_non_root_path(path)
     topmost_parent = await find_topmost_creatable(request.auth, "subtree.import", path)
-    upload = await import_uploads.receive(request)
-    parameters = {
-        "path": path,
-        "format": "zip",
-        "directory": directory,
-        "acl": acl,
-        "delete_extra": delete_extra,
-        **upload.audit_parameters,
-    }
+    async with import_uploads.receive(request) as upload:
+        parameters = {
+            "path": path,
+            "format": "zip",
+            "directory": directory,
+            "acl": acl,
+            "delete_extra": delete_extra,
+            **upload.audit_parameters,
+        }
 
-    def create_work(context: JobContext) -> DirectoryUpload:
-        return DirectoryUpload(
-            context,
-            ZipSource(upload.file, directory),
-            path,
-            inherit_acls=acl,
-            delete_extra=delete_extra,
-            topmost_parent=topmost_parent,
-        )
+        def create_work(context: JobContext) -> DirectoryUpload:
+            return DirectoryUpload(
+                context,
+                ZipSource(upload.file, directory),
+                path,
+                inherit_acls=acl,
+                delete_extra=delete_extra,
+                topmost_parent=topmost_parent,
+            )
 
-    body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
-    return await start_operation(request, "subtree.import", body, parameters, create_work)
+        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
+        return await start_operation(request, "subtree.import", body, parameters, create_work)
 
 
 @router.post("/restore", status=202, summary="Restore a subtree from the history")
@@ -547,16 +547,16 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
 @router.post("/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)")
 async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
     _validate_diff_path(path)
-    upload = await diff_uploads.receive(request)
+    async with diff_uploads.receive(request) as upload:
 
-    def create_work(context: JobContext) -> SubtreeDiff:
-        context.client.allows_stale = True
-        left = LiveSource(context.client, path, acl=True)
-        right = FileSource(upload.file, acl=True)
-        return SubtreeDiff(context, left, right)
+        def create_work(context: JobContext) -> SubtreeDiff:
+            context.client.allows_stale = True
+            left = LiveSource(context.client, path, acl=True)
+            right = FileSource(upload.file, acl=True)
+            return SubtreeDiff(context, left, right)
 
-    parameters = {"left": path, **upload.audit_parameters}
-    return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False)
+        parameters = {"left": path, **upload.audit_parameters}
+        return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False)
 
 
 @router.post("/diff-history", status=202, summary="Diff a subtree between two points in time")

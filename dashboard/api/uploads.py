@@ -3,10 +3,11 @@
 import asyncio
 import hashlib
 import tempfile
-import weakref
 from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import IO, Any
+from weakref import WeakKeyDictionary
 
 import msgspec
 from django.conf import settings
@@ -21,7 +22,7 @@ MAX_FULL_SIZE_UPLOADS = 4
 
 
 class Upload(msgspec.Struct, frozen=True):
-    """A received file. ``file`` is an open, unnamed temporary file that the caller must close."""
+    """A received file. ``file`` is an open, unnamed temporary file."""
 
     file: Any
     length: int
@@ -32,35 +33,39 @@ class Upload(msgspec.Struct, frozen=True):
         return {"length": self.length, "sha256": self.sha256}
 
 
-class _QuotaExceededError(Exception):
-    """Raised if an upload exceeds the quota."""
-
-
-@dataclass(eq=False)
+@dataclass
 class _Reservation:
     username: str
     length: int = 0
 
 
 class UploadSpace:
-    """Enforce a disk quota for uploaded files. A file counts against the quota until it is garbage-collected."""
+    """Enforce a disk quota for uploaded files. A file counts against the quota until it is closed."""
 
     def __init__(self) -> None:
-        self._reservations: set[_Reservation] = set()
+        # Weak, because a request can end without an error and without a job, for example if it repeats an earlier one.
+        self._reservations = WeakKeyDictionary[IO[bytes], _Reservation]()
 
-    async def receive(self, request: ApiRequest) -> Upload:
-        """Store the request body, or raise `RequestError`. The caller must have checked the permission."""
+    @asynccontextmanager
+    async def receive(self, request: ApiRequest) -> AsyncIterator[Upload]:
+        """Store the request body, or raise `RequestError`. The caller must have checked the permission.
+
+        The block must start a job that closes the file. If the block fails, the file is closed here. Cancellation does
+        not close it, because the job starts even if the client disconnects.
+        """
         try:
-            return await self._receive(get_quota_owner(request.auth.get_username()), _iterate_body(request))
-        except _QuotaExceededError:
-            message = "The upload quota is in use by other large files."
-            raise RequestError(errors.make_problem("too-many", message, "Try again in a few minutes.")) from None
+            upload = await self._store(get_quota_owner(request.auth.get_username()), _iterate_body(request))
         except OSError as error:
             message = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
             hint = "Free space in its temporary directory, then upload the file again."
             raise RequestError(errors.make_problem("failed", message, hint)) from None
+        try:
+            yield upload
+        except Exception:
+            upload.file.close()
+            raise
 
-    async def _receive(self, username: str, chunks: AsyncIterator[bytes]) -> Upload:
+    async def _store(self, username: str, chunks: AsyncIterator[bytes]) -> Upload:
         file = tempfile.TemporaryFile()  # noqa: SIM115 - it outlives the request
         digest = hashlib.sha256()
 
@@ -68,9 +73,7 @@ class UploadSpace:
             file.write(chunk)
             digest.update(chunk)
 
-        reservation = _Reservation(username)
-        self._reservations.add(reservation)
-        release = weakref.finalize(file, self._reservations.discard, reservation)
+        reservation = self._reservations[file] = _Reservation(username)
         try:
             async for chunk in chunks:
                 reservation.length += len(chunk)
@@ -78,18 +81,18 @@ class UploadSpace:
                 await asyncio.to_thread(write, chunk)
             file.seek(0)
         except BaseException:
-            release()
             file.close()
             raise
         return Upload(file, reservation.length, digest.hexdigest())
 
     def _check_quota(self, username: str) -> None:
-        reservations = list(self._reservations)  # A copy, because the garbage collector can remove one at any time.
+        reservations = [reservation for file, reservation in self._reservations.items() if not file.closed]
         total_bytes = sum(reservation.length for reservation in reservations)
         user_bytes = sum(reservation.length for reservation in reservations if reservation.username == username)
         capacity_bytes = MAX_FULL_SIZE_UPLOADS * settings.MAX_UPLOAD
         if total_bytes > capacity_bytes or user_bytes > capacity_bytes // 2:
-            raise _QuotaExceededError
+            message = "The upload quota is in use by other large files."
+            raise RequestError(errors.make_problem("too-many", message, "Try again in a few minutes."))
 
 
 async def _iterate_body(request: ApiRequest) -> AsyncIterator[bytes]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import io
 import json
 from collections.abc import Iterator
 from datetime import timedelta
@@ -487,6 +488,20 @@ async def test_oversized_upload_is_rejected(operator: SignedInUser, hub: FakeTre
     settings.MAX_UPLOAD = 1_000
     response = await upload(operator, "/api/jobs/import?path=/a", b"x" * 1_001)
     assert (response.status_code, problem(response)) == (413, "too-large")
+
+
+@pytest.mark.parametrize(("query", "status"), [("path=/a&dry_run=true", 202), ("path=/a", 400), ("", 400)])
+async def test_finished_or_rejected_import_frees_its_upload_quota(
+    operator: SignedInUser, hub: FakeTree, settings: Any, monkeypatch: pytest.MonkeyPatch, query: str, status: int
+) -> None:
+    settings.MAX_UPLOAD = 1_000
+    files = [io.BytesIO() for _ in range(3)]  # Like a traceback, this list keeps them from the garbage collector.
+    monkeypatch.setattr("tempfile.TemporaryFile", iter(files).__next__)
+    for _ in files:
+        response = await upload(operator, f"/api/jobs/import?{query}", b"x" * 1_000)
+        assert response.status_code == status
+        if status == 202:
+            await wait_for_job(operator, response.json()["job"]["id"])
 
 
 async def test_full_disk_is_reported(operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch) -> None:

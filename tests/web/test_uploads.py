@@ -32,7 +32,11 @@ class StreamingUpload:
         request: Any = SimpleNamespace(
             auth=SimpleNamespace(get_username=lambda: username), scope={"body": self._body()}
         )
-        self.receive_task = asyncio.create_task(space.receive(request))
+        self.receive_task = asyncio.create_task(self._receive(space, request))
+
+    async def _receive(self, space: UploadSpace, request: Any) -> Upload:
+        async with space.receive(request) as received:
+            return received
 
     async def _body(self) -> AsyncIterator[bytes]:
         while chunk := await self._chunks.get():
@@ -64,11 +68,11 @@ async def test_one_user_can_use_at_most_half_of_the_quota(space: UploadSpace) ->
     assert len(uploads) == 2 and await upload(space, "bob")
 
 
-async def test_upload_uses_quota_until_it_is_garbage_collected(space: UploadSpace) -> None:
+async def test_upload_uses_quota_until_it_is_closed(space: UploadSpace) -> None:
     uploads = [await upload(space, username) for username in ("ann", "ann", "bob", "bob")]
     with pytest.raises(RequestError, match="too-many"):
         await upload(space, "eve", 1)
-    uploads.pop()
+    uploads[0].file.close()
     assert await upload(space, "eve")
 
 
