@@ -123,10 +123,16 @@ class BridgeClient:
         Args:
             in_place: Whether the caller will write the ACLs back to the same znodes. If so, password digests are left
                 unmasked even if the user lacks the export permission.
+
+        Raises:
+            CallError: If a znode that was yielded as readable becomes unreadable before its children have been read.
         """
         request = ReadSubtreePage(path, "", leaves_first, data, acl, depth=depth, stat=stat, list_all=True)
         page = await self._read_page(request)
+        readable_branch: list[str] = []
         while True:
+            if not leaves_first:
+                readable_branch = _advance_readable_branch(readable_branch, page)
             # Prefetch the next page while the caller processes this one.
             next_page = None
             if page.next:
@@ -220,6 +226,16 @@ class BridgeClient:
                 if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise
             await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
+
+
+def _advance_readable_branch(branch: list[str], page: SubtreePage) -> list[str]:
+    """Return the znodes at and above the page's cursor that were readable. Raise `CallError` if one no longer is."""
+    for path in page.unreadable_branch:
+        if path in branch:
+            message = f"{shorten(path)} became unreadable while Zooscope was reading its children."
+            raise CallError(ErrorInfo("acl-denied", message, "Check its ACL, then try again."))
+    readable = branch + [entry.path for entry in page.entries if not entry.unreadable]
+    return [path for path in readable if f"{page.next}/".startswith(f"{path.rstrip('/')}/")]
 
 
 def is_system_path(path: str) -> bool:

@@ -290,6 +290,11 @@ class SubtreePage(Message, frozen=True):
     """
     is_on_demand: bool = False
     """Whether the page was read in on-demand mode, in which no history is recorded."""
+    unreadable_branch: list[Path] = []
+    """The unreadable znodes at and above the request's cursor.
+
+    If an earlier page returned one of them as readable, the rest of its children may be missing.
+    """
 
 
 class ReadRevisions(Request, frozen=True):

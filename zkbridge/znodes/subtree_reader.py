@@ -40,7 +40,7 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.last_known import LastKnownState
-from zkbridge.znodes.subtree_order import SubtreeOrder
+from zkbridge.znodes.subtree_order import SubtreeOrder, steps_between
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, MultiRead, Sync
@@ -308,7 +308,9 @@ class SubtreeReadCommands(PageReader):
             await self.catch_up(*stale_paths)
             items, has_more = await self._read_page(request)
         entries = [self._build_entry(item, request) for item in items if not item.deleted]
-        return SubtreePage(entries, items[-1].path if has_more else "", zxid)
+        branch = [parent for parent, _ in steps_between(request.path, request.after)] + [request.after]
+        unreadable_branch = [path for path in branch if path in self._tree.unreadable]
+        return SubtreePage(entries, items[-1].path if has_more else "", zxid, unreadable_branch=unreadable_branch)
 
     async def _read_last_known_page(self, request: ReadSubtreePage, stale_since: Ms) -> SubtreePage:
         zxid = format_hex(self._tree.zxid)

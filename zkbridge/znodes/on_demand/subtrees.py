@@ -110,7 +110,8 @@ class OnDemandSubtrees(PageReader):
         if cursor and count == len(items):
             self._pause(replace(request, after=cursor), walk, unsent)
         entries = [self._build_entry(item, request) for item in items[:count] if not item.deleted]
-        return SubtreePage(entries, cursor, zxid, is_on_demand=True)
+        unreadable_branch = [request.after] if walk.is_cursor_unreadable and not paused else []
+        return SubtreePage(entries, cursor, zxid, is_on_demand=True, unreadable_branch=unreadable_branch)
 
     def _start_walk(self, request: ReadSubtreePage) -> StreamingWalk:
         return StreamingWalk(

@@ -59,6 +59,7 @@ class StreamingWalk:
     Attributes:
         discovered_count: The number of znodes that have been read, or that a parent's Stat has announced.
         skipped_count: The number of znodes whose children were skipped.
+        is_cursor_unreadable: Whether the children of ``after`` are omitted, because that znode is unreadable.
     """
 
     def __init__(
@@ -74,6 +75,7 @@ class StreamingWalk:
     ) -> None:
         self.discovered_count = 1
         self.skipped_count = 0
+        self.is_cursor_unreadable = False
         self._reader = reader
         self._root = root
         self._after = after
@@ -127,7 +129,9 @@ class StreamingWalk:
             if znode is None:
                 continue
             # An ancestor of the cursor was readable, but the cursor itself need not have been.
-            if name or (znode.num_children and await self._reader.read_data([path], 0) != [NO_AUTH]):
+            if not name:
+                self.is_cursor_unreadable = await self._reader.read_data([path], 0) == [NO_AUTH]
+            if name or (znode.num_children and not self.is_cursor_unreadable):
                 parts.append(_Unlisted(path, znode.num_children, name))
             if self._children_first:
                 parts.append(_Unread(parent_of(path), [name_of(path)], descends=False))
