@@ -67,6 +67,13 @@ def _text_field(label: str, max_length: int, **options: Any) -> forms.CharField:
     return forms.CharField(label=label, max_length=max_length, validators=[_check_printable], widget=widget, **options)
 
 
+def _parse_paths(line: str) -> list[str]:
+    try:
+        return msgspec.json.decode(line.removeprefix("redacted = "), type=list[str])
+    except msgspec.DecodeError:
+        return [line] if line else []
+
+
 class ConnectForm(forms.Form):
     title = _text_field("Name", 60, required=False)
     zookeeper = _text_field("Connect string", 2_000, initial="localhost:2181")
@@ -101,7 +108,9 @@ class ConnectForm(forms.Form):
         return user
 
     def clean_redacted(self) -> tuple[str, ...]:
-        paths = tuple(filter(None, map(str.strip, self.cleaned_data["redacted"].splitlines())))
+        """Return the paths. A line is a path, or the setting that the advice about credentials offers to paste."""
+        lines = self.cleaned_data["redacted"].splitlines()
+        paths = tuple(dict.fromkeys(path for line in lines for path in _parse_paths(line.strip())))
         for path in paths:
             try:
                 check_path(path)
