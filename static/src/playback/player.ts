@@ -84,7 +84,7 @@ export class Player {
   toggle(now: number, { hasRecording }: { hasRecording: boolean }): void {
     if (this.at === null) this.freeze(now, { hasRecording });
     else if (this.playing) this.stop();
-    else if (this.isShowingRecording) this.play();
+    else if (this.isShowingRecording || this.seekTarget) this.play();
     else this.goLive(); // The page was only frozen, so resume the live view.
   }
 
@@ -178,6 +178,8 @@ export class Player {
   private async playLoop(): Promise<void> {
     const loopId = Symbol();
     this.playLoopId = loopId;
+    // Until the first seek has finished, the displayed time is the present, where playback would end at once.
+    if (this.seekPromise) await this.seekPromise;
     let lastFrameTime = performance.now();
     while (this.playing && this.at !== null && this.playLoopId === loopId) {
       const { at } = this;

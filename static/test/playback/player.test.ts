@@ -58,6 +58,17 @@ it("waits for a time that has not been recorded yet", async () => {
   expect([player.at, store.value("diagram")]).toEqual([START_MS + 75_000, { at: 75_000 }]);
 });
 
+it("plays from the requested time if Space is pressed while that time is loading", async () => {
+  server.recordedUntil = 72_000;
+  void player.seekTo(START_MS + 75_000);
+  player.toggle(Date.now(), { hasRecording: true });
+  await vi.advanceTimersByTimeAsync(1_000);
+  server.recordedUntil = 80_000;
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(player.playing).toBe(true);
+  expect(displayedTimes).toEqual(expect.arrayContaining([75_000, 75_100]));
+});
+
 it("shows recorded topics and loads the others from the history", async () => {
   await player.seekTo(START_MS + 5_050);
   // The last diagram frame before 5,050 is at 5,000.
