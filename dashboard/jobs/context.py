@@ -229,12 +229,12 @@ class BridgeClient:
 
 
 def _advance_readable_branch(branch: list[str], page: SubtreePage) -> list[str]:
-    """Return the znodes at and above the page's cursor that were readable. Raise `CallError` if one no longer is."""
+    """Return the parents at and above the page's cursor that were readable. Raise `CallError` if one is not."""
     for path in page.unreadable_branch:
         if path in branch:
             message = f"{shorten(path)} became unreadable while Zooscope was reading its children."
             raise CallError(ErrorInfo("acl-denied", message, "Check its ACL, then try again."))
-    readable = branch + [entry.path for entry in page.entries if not entry.unreadable]
+    readable = branch + [entry.path for entry in page.entries if entry.children and not entry.unreadable]
     return [path for path in readable if f"{page.next}/".startswith(f"{path.rstrip('/')}/")]
 
 

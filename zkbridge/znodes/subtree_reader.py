@@ -43,6 +43,7 @@ from zkbridge.znodes.last_known import LastKnownState
 from zkbridge.znodes.subtree_order import SubtreeOrder, steps_between
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.error_messages import shorten_path
 from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, MultiRead, Sync
 from zkbridge.zookeeper.session import ZooKeeperError
 
@@ -308,6 +309,9 @@ class SubtreeReadCommands(PageReader):
             await self.catch_up(*stale_paths)
             items, has_more = await self._read_page(request)
         entries = [self._build_entry(item, request) for item in items if not item.deleted]
+        if request.after and request.path not in self._tree and self._tree.is_unreadable_at_or_above(request.path):
+            message = f"An ancestor of {shorten_path(request.path)} became unreadable while Zooscope was reading it."
+            raise CommandError("acl-denied", message, "Check its ACL, then try again.")
         branch = [parent for parent, _ in steps_between(request.path, request.after)] + [request.after]
         unreadable_branch = [path for path in branch if path in self._tree.unreadable]
         return SubtreePage(entries, items[-1].path if has_more else "", zxid, unreadable_branch=unreadable_branch)

@@ -40,10 +40,26 @@ class LockingHub:
             raise CallError(error.problem) from None
 
 
-@pytest.mark.parametrize("on_demand", [False, True])
-@pytest.mark.parametrize(("cursor", "outcome"), [("/app", "reported"), ("/app/a", "failed"), ("/app/a/x", "failed")])
-async def test_parent_that_becomes_unreadable_between_pages_is_reported_or_fails_the_read(
-    ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch, on_demand: bool, cursor: str, outcome: str
+@pytest.mark.parametrize(
+    ("on_demand", "root", "locked", "cursor", "expected"),
+    [
+        *((on_demand, "/app", "/app/a", "/app", ["", "a (unreadable)", "b"]) for on_demand in (False, True)),
+        *((on_demand, "/app", "/app/a", "/app/a", "acl-denied") for on_demand in (False, True)),
+        *((on_demand, "/app", "/app/a", "/app/a/x", "acl-denied") for on_demand in (False, True)),
+        *((on_demand, "/app/a", "/app/a/x", "/app/a/x", ["", "x", "y"]) for on_demand in (False, True)),
+        # ACLs are not inherited, but the mirror drops everything under an unreadable znode.
+        (False, "/app/a", "/app", "/app/a/x", "acl-denied"),
+        (True, "/app/a", "/app", "/app/a/x", ["", "x", "y"]),
+    ],
+)
+async def test_acl_change_between_pages_never_omits_znodes_silently(
+    ensemble: RunningEnsemble,
+    monkeypatch: pytest.MonkeyPatch,
+    on_demand: bool,
+    root: str,
+    locked: str,
+    cursor: str,
+    expected: list[str] | str,
 ) -> None:
     monkeypatch.setattr(OnDemandSubtrees, "_pause", lambda *arguments: None)
     with ensemble.client() as zk:
@@ -51,12 +67,9 @@ async def test_parent_that_becomes_unreadable_between_pages_is_reported_or_fails
             zk.create(path)
         async with running_bridge(ensemble.hosts, on_demand=on_demand) as bridge:
             await bridge.watch("status", lambda value: value["state"] in ("live", "on-demand"))
-            hub: Any = LockingHub(bridge, zk, "/app/a", cursor)
-            reading = BridgeClient(hub).iterate_items("/app", acl=False)
-            if outcome == "failed":
-                with pytest.raises(CallError) as raised:
-                    [item async for item in reading]
-                assert raised.value.problem.code == "acl-denied"
-            else:
-                items = [(item.path, item.unreadable) async for item in reading]
-                assert items == [("", False), ("a", True), ("b", False)]
+            hub: Any = LockingHub(bridge, zk, locked, cursor)
+            items = BridgeClient(hub).iterate_items(root, acl=False)
+            try:
+                assert [item.path + " (unreadable)" * item.unreadable async for item in items] == expected
+            except CallError as error:
+                assert error.problem.code == expected
