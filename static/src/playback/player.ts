@@ -104,6 +104,7 @@ export class Player {
     this.speed = speed;
     if (this.playing || this.at === null) return;
     this.playing = true;
+    this.options.onChange();
     void this.playLoop();
   }
 
