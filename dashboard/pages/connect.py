@@ -116,8 +116,10 @@ class ConnectForm(forms.Form):
                 check_path(path)
             except InvalidTopicError as error:
                 raise forms.ValidationError(error.problem.message) from None
-            if ",/" in path or " /" in path:  # That is a valid path, but it would redact nothing.
-                raise forms.ValidationError("Put each path on a line of its own.")
+            if re.search(r'[, "]/', path):  # That is a valid path, but it would redact nothing.
+                raise forms.ValidationError("Put each path or setting on a line of its own.")
+            if path.strip().splitlines() != [path]:  # The next edit would change it.
+                raise forms.ValidationError("A path with a trailing space or a line break needs a configuration file.")
         return paths
 
 

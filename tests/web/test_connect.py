@@ -49,6 +49,8 @@ async def test_copy_counts_as_running_on_both_clusters(database: None) -> None:
     [
         ("redacted", "/a, /b"),
         ("redacted", "a"),
+        ("redacted", '/aredacted = ["/a", "/b"]'),
+        ("redacted", 'redacted = ["/a "]'),
         ("user", ""),
         ("user", "a:b"),
         ("password", "a\nb"),

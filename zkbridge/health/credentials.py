@@ -92,5 +92,7 @@ class CredentialIndex:
             if not any("," in path or "`" in path or path.endswith(" ") for path in paths):
                 remedy += f" With flags, set `ZOOSCOPE_REDACTED={shlex.quote(','.join(paths))}`."
             snippet = f"redacted = {json.dumps(paths, ensure_ascii=False)}"
-            problem = replace(problem, remedy=f"{remedy} In a configuration file or under Redacted paths, paste:", snippet=snippet)
+            problem = replace(
+                problem, remedy=f"{remedy} In a configuration file or under Redacted paths, paste:", snippet=snippet
+            )
         return CheckResult(UNREDACTED, [problem])
