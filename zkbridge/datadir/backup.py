@@ -119,6 +119,9 @@ class ServerFiles:
             raise BackupError(str(error)) from None
         except (FileNotFoundError, PermissionError) as error:
             raise BackupError(describe_os_error(error)) from None
+        # A server can fail to replay complete files (ZOOKEEPER-4846). `recover` does not, and must reach their end.
+        if {problem.code for problem in report.problems if problem.severity == "error"} == {"replay-failed"}:
+            return report.logged[-1][1]
         if not report.is_intact or report.last_zxid is None:
             problems = (f"  {problem.message}" for problem in report.problems)
             hint = f"Run 'zooscope datadir check' on it for details. {LIMIT_HINT}"

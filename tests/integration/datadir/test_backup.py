@@ -34,7 +34,17 @@ from tests.integration.datadir.support import (
     write_concurrently,
 )
 from tests.support.cli import CHECKOUT
-from tests.support.data_files import get_zxid, list_files, list_records, read_all
+from tests.support.data_files import (
+    encode_create,
+    encode_log,
+    encode_snapshot,
+    encode_znode,
+    get_zxid,
+    list_files,
+    list_records,
+    read_all,
+    write_data_dir,
+)
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
 from tests.support.secured_server import NETTY_JARS
 from tests.support.timeouts import TIMEOUT_SECONDS
@@ -394,6 +404,20 @@ def test_backup_of_a_busy_standalone_server_equals_a_replay_of_its_logs(make_ens
     list_files(logs, "log")[1].unlink()
     assert run_backup(*arguments).returncode == 2
     assert list_entries(output) == {backup}
+
+
+@pytest.mark.parametrize(("last_zxid", "status"), [(3, 0), (4, 2)])
+def test_acl_missing_from_a_fuzzy_snapshot_neither_prevents_a_backup_nor_hides_a_gap(
+    tmp_path: Path, last_zxid: int, status: int
+) -> None:
+    """The server itself could not restart from these files (ZOOKEEPER-4846)."""
+    files = {
+        "snapshot.0": encode_snapshot(encode_znode("/n1", acl_id=7, zxid=1), end_zxid=1),
+        "log.1": encode_log(1) + encode_create(2, "/n1/child") + encode_create(last_zxid, "/last"),
+    }
+    result = run_backup("--data-dir", write_data_dir(tmp_path / "data", files), "--output", tmp_path / "backups")
+    assert result.returncode == status, result.stderr
+    assert status or result.stdout.strip().endswith(f"-{last_zxid:#x}")
 
 
 def test_backup_with_tls_on_the_quorum_port_alone(
