@@ -173,8 +173,10 @@ async def test_restore_from_a_backup_is_critical_until_it_is_accepted(
 
 @pytest.mark.parametrize("is_watching", [True, False])
 async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_accepted(
-    make_ensemble: Factory, tmp_path: Path, is_watching: bool
+    make_ensemble: Factory, tmp_path: Path, is_watching: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The learner asks for a snapshot only after six TRUNCs. With the outage's backoff, they can take over a minute.
+    monkeypatch.setattr("zkbridge.zookeeper.learner.MAX_BACKOFF_SECONDS", 1.0)
     ensemble = await asyncio.to_thread(make_ensemble, 3)
     history = tmp_path / "history"
     history.mkdir()
