@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import os
 import signal
 from collections.abc import Coroutine
@@ -79,11 +80,13 @@ def run_scenario(name: str | None, should_list: bool, run_all: bool, new_lab: bo
 
 
 def _print_scenarios() -> None:
-    for scenario in SCENARIOS:
-        click.echo(f"{scenario.name:<14} {scenario.title}. Requires {scenario.requirements}.")
-        click.echo(f"               {scenario.summary}")
-        if _is_unavailable(scenario):
-            click.echo(f"               Unavailable. {NO_NETWORK_FAULTS}")
+    for heading, scenarios in itertools.groupby(SCENARIOS, lambda scenario: scenario.heading):
+        click.secho(heading, bold=True)
+        for scenario in scenarios:
+            click.echo(f"  {scenario.name:<16} {scenario.title}. Requires {scenario.requirements}.")
+            click.echo(f"{'':19}{scenario.summary}")
+            if _is_unavailable(scenario):
+                click.echo(f"{'':19}Unavailable. {NO_NETWORK_FAULTS}")
 
 
 def _plan_batches(scenarios: list[Scenario], new_lab: bool) -> list[ScenarioBatch]:

@@ -61,6 +61,8 @@ class Scenario(Message, frozen=True):
     """The number of servers to bring this lab to, if it has an unsuitable number and can be resized."""
     missing_nodes: Exported[int] = 0
     """How many nodes must be added."""
+    heading: Exported[str] = ""
+    """The part of the course that it belongs to. Empty for ``my-client``."""
 
 
 class ScenarioCheck(Message, frozen=True):

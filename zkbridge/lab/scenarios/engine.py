@@ -167,6 +167,7 @@ class ScenarioEngine:
                     self._get_blocked_reason(scenario, conditions),
                     _find_required_size(scenario, conditions.servers),
                     max(0, scenario.min_nodes - conditions.nodes) if conditions.live else 0,
+                    scenario.heading,
                 )
                 for name, scenario in self._scenarios.items()
             }
@@ -440,27 +441,26 @@ class _LabConditions(msgspec.Struct, frozen=True):
     problem: str
 
 
-# The scenarios of the course, in teaching order. `own_client` is not part of the course, so `build_engine` adds it.
-SCENARIOS: tuple[Scenario, ...] = tuple(
-    module.SCENARIO
-    for module in (
-        commit,
-        znode_types,
-        watch_types,
+_COURSE = {
+    "Znodes and watches": (znode_types, watch_types, lost_update),
+    "Elections and discovery": (
         join_election,
         kill_leader,
-        herd_effect,
         kill_middle,
-        split_brain,
+        herd_effect,
         network_partition,
+        split_brain,
         service_registry,
-        quorum,
-        two_leaders,
-        stale_read,
-        isolated_leader,
-        lost_update,
-        single_server,
-    )
+    ),
+    # A single server would be the natural start, but it needs another lab.
+    "Replication": (commit, stale_read, two_leaders, quorum, isolated_leader, single_server),
+}
+
+# The scenarios of the course, in teaching order. `own_client` is not part of the course, so `build_engine` adds it.
+SCENARIOS: tuple[Scenario, ...] = tuple(
+    msgspec.structs.replace(module.SCENARIO, heading=heading)
+    for heading, modules in _COURSE.items()
+    for module in modules
 )
 
 

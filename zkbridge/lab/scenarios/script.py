@@ -180,6 +180,7 @@ class Scenario(msgspec.Struct, frozen=True):
         conclusion: What the scenario teaches. It is the last step.
         sizes: The supported ensemble sizes, or empty for any.
         min_nodes: The minimum number of running nodes.
+        heading: The part of the course that it belongs to.
     """
 
     name: str
@@ -191,6 +192,7 @@ class Scenario(msgspec.Struct, frozen=True):
     sizes: tuple[int, ...] = ()
     min_nodes: int = 0
     needs_network_faults: bool = False
+    heading: str = ""
 
     @property
     def requirements(self) -> str:

@@ -20,20 +20,31 @@ export class ScenarioList extends AppComponent {
     const scenarios = getScenarios(this.view);
     if (!scenarios?.order.length) return nothing;
     const { order, available, past = [] } = scenarios;
-    const findLastRun = (name: string) => past.find((run) => run.name === name);
+    const course = order.filter((name) => name !== CLIENT_TEST).map((name) => available[name]!);
+    // The first scenario has no requirements of its own, so whatever blocks it blocks all of them.
+    const labProblem = getActiveRun(this.view) ? "" : (course[0]?.blocked_reason ?? "");
+    const findLastRun = ({ name }: Scenario) => past.find((run) => run.name === name);
+    const parts = [...new Set(course.map(({ heading }) => heading))].map((heading) => {
+      const entries = course.filter((scenario) => scenario.heading === heading);
+      return html`<h2>${heading}</h2>
+        <ol class="scenario-list">
+          ${entries.map((scenario) => this.renderEntry(scenario, findLastRun(scenario), labProblem))}
+        </ol>`;
+    });
     return html`<section class="lab-section scenarios" aria-label="Scenarios">
-      <h2 class="visually-hidden">Scenarios</h2>
-      <p class="lab-hint">Each is a real experiment that you step through like slides. They build on each other.</p>
-      <ol class="scenario-list">
-        ${order.filter((name) => name !== CLIENT_TEST).map((name) => this.renderEntry(available[name]!, findLastRun(name)))}
-      </ol>
+      <p class="lab-hint">
+        ZooKeeper keeps a tree of small records, called <dfn>znodes</dfn>, on a group of servers. Each scenario is a
+        real experiment that you step through like slides. They build on each other.
+      </p>
+      ${labProblem ? html`<p class="scenario-notice" role="status">${escapeInvisible(labProblem)}</p>` : nothing}
+      ${parts}
     </section>`;
   }
 
-  private renderEntry(scenario: Scenario, lastRun: FinishedRun | undefined): TemplateResult {
+  private renderEntry(scenario: Scenario, lastRun: FinishedRun | undefined, labProblem: string): TemplateResult {
     const activeRun = getActiveRun(this.view);
     // What a run does to the lab is temporary, so it is no reason to repair anything.
-    const blockedReason = activeRun ? "" : scenario.blocked_reason;
+    const blockedReason = activeRun || scenario.blocked_reason === labProblem ? "" : scenario.blocked_reason;
     const completed = html`<span class="scenario-last">completed</span>`;
     const failure = html`<p class="scenario-failure">
       The last run failed. ${escapeInvisible(lastRun?.message ?? "")}

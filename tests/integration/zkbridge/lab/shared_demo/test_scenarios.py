@@ -119,10 +119,6 @@ def on_activity(prefix: str, action: Callable[[ScenarioRun], object]) -> Callabl
     return on_update
 
 
-def test_first_scenario_runs_in_the_default_demo() -> None:
-    assert SCENARIOS[0].supports_size(SERVERS) and not SCENARIOS[0].min_nodes
-
-
 def has_bad_reply_behind_a_cut(picture: Picture) -> bool:
     arrows = picture.messages.arrows
     return any(arrow.fate == "blocked" for arrow in arrows) and any(arrow.is_problem for arrow in arrows)

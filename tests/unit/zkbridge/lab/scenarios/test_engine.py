@@ -8,8 +8,10 @@ import re
 import msgspec
 import pytest
 
+from tests import ROOT
 from tests.support.dispatching import make_dispatcher
 from tests.support.fake_session import wait_until
+from tests.support.lesson import PAGE
 from tests.support.results import numbers_in
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, FakeLab, abandon, break_lab, wait_forever
 from zkbridge.lab.faults import EXPIRING_KINDS
@@ -396,3 +398,17 @@ def test_text_of_each_question_is_self_contained() -> None:
         for question in scenario.questions:
             assert question.text.endswith("?")
             assert not re.search(r"\b(will|now|then|its|them|after that)\b", question.text), question.text
+
+
+def test_first_scenario_runs_in_any_lab() -> None:
+    """The list of scenarios relies on this, to tell the lab's problems from a scenario's requirements."""
+    first = SCENARIOS[0]
+    assert not (first.sizes or first.min_nodes or first.needs_network_faults)
+
+
+def test_lesson_and_guide_follow_the_course_order() -> None:
+    titles = [scenario.title for scenario in SCENARIOS]
+    in_lesson = re.findall(r"\| Scenario \*\*(.+?)\*\*", PAGE)
+    assert in_lesson == [title for title in titles if title in in_lesson] != []
+    guide = (ROOT / "docs/teaching/scenarios.md").read_text()
+    assert re.findall(r"^\| (.+?) \(`[a-z-]+`\) \|", guide, re.MULTILINE) == titles
