@@ -174,9 +174,11 @@ def _format_step(step: Step) -> list[str]:
     if question is not None and question.correct is None:
         return [f"  {step.number:>2}. " + f"{step.text} {question.text}".lstrip()]
     lines = [f"  {step.number:>2}. {step.text}"]
+    if step.definitions:
+        lines.append(f"      {step.definitions}")
     if question is not None and question.correct is not None:
         lines.append(f"      Answer: {question.options[question.correct]}. {question.explanation}")
-    if step.picture.table is not None and not step.is_last:
+    if step.picture.table is not None and step.kind != "conclusion":
         lines += _format_table(step.picture.table)
     return [*lines, *map(_format_check, step.checks)]
 

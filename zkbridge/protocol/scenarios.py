@@ -149,6 +149,8 @@ class Step(Message, frozen=True):
     picture: Exported[Picture]
     question: Exported[ScenarioQuestion | None] = None
     checks: Exported[list[ScenarioCheck]] = []
+    definitions: Exported[str] = ""
+    """Explains the terms that the course has not used before. Each is between asterisks."""
 
     @property
     def is_last(self) -> bool:

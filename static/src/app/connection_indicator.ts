@@ -4,6 +4,7 @@
 // shows a recorded state.
 import { type SVGTemplateResult, svg, type TemplateResult, html, nothing } from "lit";
 import { formatAge, formatDate, formatTimeOfDay } from "../format/times";
+import { isPlayingScenario } from "../live/overview";
 import type { ClusterSummary, ConnectionStatus, ViewState } from "../live/view";
 import { formatExactTime, formatReturnLabel } from "../playback/point_in_time";
 import { icon } from "../ui/icons";
@@ -69,8 +70,10 @@ export const renderStateIcon = (state: ClusterSummary["state"]): TemplateResult 
   html`<svg class="status-icon" viewBox="0 0 12 12" aria-hidden="true">${STATE_ICONS[INDICATOR_STYLES[state]]}</svg>`;
 
 /** Renders the connection state and the Freeze button in the top bar, or the displayed time during time travel. */
-export function renderConnectionIndicator(view: ViewState): TemplateResult {
+export function renderConnectionIndicator(view: ViewState): TemplateResult | typeof nothing {
   const { connection, playback } = view;
+  // A scenario's pictures are recorded, not live. The banner still reports a lost connection.
+  if (isPlayingScenario(view)) return nothing;
   if (playback) return renderPlaybackIndicator(view, playback.liveStatus);
   const freezeButton = html`<button
     class="toggle"

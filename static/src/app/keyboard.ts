@@ -11,7 +11,7 @@ const BUTTONS = "button, a[href], summary, [role=button], [role=tab]";
 /**
  * Keeps Space from pressing a button that has the focus only because it was clicked.
  *
- * Space is the shortcut that freezes the view, and it should still do so after a click on a button. Space presses a
+ * Space freezes the view or advances a scenario, and it should still do so after a click on a button. Space presses a
  * button only if the user has moved the focus there with the keyboard.
  */
 export class SpaceKeyInterceptor {
@@ -82,11 +82,13 @@ export function listenForShortcuts(getView: () => ViewState): void {
     // While a key is held down, repeat only the command that steps to the previous or next group of events.
     if (!event.repeat || command.type === "show-event-chain") view.dispatch(command);
   });
-  // Space freezes the view even if a button still has the focus from a mouse click. The interceptor calls this function
+  // Space is a shortcut even if a button still has the focus from a mouse click. The interceptor calls this function
   // in that case, and keeps Space from pressing the button if the function returns true.
   new SpaceKeyInterceptor(window, (event) => {
     if (document.querySelector("dialog[open]")) return false;
-    if (!event.repeat) getView().dispatch({ type: "toggle-freeze" });
+    const view = getView();
+    const command = getCommandForKey(" ", view);
+    if (command && !event.repeat) view.dispatch(command);
     return true;
   }).start();
 }

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { getNextEntryId, getSummaryPosition } from "../features/summary";
-import { hasApplicationList, overviewHooks } from "../live/overview";
+import { hasApplicationList, isPlayingScenario } from "../live/overview";
 import type { Command, ViewState, ZnodeActionId } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { messageDialog } from "../ui/form";
@@ -29,7 +29,10 @@ const KEY_LABELS: Record<string, string> = { " ": "Space", Escape: "Esc", Delete
 
 const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
   bind("/", "Search znodes", () => ({ type: "focus-search" })),
-  bind(" ", "Freeze or unfreeze the view, or press the focused button", () => ({ type: "toggle-freeze" })),
+  {
+    ...bind(" ", "Freeze or unfreeze the view, or press the focused button", () => ({ type: "toggle-freeze" })),
+    isAvailable: (view) => !isPlayingScenario(view),
+  },
   {
     keys: ["[", "]"],
     description: "Show the previous or next event",
@@ -42,9 +45,9 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
   },
   {
     keys: ["←", "→"],
-    description: "Show the scenario’s previous or next step (or Page Up and Page Down)",
+    description: "Show the scenario’s previous or next step (or Page Up, and Page Down or Space)",
     getCommand: stepThroughScenario,
-    isAvailable: (view) => overviewHooks.showsScenario(view) && view.permissions.has("scenario.run"),
+    isAvailable: (view) => isPlayingScenario(view) && view.permissions.has("scenario.run"),
   },
   {
     ...bind("p", "Toggle the projector view", () => ({ type: "toggle-presentation" })),
@@ -137,7 +140,7 @@ function showNextEntry(view: ViewState): Command | null {
 /** A presenter's remote sends one of these pairs of keys, depending on the model. */
 function stepThroughScenario(key: string, view: ViewState): Command | null {
   if (["ArrowLeft", "ArrowUp", "PageUp"].includes(key)) return lab!.getStepCommand(view, -1);
-  return ["ArrowRight", "ArrowDown", "PageDown"].includes(key) ? lab!.getStepCommand(view, 1) : null;
+  return ["ArrowRight", "ArrowDown", "PageDown", " "].includes(key) ? lab!.getStepCommand(view, 1) : null;
 }
 
 function znodeAction(action: ZnodeActionId): (view: ViewState) => Command | null {

@@ -22,6 +22,11 @@ export function showsApplicationPage(view: ViewState): boolean {
   return view.page === "overview" && hasApplicationList(view) && group?.has_tables === true;
 }
 
+/** Returns whether a step of a scenario is on the screen, other than during time travel. */
+export function isPlayingScenario(view: ViewState): boolean {
+  return overviewHooks.showsScenario(view) && !view.playback;
+}
+
 /** A set of hooks that the overview calls while rendering. */
 interface OverviewExtension {
   /**

@@ -34,10 +34,12 @@ def test_scenario_advances_like_slides_and_cleans_up(operator: Page, viewer: Pag
     wait_for_step(operator, 1)
     leader = operator.find(".node.is-leader .node-name")
     first_leader = leader.inner_text()
-    operator.tab.keyboard.press("PageDown")
+    expect(operator.find(".top-bar .connection")).to_have_count(0)
+    operator.tab.keyboard.press("Space")
     operator.button(re.compile("^no one")).click()
     expect(operator.find(".player-options [data-verdict=wrong]")).to_contain_text("no one")
     expect(operator.find(".player-options [data-verdict=right]")).to_contain_text(leader.inner_text())
+    expect(operator.find(".player-question")).to_contain_text(first_leader)
     wait_for_step(viewer, 3)
     expect(viewer.find(".player-controls")).to_have_count(0)
 
@@ -81,6 +83,37 @@ def test_projector_view_enlarges_the_question_and_survives_a_change_of_page(oper
     assert find_accessibility_violations(operator) == []
     operator.button("Exit", exact=True).click()
     expect(operator.button("Start: Znode types")).to_be_enabled()
+
+
+@pytest.mark.thorough
+def test_failed_check_ends_the_run_and_offers_to_try_again(operator: Page, demo: Demo) -> None:
+    initial_state = read_lab_state(demo)
+    operator.open("/lab").button("Start: Znode types").click()
+    wait_for_step(operator, 1)
+    with demo.zookeeper() as client:
+        client.delete("/scenario/worker")
+        client.create("/scenario/worker")  # It is persistent now, so it accepts a child.
+    assert play_to_end(operator) == "failure"
+    wait_for_step(operator, 3)
+    expect(operator.find(".scenario-table tbody th")).to_contain_text("child of an ephemeral znode")
+    operator.button("Try again").click()
+    wait_for_step(operator, 1)
+
+    operator.button("Next", exact=True).click()
+    wait_for_step(operator, 2)
+    operator.button("Back", exact=True).click()
+    wait_for_step(operator, 1)
+    operator.tab.keyboard.press("Space")  # Back has the focus, but only from a click.
+    wait_for_step(operator, 2)
+    operator.tab.keyboard.press("Tab")
+    operator.tab.keyboard.press("Shift+Tab")
+    operator.tab.keyboard.press("Space")
+    wait_for_step(operator, 1)
+
+    assert play_to_end(operator) == "conclusion"
+    operator.button("Finish").click()
+    expect(scenario_row(operator, "Znode types").locator(".scenario-last")).to_have_text("completed")
+    assert read_lab_state(demo) == initial_state
 
 
 @pytest.mark.thorough

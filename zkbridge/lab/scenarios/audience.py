@@ -23,6 +23,8 @@ class Audience:
     def enter(self, step: Step) -> Step:
         """Handle the first display of ``step``, and return it with the votes if it has an answer."""
         question = step.question
+        if step.kind == "failure" and self._last_call is not None:
+            self._send("question.skip")  # An open question will get no answer.
         if question is None:
             return step
         if question.correct is None:
@@ -37,9 +39,9 @@ class Audience:
         return replace(step, question=replace(question, votes=[poll.answers.get(key, 0) for key in poll.options]))
 
     def leave(self, step: Step) -> None:
-        """Close the vote or remove the answer, because the user has moved past ``step``."""
-        if step.question is not None:
-            self._send("question.close" if step.kind == "question" else "question.skip")
+        """Remove an answer from the phones, because the user has moved past it."""
+        if step.kind == "answer":
+            self._send("question.skip")
 
     async def dismiss(self) -> None:
         """Remove the scenario's question, even if a bridge that has since died asked it."""

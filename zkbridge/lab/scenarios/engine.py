@@ -283,7 +283,7 @@ class ScenarioEngine:
         finally:
             play.cancel()
             await asyncio.wait([play])
-        if failure := _describe_failed_checks(script) if play.cancelled() else play.result():
+        if failure := script.describe_failed_checks() if play.cancelled() else play.result():
             await self._finish(script, initial_state, "failed", failure)
         elif script.has_shown_last_step:
             await self._finish(script, initial_state, "passed", f"{format_count(len(script.checks), 'check')} passed.")
@@ -348,7 +348,7 @@ class ScenarioEngine:
         """Record all steps, and return why the scenario failed, or ''."""
         try:
             await scenario.play(script)
-            failure = _describe_failed_checks(script) if script.checks else "The scenario ran no checks."
+            failure = script.describe_failed_checks() if script.checks else "The scenario ran no checks."
         except ScenarioError as error:
             failure = str(error)
         except Exception as error:
@@ -413,15 +413,6 @@ def _find_required_size(scenario: Scenario, servers: int) -> int | None:
     """Return the number of servers to offer, or None if the lab has a suitable number or must not be resized."""
     # A node knows only the servers that existed when it started. After shrinking to one, it could never fail over.
     return None if scenario.supports_size(servers) or scenario.default_size == 1 else scenario.default_size
-
-
-def _describe_failed_checks(script: Script) -> str:
-    failed = [check for check in script.checks if not check.passed]
-    if not failed:
-        return ""
-    first = failed[0]
-    suffix = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
-    return f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}."
 
 
 class _LabConditions(msgspec.Struct, frozen=True):

@@ -33,6 +33,11 @@ async def play(script: Script) -> None:
         f"Each node has created a numbered znode, and {before.leader.name} leads because it has the lowest number.",
         change_nodes(driver.draw_nodes(), watches=[]),
     )
+    script.define(
+        "A *node* is one of the lab's client processes, not a znode. The nodes are *candidates* in an *election*, "
+        "which chooses one *leader* to act for the application. The candidate just ahead of a node is its "
+        "*predecessor*, and the one just behind it is its *successor*."
+    )
     script.ask(leader=before.leader.name, last=before.nodes[-1].name)
     for number in range(JOINING_NODES):
         last = get_candidates(driver).nodes[-1]
@@ -62,30 +67,22 @@ async def play(script: Script) -> None:
     watchers_by_path = await _fetch_watchers(driver)
     names_by_session = {node.session: node.name for node in candidates.nodes}
     rows = []
+    confirmed_count = 0
     for node in candidates.nodes:
         diagram_watchers = sorted(other.name for other in candidates.nodes if node.id in other.watches)
         server_watchers = sorted(
             names_by_session[session] for session in watchers_by_path.get(node.znode, ()) if session in names_by_session
         )
-        rows.append(
-            [
-                node.znode,
-                node.name,
-                " and ".join(diagram_watchers) or "none",
-                " and ".join(server_watchers) or "none",
-            ]
-        )
+        rows.append([node.znode, node.name, " and ".join(server_watchers) or "none"])
+        confirmed_count += diagram_watchers == server_watchers
     max_watchers = max(
         len(watchers_by_path.get(node.znode, set()) & names_by_session.keys()) for node in candidates.nodes
     )
     script.show(
         "The servers' own lists confirm that each candidate is watched by at most "
         f"{format_count(max_watchers, 'other node')}.",
-        driver.draw_table(
-            "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows
-        ),
+        driver.draw_table("Watches on each candidate", ["Znode", "Owner", "Watcher"], rows),
     )
-    confirmed_count = sum(in_diagram == on_servers for _, _, in_diagram, on_servers in rows)
     script.check("Watches confirmed by the servers", len(rows), confirmed_count)
     script.check(
         "Watches on a predecessor",
@@ -130,8 +127,7 @@ async def _fetch_watchers(driver: LabDriver) -> dict[str, set[str]]:
 SCENARIO = Scenario(
     "chain",
     "Joining the election",
-    "Two nodes join the election, one at a time. Which znode does each one watch? The servers' own watch lists "
-    "confirm the answer.",
+    "The lab's client processes, called nodes, elect a leader. Two more join. Which znode does each one watch?",
     play,
     questions=(
         Question(

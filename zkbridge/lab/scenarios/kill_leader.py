@@ -32,6 +32,10 @@ async def _stop_leader(script: Script) -> float:
         f"{before.leader.name} is the leader, and {len(before.nodes) - 1} other nodes are candidates.",
         change_nodes(driver.draw_nodes(), position=None),
     )
+    script.define(
+        "A *failover* replaces the leader. In a *graceful stop*, a process closes its session before it exits. A "
+        "process that is *killed* has no chance to, as in a crash."
+    )
     leader = before.leader
     script.ask(leader=leader.name, successor=before.successor.name, last=before.nodes[-1].name)
     await script.proceed(f"Stopping {leader.name}")

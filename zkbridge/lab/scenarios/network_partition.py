@@ -37,6 +37,11 @@ async def play(script: Script) -> None:
         f"{leader.name} leads, and keeps its session alive by sending heartbeats to a server.",
         driver.draw_nodes(with_servers=True),
     )
+    script.define(
+        "The *ensemble* is the group of ZooKeeper servers. It has a leader of its own, the *quorum leader*, and works "
+        "while a *quorum*, more than half of the servers, is up. A *network partition* cuts a link while both ends "
+        "keep running."
+    )
     await script.proceed(f"Slowing down {leader.name}'s link")
     await driver.call("link.slow", **{"from": leader.id, "to": "ensemble", "latency": LATENCY_MS})
     await asyncio.sleep(SLOW_LINK_SECONDS)
@@ -151,8 +156,8 @@ async def _run_long_partition(script: Script) -> None:
 SCENARIO = Scenario(
     "slow-link",
     "Network partition",
-    "The leader suffers high latency, then a short network partition, then a long one. When does its session expire, "
-    "and when does it find out?",
+    "The leader's link is slowed, cut briefly, and then cut for long. When does its session expire, and when does it "
+    "find out?",
     play,
     questions=(
         Question(

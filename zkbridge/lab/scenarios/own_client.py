@@ -36,6 +36,7 @@ NOTIFICATION_WAIT_SECONDS = 1.0
 
 
 async def play(script: Script) -> None:
+    script.stops_at_failed_check = False
     driver = script.driver
     client = _read_client(driver, script.session)
     group = client.group

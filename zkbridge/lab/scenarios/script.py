@@ -14,7 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.lab.scenarios.audience import Audience
-from zkbridge.lab.scenarios.driver import LabDriver
+from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Hex
 from zkbridge.protocol.scenarios import Picture, ScenarioCheck, ScenarioQuestion, ScenarioRun, Step
@@ -48,6 +48,7 @@ class Script:
     Attributes:
         run: The published state. ``on_change`` receives each new value.
         session: The traced client that the run tests, if any.
+        stops_at_failed_check: Turn this off if the steps report what happened, whether or not their checks pass.
     """
 
     def __init__(
@@ -61,6 +62,7 @@ class Script:
         self.driver = driver
         self.run = run
         self.session = session
+        self.stops_at_failed_check = True
         self.audience = Audience(driver)
         self.steps: list[Step] = []
         self.checks: list[ScenarioCheck] = []
@@ -96,6 +98,10 @@ class Script:
         if is_key:
             self._key_picture = self._last_picture
 
+    def define(self, text: str) -> None:
+        """Explain new terms below the step that was just recorded. Put each term between asterisks."""
+        self.steps[-1] = replace(self.steps[-1], definitions=text)
+
     def ask(self, **names: object) -> None:
         """Record the next question as a step that keeps the picture. ``names`` fills in its placeholders."""
         template = self._questions[len(self._recorded_questions)]
@@ -117,9 +123,15 @@ class Script:
             actual: The observed value.
             passed: Whether the check passed. By default, it passes if ``expected`` equals ``actual``.
             answer: The correct option for the most recent question. The step reveals it only if the check passes.
+
+        Raises:
+            ScenarioError: The check failed. The step is discarded, because its sentence may be untrue.
         """
         check = ScenarioCheck(description, str(expected), str(actual), expected == actual if passed is None else passed)
         self.checks.append(check)
+        if not check.passed and self.stops_at_failed_check:
+            del self.steps[max(self._shown_count, len(self.steps) - 1) :]
+            raise ScenarioError(self.describe_failed_checks())
         step = replace(self.steps[-1], checks=[*self.steps[-1].checks, check])
         if answer is not None and check.passed:
             question = self._recorded_questions[-1]
@@ -128,9 +140,22 @@ class Script:
             step = replace(step, kind="answer", question=question)
         self.steps[-1] = step
 
+    def describe_failed_checks(self) -> str:
+        """Name the first check that failed, or return ''."""
+        failed = [check for check in self.checks if not check.passed]
+        if not failed:
+            return ""
+        first = failed[0]
+        suffix = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
+        return f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}."
+
     def conclude(self, text: str, *, has_passed: bool) -> None:
         """Record the last step."""
         picture = self._key_picture if has_passed and self._key_picture else self._last_picture
+        rows = [[check.description, check.expected, check.actual] for check in self.checks if not check.passed]
+        if rows and self.stops_at_failed_check:
+            text = "The lab did not behave as this scenario expects, so the run has ended."
+            picture = self.driver.draw_table("The check that failed", ["Check", "Expected", "Observed"], rows)
         self.steps.append(Step(len(self.steps) + 1, "conclusion" if has_passed else "failure", text, picture))
         self._publish()
 

@@ -39,6 +39,10 @@ async def play(script: Script) -> None:
         f"Each of {format_count(len(workers), 'worker')} has put its address into a znode, where a client looks it up.",
         Picture(driver.now, znodes=await _try_addresses(znodes)),
     )
+    script.define(
+        "A *worker* is a node that offers a service. The *service registry* has an ephemeral znode, or *entry*, for "
+        "each worker. Looking up their addresses there is *service discovery*."
+    )
     script.check("Registry entries owned by the leader", 0, len(_entries_owned_by(driver, before.leader)))
     script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
     await script.proceed(f"Killing {worker.name}, and starting a new node")
@@ -146,7 +150,7 @@ async def _is_reachable(address: str) -> bool:
 SCENARIO = Scenario(
     "registry",
     "Service discovery",
-    "A worker is killed and immediately replaced. Which addresses do clients find in the service registry?",
+    "Nodes publish their addresses in znodes. One is killed and replaced at once. Which addresses do clients find?",
     play,
     questions=(
         Question(

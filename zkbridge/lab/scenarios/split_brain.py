@@ -33,6 +33,9 @@ async def play(script: Script) -> None:
         f"{leader.name} leads, and sends a token from its znode with every write to an external storage.",
         replace(driver.draw_nodes(), writes=[old_write]),
     )
+    script.define(
+        "A *fencing token* is a number that is higher for each new leader. Here, it is the number of its znode."
+    )
     script.ask(leader=leader.name, successor=before.successor.name)
     await script.proceed(f"Pausing {leader.name}")
     # Read the clock before the call. Otherwise, the call's latency would make the failover look faster than it was.

@@ -65,6 +65,10 @@ async def _measure_matrix(script: Script, client: Watcher) -> dict[WatchKind, li
         return script.driver.draw_table("Events by watch type and operation", ["Watch", *CHANGES], rows)
 
     script.show("A client can set a watch with three kinds of read, and six operations might trigger it.", draw())
+    script.define(
+        "A *watch* asks the server to report a change. When it *fires*, the client receives an *event*. *exists* reads "
+        "whether a znode exists, *getData* its data, and *getChildren* the names of its children. *set* writes data."
+    )
     for kind in WATCH_KINDS:
         if kind == "getChildren":
             script.ask()
@@ -183,8 +187,7 @@ async def _show_rewatching(script: Script, client: Watcher) -> None:
 SCENARIO = Scenario(
     "watch-matrix",
     "Watch types",
-    "A client sets watches with exists, getData and getChildren. Which operations trigger each one, and how often "
-    "does it fire?",
+    "A watch notifies a client of a change. Which operations trigger each kind of watch, and how often?",
     play,
     questions=(
         Question(

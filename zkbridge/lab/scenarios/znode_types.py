@@ -29,6 +29,10 @@ async def play(script: Script) -> None:
         session_id = session.id
         znodes = [await _create(client, "config", "persistent"), await _create(client, "worker", "ephemeral")]
         script.show("A client creates a persistent znode and an ephemeral one.", Picture(driver.now, znodes=znodes))
+        script.define(
+            "A *znode* is a record in ZooKeeper's tree, with a path and data. A client opens a *session* when it first "
+            "connects. An *ephemeral* znode has that client as its owner, and a *persistent* one has no owner."
+        )
         script.ask()
 
         await script.proceed("Creating a child")
@@ -57,12 +61,15 @@ async def play(script: Script) -> None:
         session.drop_connection("the scenario dropped it", retry_delay_seconds=RECONNECT_DELAY_SECONDS)
         await driver.wait_until("the connection is closed", lambda: not session.connected, EXPIRY_TIMEOUT_SECONDS)
         picture = await _observe(driver, observer, znodes, "disconnected")
-        script.show("The connection is gone, but the session is still open, and every znode stays.", picture)
+        script.show("The connection is gone, but the session is still open, so every znode stays.", picture)
         script.check("Znodes deleted with the connection", [], _list_deleted(picture), answer=NONE)
         script.report("Waiting for the client to reconnect")
         await driver.wait_until("the client reconnects", lambda: session.connected, EXPIRY_TIMEOUT_SECONDS)
         picture = await _observe(driver, observer, znodes, "connected")
         script.show("The client reconnects within its session timeout, and continues the same session.", picture)
+        script.define(
+            "An idle client sends *heartbeats*. If none arrives within the session timeout, the session *expires*."
+        )
         script.check("Session after reconnecting", hex(session_id), hex(session.id))
         script.check("Znodes deleted in the meantime", [], _list_deleted(picture))
 
@@ -116,9 +123,10 @@ SCENARIO = Scenario(
             "ZooKeeper must be able to delete an ephemeral znode, and a znode with children cannot be deleted.",
         ),
         Question(
-            "Which znodes are deleted if the client's connection drops for a few seconds?",
+            "Which znodes are deleted by a connection drop that is shorter than the session timeout?",
             (NONE, "The ephemeral ones", "The sequential ones"),
             "An ephemeral znode belongs to a session, which can outlast many connections.",
+            introduction="The session timeout is how long the servers wait for a silent client.",
         ),
     ),
     conclusion="A persistent znode stays until it is deleted. An ephemeral one lasts as long as its session, and has "

@@ -50,8 +50,11 @@ export class ScenarioPlayer extends AppComponent {
       if (!isLast) this.move(1);
       else if (clickCount < 2) this.exit(run);
     };
+    const exit = html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`;
+    const retry = html`<button class="btn-line" @click=${() => this.retry(run)}>${icon("i-undo")}Try again</button>`;
+    const canRetry = run.step?.kind === "failure" && run.name !== CLIENT_TEST;
     return html`<div class="player-controls">
-      ${isLast ? nothing : html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`}
+      ${isLast ? nothing : exit} ${canRetry ? retry : nothing}
       <button class="btn-line" aria-disabled=${!getStepCommand(this.view, -1)} @click=${() => this.move(-1)}>
         ${icon("i-left")}Back
       </button>
@@ -61,10 +64,13 @@ export class ScenarioPlayer extends AppComponent {
     </div>`;
   }
 
-  private renderText(run: ScenarioRun, { kind, text, question }: Step): TemplateResult {
+  private renderText(run: ScenarioRun, { kind, text, question, definitions }: Step): TemplateResult {
+    if (kind === "answer") return this.renderAnswer(run, question!, text);
+    const terms = definitions?.split("*").map((part, index) => (index % 2 ? html`<dfn>${part}</dfn>` : part));
     const prompt = kind === "question" ? html` <b>${escapeInvisible(question!.text)}</b>` : nothing;
     return html`<p class="player-sentence">${escapeInvisible(text)}${prompt}</p>
-      ${question && (kind === "question" ? this.renderChoices(run, question) : this.renderAnswer(run, question))}`;
+      ${question && this.renderChoices(run, question)}
+      ${terms && html`<p class="player-note player-definitions">${terms}</p>`}`;
   }
 
   /** A presenter's choice also advances. Anyone else's is a vote, whose distribution stays hidden until the answer. */
@@ -88,7 +94,7 @@ export class ScenarioPlayer extends AppComponent {
       <p class="player-note" aria-live="off">${turnout}</p>`;
   }
 
-  private renderAnswer(run: ScenarioRun, question: ScenarioQuestion): TemplateResult {
+  private renderAnswer(run: ScenarioRun, question: ScenarioQuestion, text: string): TemplateResult {
     const { correct, votes = [] } = question;
     const predicted = this.predictions.value[getQuestionKey(run, question)];
     const voteCount = votes.reduce((sum, count) => sum + count, 0);
@@ -110,9 +116,11 @@ export class ScenarioPlayer extends AppComponent {
       predicted === correct
         ? html`<b data-verdict="right">You were right.</b>`
         : html`<b data-verdict="wrong">Not quite.</b>`;
-    return html`<ul class="player-options" aria-label=${question.text}>
+    return html`<p class="player-question">${escapeInvisible(question.text)}</p>
+      <ul class="player-options">
         ${options}
       </ul>
+      <p class="player-sentence">${escapeInvisible(text)}</p>
       <p class="player-note">${predicted === undefined ? nothing : verdict} ${question.explanation}</p>`;
   }
 
@@ -124,6 +132,17 @@ export class ScenarioPlayer extends AppComponent {
   private move(direction: -1 | 1): void {
     const command = getStepCommand(this.view, direction);
     if (command) this.view.dispatch(command);
+  }
+
+  /** Starts the scenario again once the lab has been reset. */
+  private retry(run: ScenarioRun): void {
+    const { view } = this;
+    const unsubscribe = this.services.store.live.subscribe("scenario", (scenarios) => {
+      if (!scenarios?.past?.some((finished) => finished.run === run.run)) return;
+      unsubscribe();
+      view.dispatch({ type: "run-action", method: "scenario.run", id: run.name });
+    });
+    this.exit(run);
   }
 
   /** Resets the lab, and returns to the list from which the scenario was started. */

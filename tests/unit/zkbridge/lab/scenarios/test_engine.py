@@ -43,15 +43,17 @@ async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
     assert [(finished.name, finished.state) for finished in harness.published[-1].past] == [("one", "passed")]
 
 
-async def test_failed_check_fails_the_run() -> None:
+@pytest.mark.parametrize(("stops", "numbers"), [(True, [1, 2]), (False, [1, 2, 1])])
+async def test_failed_check_fails_the_run(stops: bool, numbers: list[int]) -> None:
     async def fail_checks(script: Script) -> None:
+        script.stops_at_failed_check = stops
         script.show("Look")
         script.check("Woken", 1, 2)
         script.check("Leader", "atlas", "atlas")
         script.check("Response time", "soon", "5 s", passed=False)
 
     run = await EngineHarness(fail_checks).run_to_end()
-    assert run.state == "failed" and "Woken" in run.message and numbers_in(run.message) == [1, 2, 1]
+    assert run.state == "failed" and "Woken" in run.message and numbers_in(run.message) == numbers
 
 
 async def test_run_without_checks_fails() -> None:

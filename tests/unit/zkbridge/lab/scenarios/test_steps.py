@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 
 import pytest
@@ -12,7 +13,7 @@ from zkbridge.lab.scenarios.engine import ABANDONED_AFTER_MS
 from zkbridge.lab.scenarios.script import Question, Script
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion
-from zkbridge.protocol.scenarios import ScenarioTarget, Step
+from zkbridge.protocol.scenarios import ScenarioTarget, ShowStep, Step
 
 QUESTION = Question("How many are left?", ("1", "2", "3"), "One was killed.")
 
@@ -92,9 +93,24 @@ async def test_lecturers_own_question_is_left_alone(harness: EngineHarness) -> N
     assert harness.lab.poll.question.open
 
 
-async def test_failed_check_reveals_no_answer_and_outlasts_an_early_exit(harness: EngineHarness) -> None:
+async def test_vote_stays_open_until_the_answer_is_shown(harness: EngineHarness) -> None:
+    poll = harness.lab.poll
+    harness.lab.gate = asyncio.Event()
+    await harness.engine.show_step(ShowStep(3))
+    await wait_until(lambda: harness.lab.calls)
+    await harness.show(2)
+    poll.answer(AnswerQuestion(poll.question.id, "b", "late"))
+    harness.lab.gate.set()
+    assert (await harness.show(3)).question.votes == [0, 1, 0]
+    await wait_until(lambda: not poll.question.open)
+
+
+async def test_failed_check_replaces_its_step_and_ends_the_run(harness: EngineHarness) -> None:
     harness.lab.nodes = 4
-    assert (await harness.show(3)).question is None
+    step = await harness.show(3)
+    assert (step.kind, step.question, step.picture.table.rows) == ("failure", None, [["Nodes", "2", "3"]])
+    await wait_until(lambda: harness.lab.poll.question is None)
+    assert harness.lab.calls == ["node.kill ceres"]
     await harness.engine.reset(ScenarioTarget())
     assert (await harness.wait_for_end()).state == "failed"
 
