@@ -1,7 +1,8 @@
 """Minimal WebSocket clients for tests and benchmarks.
 
-The clients use plain sockets and epoll, so that their own overhead does not distort the measurements. Like the browser,
-each client sends an acknowledgment after 16 frames or 500 ms, whichever comes first.
+The clients use plain sockets and epoll, and take a frame's arrival time from the kernel, so that their own overhead
+does not distort the measurements. Like the browser, each client sends an acknowledgment after 16 frames or 500 ms,
+whichever comes first.
 
 When run as a script, this module prints three lines:
 
@@ -19,9 +20,10 @@ import socket
 import struct
 import sys
 import time
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from urllib.parse import urlsplit
+
+import msgspec
 
 FRAMES_PER_SECOND = 20
 # This padding makes a frame about 500 bytes long.
@@ -36,42 +38,25 @@ ACK_INTERVAL_FRAMES = 16
 ACK_INTERVAL_SECONDS = 0.5
 WARMUP_SECONDS = 2.0
 
+# From Linux's socket(7). Python has no constant for it.
+SO_TIMESTAMPNS = 35
+TIMESPEC = struct.Struct("ll")
+
 # WebSocket opcodes (RFC 6455, section 5.2).
 OPCODE_TEXT = 1
 OPCODE_CLOSE = 8
 OPCODE_PING = 9
 
 
-def get_send_latency(payload: bytes) -> tuple[str, float] | None:
-    """Return ``("sent", latency in seconds)``, or None if the frame has no "sent" timestamp."""
-    offset = payload.rfind(b'"sent":"')
-    if offset < 0:
-        return None
-    start = offset + len(b'"sent":"')
-    return "sent", time.monotonic() - float(payload[start : payload.index(b'"', start)])
-
-
-def get_change_latency(payload: bytes) -> tuple[str, float] | None:
-    """Return ``(kind, latency in seconds)`` for a frame that reports a change, or None for any other frame.
-
-    A "received" latency starts when the bridge observed the newest change in the frame. A "written" latency starts when
-    the benchmark wrote to the *probe znode*, whose data is the time of that write.
-    """
-    if b'"topic":"changes' in payload[:60]:
-        offset = payload.rfind(b'"at":')
-        if offset < 0:  # The frame contains no changes.
-            return None
-        end = min(position for delimiter in b",}" if (position := payload.find(delimiter, offset)) > 0)
-        observed_ms = float(payload[offset + len(b'"at":') : end])
-        return "received", time.time() - observed_ms / 1000
-    probe_value = get_probe_value(payload)
-    return ("written", time.monotonic() - float(probe_value)) if probe_value else None
+def get_sent_value(payload: bytes) -> str:
+    """Return the time in the "sent" field of a fake bridge's frame, or '' if it has none."""
+    _, separator, rest = payload.rpartition(b'"sent":"')
+    return rest[: rest.index(b'"')].decode() if separator else ""
 
 
 def get_probe_value(payload: bytes) -> str:
     """Return the probe znode's new data (a timestamp) from a delta frame, or '' for any other frame."""
-    offset = payload.find(b'"data":"')
-    if offset < 0 or b'"delta"' not in payload[:20]:
+    if not payload.startswith(b'{"type":"delta","topic":"znode?') or (offset := payload.find(b'"data":"')) < 0:
         return ""
     start = offset + len(b'"data":"')
     return base64.b64decode(payload[start : payload.index(b'"', start)]).decode()
@@ -82,34 +67,28 @@ class RawClient:
 
     Args:
         receive_buffer_bytes: The size of the kernel's receive buffer, or 0 for the default.
-        preload_paths: The paths to request before the WebSocket handshake, as a browser would.
     """
 
-    def __init__(
-        self, origin: str, cookie: str, receive_buffer_bytes: int = 0, preload_paths: Sequence[str] = ()
-    ) -> None:
+    def __init__(self, origin: str, cookie: str, receive_buffer_bytes: int = 0) -> None:
         url = urlsplit(origin)
         self.socket = socket.socket()
         if receive_buffer_bytes:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer_bytes)
         self.socket.connect((url.hostname, url.port))
+        self.arrived_at = 0.0  # With SO_TIMESTAMPNS, the Unix time of the last packet that has been read.
         self.is_open = False
         self.is_closed = False
         self.received_count = 0
         self.acked_count = 0
         self.last_ack_time = 0.0
         self._buffer = b""
-        common_headers = f"HTTP/1.1\r\nHost: {url.netloc}\r\nOrigin: {origin}\r\nCookie: {cookie}\r\n"
         upgrade_request = (
-            f"GET /live {common_headers}Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+            f"GET /live HTTP/1.1\r\nHost: {url.netloc}\r\nOrigin: {origin}\r\nCookie: {cookie}\r\n"
+            "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
             "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
         )
-        self._requests = [*(f"GET {path} {common_headers}\r\n" for path in preload_paths), upgrade_request]
-        self._send_next_request()
+        self.socket.sendall(upgrade_request.encode())
         self.socket.setblocking(False)
-
-    def _send_next_request(self) -> None:
-        self.socket.sendall(self._requests.pop(0).encode())
 
     def send_text(self, text: bytes) -> None:
         """Send a text frame. The masking key is zero, so masking leaves the payload unchanged."""
@@ -117,16 +96,15 @@ class RawClient:
 
     def read(self, topics: list[str]) -> list[bytes]:
         """Return the text frames that have arrived. Subscribe to ``topics`` when the handshake completes."""
-        data = self._buffer + self.socket.recv(1 << 18)
+        chunk, ancillary, _, _ = self.socket.recvmsg(1 << 16, socket.CMSG_SPACE(TIMESPEC.size))
+        for _, _, timespec in ancillary:
+            seconds, nanoseconds = TIMESPEC.unpack(timespec)
+            self.arrived_at = seconds + nanoseconds / 1e9
+        data = self._buffer + chunk
         if not self.is_open:
             head, separator, data = data.partition(b"\r\n\r\n")
-            if not separator or (self._requests and len(data) < _parse_content_length(head)):
-                self._buffer = head + separator + data
-                return []
-            if self._requests:
-                assert head.startswith(b"HTTP/1.1 200"), (head.splitlines()[0], data[:500])
-                self._buffer = b""
-                self._send_next_request()
+            if not separator:
+                self._buffer = head
                 return []
             assert head.startswith(b"HTTP/1.1 101"), head
             self.is_open = True
@@ -168,25 +146,27 @@ class RawClient:
             self.send_text(b'{"op":"ack","processed":%d}' % self.received_count)
 
 
-def _parse_content_length(head: bytes) -> int:
-    return int(head.lower().partition(b"content-length:")[2].split()[0])
+class Received(msgspec.Struct):
+    """What the clients of a pool have received, apart from heartbeats."""
+
+    frame_count: int = 0
+    byte_count: int = 0
+    # For each frame with a time: that time, and the Unix times at which the frame arrived and was read.
+    samples: list[tuple[str, float, float]] = []
+    closed_count: int = 0
 
 
 class ClientPool:
-    """Many `RawClient` connections that subscribe to ``topics`` and record the latency of their frames."""
+    """Many `RawClient` connections that subscribe to ``topics``, and record the frames that carry a Unix time.
 
-    def __init__(
-        self,
-        get_latency: Callable[[bytes], tuple[str, float] | None],
-        topics: list[str],
-        preload_paths: Sequence[str] = (),
-    ) -> None:
-        self.latencies_ms: dict[str, list[float]] = defaultdict(list)
-        # The monotonic arrival times of each probe value.
-        self.probe_arrivals: dict[str, list[float]] = defaultdict(list)
-        self._get_latency = get_latency
+    Args:
+        get_stamp: Returns the time in a frame, or ''.
+    """
+
+    def __init__(self, get_stamp: Callable[[bytes], str], topics: list[str], *, acknowledges: bool = True) -> None:
+        self._get_stamp = get_stamp
         self._topics = topics
-        self._preload_paths = preload_paths
+        self._acknowledges = acknowledges
         self._poll = select.epoll()
         self._clients: dict[int, RawClient] = {}
         self._subscribed_count = 0
@@ -200,7 +180,8 @@ class ClientPool:
                 index = len(self._clients)
                 origin = origins[index % len(origins)]
                 cookie = cookies[index % len(cookies)]
-                client = RawClient(origin, cookie, preload_paths=self._preload_paths)
+                client = RawClient(origin, cookie)
+                client.socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
                 self._clients[client.socket.fileno()] = client
                 self._poll.register(client.socket, select.EPOLLIN)
             self.read(0.02)
@@ -215,49 +196,35 @@ class ClientPool:
             client.send_text(json.dumps({"op": "subscribe", "topic": topic}).encode())
         self._subscribed_count = count
 
-    def read(self, seconds: float) -> None:
+    def read(self, seconds: float) -> Received:
+        """Read for a time, and return what has arrived in it."""
+        received = Received()
         deadline = time.monotonic() + seconds
         while (now := time.monotonic()) < deadline:
             for descriptor, _ in self._poll.poll(min(0.1, deadline - now)):
                 client = self._clients[descriptor]
                 for payload in client.read(self._topics):
-                    sample = self._get_latency(payload)
-                    if sample is None:
+                    if payload.startswith(b'{"type":"heartbeat"'):
                         continue
-                    kind, latency_seconds = sample
-                    self.latencies_ms[kind].append(round(latency_seconds * 1000, 2))
-                    if kind == "written":
-                        self.probe_arrivals[get_probe_value(payload)].append(round(time.monotonic(), 5))
-                client.acknowledge(now)
+                    received.frame_count += 1
+                    received.byte_count += len(payload)
+                    if stamp := self._get_stamp(payload):
+                        received.samples.append((stamp, client.arrived_at, time.time()))
+                if self._acknowledges:
+                    client.acknowledge(now)
+        received.closed_count = sum(client.is_closed for client in self._clients.values())
+        return received
 
-    def count_closed(self) -> int:
-        return sum(client.is_closed for client in self._clients.values())
 
-
-def main(origin: str, count: int, seconds: float, kind: str, topics: list[str], cookies: list[str]) -> None:
-    pool = ClientPool({"sent": get_send_latency, "change": get_change_latency}[kind], topics)
-    print("open", pool.open([origin], cookies, count), flush=True)
+def main(origin: str, count: int, seconds: float, topics: list[str], cookies: list[str]) -> None:
+    """Without cookies, the server is a baseline that expects no acknowledgments."""
+    get_stamp = get_probe_value if any(topic.startswith("znode?") for topic in topics) else get_sent_value
+    pool = ClientPool(get_stamp, topics, acknowledges=bool(cookies))
+    print("open", pool.open([origin], cookies or [""], count), flush=True)
     pool.read(WARMUP_SECONDS)
-    pool.latencies_ms.clear()
-    pool.probe_arrivals.clear()
     print("counting", flush=True)
-    start = time.process_time()
-    pool.read(seconds)
-    cpu_seconds = time.process_time() - start
-    print(
-        json.dumps(
-            {
-                "latencies_ms": pool.latencies_ms,
-                "closed_count": pool.count_closed(),
-                "client_cpu_seconds": cpu_seconds,
-                "probe_arrivals": pool.probe_arrivals,
-            }
-        ),
-        flush=True,
-    )
+    print(msgspec.json.encode(pool.read(seconds)).decode(), flush=True)
 
 
 if __name__ == "__main__":
-    main(
-        sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4], json.loads(sys.argv[5]), json.loads(sys.argv[6])
-    )
+    main(*json.loads(sys.argv[1]))

@@ -22,7 +22,7 @@ from dashboard.live.hub import MAX_USER_CONNECTIONS
 from tests import ROOT
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack
-from tests.support.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_send_latency
+from tests.support.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_sent_value
 from tests.tools.benchmarks.metrics import Metric, percentile
 from tests.tools.benchmarks.runner import Rounds
 from tests.tools.benchmarks.viewers import create_user_cookies, make_timestamped_delta, send_frames
@@ -49,7 +49,7 @@ class Step(msgspec.Struct):
 
 def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> list[Step]:
     """Add clients in steps until the latency is too high or no clients remain. Return each step's results."""
-    pool = ClientPool(get_send_latency, [])
+    pool = ClientPool(get_sent_value, [])
     steps: list[Step] = []
     processes = [psutil.Process(pid) for pid in server_pids]
 
@@ -65,19 +65,18 @@ def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> l
         pool.open(origins, cookies, client_count)
         pool.subscribe("status", client_count)
         pool.read(WARMUP_SECONDS)
-        pool.latencies_ms.clear()
         start = time.monotonic()
         initial_cpu_seconds = get_cpu_seconds()
-        pool.read(DURATION_SECONDS)
+        received = pool.read(DURATION_SECONDS)
         cores = (get_cpu_seconds() - initial_cpu_seconds) / (time.monotonic() - start)
-        latencies = pool.latencies_ms["sent"]
+        assert not received.closed_count, f"{received.closed_count} clients were disconnected"
+        latencies = [(read_at - float(stamp)) * 1000 for stamp, _, read_at in received.samples]
         bytes_per_client = (get_memory_bytes() - initial_memory) / client_count
         steps.append(
             Step(client_count, percentile(latencies, 0.5), percentile(latencies, 0.99), cores, bytes_per_client)
         )
         if steps[-1].p99 >= MAX_P99_MS:
             break
-    assert not pool.count_closed(), f"{pool.count_closed()} clients were disconnected"
     return steps
 
 
