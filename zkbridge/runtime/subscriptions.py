@@ -9,6 +9,7 @@ A topic's "revision" is a counter that increases whenever the topic's value may 
 from __future__ import annotations
 
 import logging
+import math
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -28,6 +29,12 @@ from zkbridge.runtime.topics import TopicSource
 # The minimum time between two frames of a topic. The first frame after a pause is sent at once. Later frames are
 # aligned to multiples of this interval, so that a browser can render the updates of all topics together.
 FRAME_INTERVAL_MS = 50.0
+
+# These topics change with every write anywhere in the tree, and every page follows "status". Nobody can read them 20
+# times per second, so they slow down after a burst. The burst keeps the steps of an election prompt.
+CLUSTER_WIDE_TOPICS = frozenset({"status", "changes"})
+SUSTAINED_INTERVAL_MS = 200.0
+BURST_FRAMES = 10
 
 # After this much CPU time, `HubSubscriptions.step` leaves the remaining topics for its next call.
 STEP_BUDGET_SECONDS = 0.01
@@ -131,6 +138,15 @@ class _Subscription:
     epoch: int = -1
     seq: int = 0
     due_at: Ms = 0
+    sustained_due_at: Ms = -math.inf
+
+    def schedule_next_frame(self, now: Ms) -> None:
+        due_at = now + FRAME_INTERVAL_MS
+        if self.topic.name in CLUSTER_WIDE_TOPICS:
+            earliest = now - BURST_FRAMES * SUSTAINED_INTERVAL_MS
+            self.sustained_due_at = min(now, max(earliest, self.sustained_due_at)) + SUSTAINED_INTERVAL_MS
+            due_at = max(due_at, self.sustained_due_at)
+        self.due_at = _align_to_interval(due_at)
 
 
 class HubSubscriptions:
@@ -206,8 +222,8 @@ class HubSubscriptions:
                 continue
             if not self._values.ready(subscription.topic):
                 continue
-            # A due time more than two intervals ahead means that the clock was set back.
-            if now < subscription.due_at < now + 2 * FRAME_INTERVAL_MS:
+            # A due time that is further ahead means that the clock was set back.
+            if now < subscription.due_at < now + SUSTAINED_INTERVAL_MS + FRAME_INTERVAL_MS:
                 next_due_at = subscription.due_at if next_due_at is None else min(next_due_at, subscription.due_at)
                 continue
             waiting.append(subscription)
@@ -228,7 +244,7 @@ class HubSubscriptions:
                 frame = Snapshot(subscription.topic.key, epoch, subscription.seq, subscription.sent)
             subscription.has_new_subscriber = False
             if frame is not None:
-                subscription.due_at = _align_to_interval(now + FRAME_INTERVAL_MS)
+                subscription.schedule_next_frame(now)
                 frames.append(frame)
         return frames, next_due_at
 

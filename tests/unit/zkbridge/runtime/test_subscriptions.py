@@ -76,26 +76,32 @@ def test_first_change_is_sent_at_once_and_the_next_is_delayed(source: FakeTopicS
     assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and next_due_at is None
 
 
-def test_topic_is_limited_to_twenty_frames_per_second(source: FakeTopicSource) -> None:
+@pytest.mark.parametrize(("key", "sustained_ms"), [("ensemble", 50), ("status", 200), ("changes?limit=5", 200)])
+def test_only_cluster_wide_topics_slow_down_until_they_pause(
+    source: FakeTopicSource, key: str, sustained_ms: int
+) -> None:
     subscriptions = HubSubscriptions(TopicCache(source))
-    subscriptions.subscribe("status")
-    sent = 0
-    for ms in range(10_000, 12_000):
-        source.put("status", a=ms)
-        sent += len(subscriptions.step(ms, 1)[0])
-    assert 36 <= sent <= 41
+    subscriptions.subscribe(key)
+    for start_ms in (10_000, 20_000, 5_000):  # The last period follows a clock that was set back.
+        sent_at = []
+        for ms in range(start_ms, start_ms + 3_000, 10):
+            source.put(key, a=ms)
+            sent_at += [ms for _ in subscriptions.step(ms, 1)[0]]
+        intervals = [later - earlier for earlier, later in itertools.pairwise(sent_at)]
+        assert sent_at[0] == start_ms and intervals[-5:] == [sustained_ms] * 5
+        assert start_ms == 5_000 or intervals[:10] == [50] * 10
 
 
 def test_frames_of_busy_topics_are_aligned(source: FakeTopicSource) -> None:
-    source.put("ensemble", a=1)
     subscriptions = HubSubscriptions(TopicCache(source))
-    for key in ("status", "ensemble"):
+    for key in ("groups", "ensemble"):
+        source.put(key, a=1)
         subscriptions.subscribe(key)
     subscriptions.step(0, 1)
     aligned_steps = 0
     sent = 0
     for ms in range(1_000, 2_000):
-        source.put("status", a=ms)
+        source.put("groups", a=ms)
         if ms >= 1_031:
             source.put("ensemble", a=ms)
         frames, _ = subscriptions.step(ms, 1)
