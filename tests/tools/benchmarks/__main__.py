@@ -25,6 +25,7 @@ from tests.tools.benchmarks import (
     screen_latency,
     scrolling,
     search,
+    startup,
     viewers,
 )
 from tests.tools.benchmarks.runner import Part, main
@@ -48,6 +49,7 @@ PARTS: dict[str, Part] = {
     "capacity of one web process": capacity.run_rounds,
     **fairness.PARTS,
     "command line": command_line.run_rounds,
+    "startup": startup.run_rounds,
     "idle demo": idle.run_rounds,
 }
 

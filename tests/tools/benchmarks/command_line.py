@@ -1,16 +1,27 @@
-"""Compare the run time of ``zooscope status`` with that of ``zkCli.sh ls /``, on the same ensemble."""
+"""Compare the run times of ``zooscope status``, ``get`` and ``ls`` with that of ``zkCli.sh ls /``."""
 
 from __future__ import annotations
 
+import statistics
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from tests.support.cli import Client, Command
 from tests.tools.benchmarks.metrics import Metric
 from tests.tools.benchmarks.runner import Rounds
 from zkbridge.lab import java
+
+REPETITIONS = 3
+
+
+def time_ms(function: Callable[[], object]) -> float:
+    start = time.perf_counter()
+    function()
+    return (time.perf_counter() - start) * 1000
 
 
 def run_rounds() -> Rounds:
@@ -23,14 +34,17 @@ def run_rounds() -> Rounds:
             demo.wait_until_ready()
             client = Client(Path(directory))
             server = client.json("status")["servers"][0]["address"]
-            while True:
-                start = time.perf_counter()
-                client.text("status")
-                middle = time.perf_counter()
+
+            def run_zkcli() -> None:
                 listing = subprocess.run([*zkcli, "-server", server, "ls", "/"], capture_output=True, check=True)
-                end = time.perf_counter()
                 assert b"zookeeper]" in listing.stdout
-                ours_ms, theirs_ms = (middle - start) * 1000, (end - middle) * 1000
-                yield [Metric("zooscope status", ours_ms, "ms", theirs_ms, "zkCli.sh ls /", max_ratio=1)]
+
+            def compare(line: str) -> Metric:
+                pairs = [(time_ms(partial(client.text, line)), time_ms(run_zkcli)) for _ in range(REPETITIONS)]
+                ours_ms, theirs_ms = map(statistics.median, zip(*pairs, strict=True))
+                return Metric(f"zooscope {line}", ours_ms, "ms", theirs_ms, "zkCli.sh ls /", max_ratio=0.35)
+
+            while True:
+                yield [compare(line) for line in ("status", "get /zookeeper/config", "ls /")]
         finally:
             demo.destroy()

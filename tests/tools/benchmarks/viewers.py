@@ -104,7 +104,7 @@ def run_both(stack: Stack, topics: Sequence[str]) -> tuple[Run, Run]:
         "tests.tools.benchmarks.channels_baseline:application",
     ]
     environment = {"SOCKET": stack.environment["ZOOSCOPE_BRIDGE_SOCKET"], "TOPICS": json.dumps(topics)}
-    with subprocess.Popen(command, cwd=ROOT, env=environment) as baseline:
+    with subprocess.Popen(command, cwd=ROOT, env=environment, stderr=subprocess.DEVNULL) as baseline:
         try:
             wait_for("the baseline listens", lambda: psutil.Process(baseline.pid).net_connections("tcp"))
             return ours, run_clients(baseline.pid, f"http://127.0.0.1:{port}", [], topics)
