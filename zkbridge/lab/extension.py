@@ -38,8 +38,8 @@ from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.dispatcher import Dispatcher
-from zkbridge.runtime.services import Services, log_exceptions
-from zkbridge.runtime.signals import Phase, Signal
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Phase, Signal, log_exceptions
 from zkbridge.zookeeper.learner import Learner
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.timers import aligned_delay

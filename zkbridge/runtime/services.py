@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 from zkbridge.runtime.connection import Connection
@@ -17,15 +17,6 @@ SHUTDOWN_TIMEOUT_SECONDS = 0.8
 TaskFunction = Callable[[], Coroutine[Any, Any, None]]
 
 logger = logging.getLogger(__name__)
-
-
-@contextlib.contextmanager
-def log_exceptions(message: str) -> Iterator[None]:
-    """Log an exception instead of raising it. Use this in tasks whose failure should not stop the bridge."""
-    try:
-        yield
-    except Exception:
-        logger.exception(message)
 
 
 class Services:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from operator import itemgetter
 from typing import Generic, ParamSpec
@@ -25,6 +26,15 @@ from zkbridge.protocol.znodes import Change
 P = ParamSpec("P")
 
 logger = logging.getLogger(__name__)
+
+
+@contextlib.contextmanager
+def log_exceptions(message: str) -> Iterator[None]:
+    """Log an exception instead of raising it. Use this in tasks whose failure should not stop the bridge."""
+    try:
+        yield
+    except Exception:
+        logger.exception(message)
 
 
 class Phase(IntEnum):

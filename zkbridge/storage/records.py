@@ -17,8 +17,7 @@ from typing import Any, Generic, TypeVar
 import msgspec
 
 from zkbridge.protocol.base import ErrorInfo, Ms
-from zkbridge.runtime.services import log_exceptions
-from zkbridge.runtime.signals import Signal
+from zkbridge.runtime.signals import Signal, log_exceptions
 from zkbridge.storage.database import CORRUPT_FILE_PREFIX, Database, read_state, write_state
 from zkbridge.storage.directory import STORAGE_HINT, StorageError
 

@@ -24,7 +24,8 @@ from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import InvalidTopicError, Topic
 from zkbridge.protocol.znodes import Changes, Previews
 from zkbridge.runtime.context import Context
-from zkbridge.runtime.services import Services, log_exceptions
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import log_exceptions
 
 # After users' writes have paused for this long, the displayed znodes are read without waiting for the next poll.
 WRITE_SETTLE_SECONDS = 0.2
