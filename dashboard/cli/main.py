@@ -12,6 +12,7 @@ import click
 from click.shell_completion import CompletionItem, get_completion_class
 
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_INTERRUPTED, escape, format_examples
+from dashboard.imports import loading_modules
 from dashboard.paths import get_version
 
 # Each command's name, its "module:function" in this package, and its summary, by section of the help.
@@ -74,8 +75,10 @@ class LazyGroup(click.Group):
     """A group that lists, suggests and completes the commands in `SECTIONS` without importing them."""
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        function = _FUNCTIONS.get(cmd_name)
-        return cast(click.Command, pkgutil.resolve_name(f"dashboard.cli.{function}")) if function else None
+        if cmd_name not in _FUNCTIONS:
+            return None
+        with loading_modules():
+            return cast(click.Command, pkgutil.resolve_name(f"dashboard.cli.{_FUNCTIONS[cmd_name]}"))
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         for title, section in SECTIONS.items():

@@ -13,6 +13,7 @@ import click
 from dashboard import logs
 from dashboard.cli import variables
 from dashboard.configuration import Configuration, Role, activate, get_file, load, read_config_file
+from dashboard.imports import loading_modules
 from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
 from zkbridge.launcher import state_layout
@@ -112,7 +113,8 @@ def use_django(configuration: Configuration) -> Iterator[None]:
         activate(configuration)
         # Overwrite the variable, because the user may have set it for another Django project.
         os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
-        django.setup()
+        with loading_modules():
+            django.setup()
     try:
         yield
     except (CommandError, database.UnusableDatabaseError) as error:

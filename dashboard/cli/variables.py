@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from dashboard import environment
-from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.clusters import Cluster, ConfigError
 
@@ -19,6 +18,7 @@ def check_names(clusters: Iterable[Cluster]) -> None:
 
 def list_configured_clusters() -> Iterator[Cluster]:
     """Yield the clusters of ZOOSCOPE_CONFIG and of the last run, for a command that has no ``--config``."""
+    from dashboard.configuration import get_file, read_config_file
     from zkbridge.launcher.run_dir import find_web_dirs
     from zkbridge.launcher.site import CONFIG_FILE
 
