@@ -96,7 +96,7 @@ def load(environ: Mapping[str, str], role: Role = Role.WEB) -> Configuration:
     """Read all settings, or raise `ConfigError`. Nothing is written."""
     general, sso = environment.load(environ)
     state_dir = _get_state_dir(environ)
-    secret_key_file = Path(general.secret_key_file or state_dir / "secret-key")
+    secret_key_file = get_secret_key_file(general, state_dir)
     database: dict[str, Any] = {}
     secret_key = ""
     if role is not Role.BRIDGE:
@@ -140,6 +140,10 @@ def get_file(environ: Mapping[str, str]) -> str:
 
 def _get_state_dir(environ: Mapping[str, str]) -> Path:
     return get_selected_state_dir(environ) or get_home(environ) / "state/web"
+
+
+def get_secret_key_file(general: General, state_dir: Path) -> Path:
+    return Path(general.secret_key_file or state_dir / "secret-key")
 
 
 def _read_secret_key(path: Path, general: General) -> str:

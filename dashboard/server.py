@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import gc
+import fcntl
 import math
 import os
 import resource
@@ -28,6 +28,7 @@ from enum import Enum, auto
 from functools import partial
 from http import HTTPStatus
 from io import BytesIO
+from pathlib import Path
 from typing import Any
 
 # daphne.server installs Twisted's asyncio reactor, so it must be imported before twisted.internet.reactor.
@@ -44,6 +45,7 @@ from twisted.python.failure import Failure
 from twisted.web.http import HTTPChannel
 
 from dashboard.core import addresses, errors
+from dashboard.imports import loading_modules
 from zkbridge.protocol.base import ErrorInfo
 
 # A client must send its request at 0.4 Mbit/s or faster, but may fall behind by up to the grace period. This allows
@@ -455,15 +457,17 @@ def main(application_path: str = "dashboard.asgi.application") -> None:
     listener.add_argument("--port", type=int)
     listener.add_argument("--socket", help="the path of a Unix socket")
     listener.add_argument("--fd", type=int, help="an inherited listening socket")
+    parser.add_argument("--wait-for-lock", type=Path, help="serve only after another process has unlocked this file")
     options = parser.parse_args()
     host = None if options.port is None else options.host
     endpoints = build_endpoint_description_strings(host, options.port, options.socket, options.fd)
 
     os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.web_settings"
-    application = import_string(application_path)
-    # Shorten garbage collection pauses by excluding the modules that have been loaded so far.
-    gc.collect()
-    gc.freeze()
+    with loading_modules():
+        application = import_string(application_path)
+    if options.wait_for_lock:
+        with options.wait_for_lock.open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH)
 
     # Pending connections can use at most half of the file descriptors.
     server = Server(application, endpoints, min(raise_open_file_limit() // 2, MAX_PENDING_CONNECTIONS))

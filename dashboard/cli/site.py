@@ -8,7 +8,8 @@ from collections.abc import Callable
 import click
 
 from dashboard.cli import flags, startup
-from dashboard.configuration import Configuration
+from dashboard.configuration import Configuration, get_secret_key_file
+from dashboard.core import state_dir
 from zkbridge.launcher import browser, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.storage.directory import StorageError
@@ -69,6 +70,7 @@ def run_site(
             # Listen only after create() has stopped leftover processes, which may hold the port.
             address = site.listen(host, port, terminal, configuration.origins, allow_next_port)
             created = create_site(run, address, terminal)
+            state_dir.prepare(run.web, get_secret_key_file(configuration.general, run.web))
         except Exception:
             run.remove()
             raise

@@ -23,6 +23,7 @@ from zkbridge.launcher.site import (
     Commands,
     Site,
     StartupError,
+    write_config,
 )
 from zkbridge.launcher.supervisor import SERVER_GRACE_SECONDS, Program
 from zkbridge.launcher.terminal import Terminal
@@ -84,9 +85,10 @@ class Demo(Site):
 
         The processes start concurrently where possible, but their progress is printed in a fixed order.
         """
-        await self.launch_processes()
+        write_config(self.run_dir.web, self.bridges)  # The web process starts before the bridge.
         web = asyncio.create_task(self.start_web(invites_viewers=True))
         try:
+            await self.launch_processes()
             await self.wait_until_ready()
             await web
         finally:

@@ -23,6 +23,7 @@ from zkbridge.common.clusters import Cluster, list_cluster_variables
 from zkbridge.common.connections import FILE_VARIABLE
 from zkbridge.launcher import browser, readiness
 from zkbridge.launcher.readiness import follow_status
+from zkbridge.launcher.run_dir import hold_lock
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model.observations import format_address
@@ -301,19 +302,26 @@ class Site(ABC):
         self.supervisor.launch(msgspec.structs.replace(program, grace_seconds=BRIDGE_GRACE_SECONDS))
 
     async def start_web(self, *, invites_viewers: bool = False) -> None:
-        """Migrate the database, create the login links, start daphne, and wait until it responds."""
+        """Migrate the database, create the login links, and start daphne. The secret key must exist."""
         roles = []
         if self.link_delivery is not LinkDelivery.COMMAND:
             roles += ["admin", "viewer"] if invites_viewers else ["admin"]
         if self.link_delivery is LinkDelivery.PRINT_AND_OPEN:
             roles.append("admin")  # The browser gets a link of its own, so that the printed one still works.
-        self._links = await self._create_links(roles)
         host = self.address.host
         port = self.address.port
         listener = self.address.listener.fileno()
-        web = self._build_helper("web", [*self._commands.web, "--fd", str(listener)], respawn=True)
-        program = msgspec.structs.replace(web, listener=listener, env=web.env | self.web_environment)
-        self.supervisor.launch(program)
+        lock = self.run_dir.path / "migration-lock"
+        command = [*self._commands.web, "--fd", str(listener), "--wait-for-lock", str(lock)]
+        web = self._build_helper("web", command, respawn=True)
+        # The web process loads its code during the migration, but must not serve before that has succeeded.
+        with hold_lock(lock):
+            self.supervisor.launch(msgspec.structs.replace(web, listener=listener, env=web.env | self.web_environment))
+            try:
+                self._links = await self._create_links(roles)
+            except BaseException:
+                await self.supervisor.remove("web")
+                raise
         local_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
         await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/"))
 

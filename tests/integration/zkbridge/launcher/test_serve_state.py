@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
+import re
 import shutil
 import signal
 import socket
@@ -10,11 +13,13 @@ from pathlib import Path
 
 import pytest
 
+from dashboard.core import state_dir
 from tests.support.cli import Client, Command, manage, serving
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.upgrades import support
+from zkbridge.launcher import state_layout
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.launcher.run_dir import read_start_time
 
@@ -36,6 +41,29 @@ def test_explicit_port_in_use_is_an_error(tmp_path: Path) -> None:
         command.wait_for_output(f"Port {port} on 127.0.0.1 is in use")
         assert command.process.wait(TIMEOUT_SECONDS) == 2
     assert not list(tmp_path.glob("serve-*"))
+
+
+@pytest.mark.skipif(not Path("/proc/locks").exists(), reason="needs Linux's list of file locks")
+def test_web_process_loads_during_the_migration_but_serves_only_afterward(tmp_path: Path) -> None:
+    web_dir = state_layout.get_web_dir(tmp_path)
+    state_dir.create(web_dir)
+    other_migration = os.open(web_dir, os.O_RDONLY)
+    fcntl.flock(other_migration, fcntl.LOCK_EX)
+    command = Command(tmp_path, "serve", "--zookeeper", UNREACHABLE_HOSTS)
+
+    def is_web_blocked() -> bool:
+        blocked_pids = re.findall(r"-> FLOCK +\w+ +\w+ +(\d+)", Path("/proc/locks").read_text())
+        return str(command.running().get("web")) in blocked_pids
+
+    try:
+        command.wait_for_output("bridge")
+        wait_for("the web process waits", is_web_blocked)
+        fcntl.flock(other_migration, fcntl.LOCK_UN)
+        command.wait_until_ready()
+        assert SignedInUser(command.link("Admin")).get("/api/me")
+    finally:
+        os.close(other_migration)
+        command.destroy()
 
 
 @pytest.mark.thorough
