@@ -110,6 +110,11 @@ def _report_receiver_closed(link: Link) -> None:
         link.tap.on_receiver_closed()
 
 
+def _report_sender_closed(link: Link) -> None:
+    if isinstance(link, TappedLink):
+        link.tap.on_sender_closed(link.is_partitioned)
+
+
 class RelayedConnection(ProxiedConnection):
     """A connection on one of the relay's routes."""
 
@@ -135,6 +140,8 @@ class RelayedConnection(ProxiedConnection):
         )
 
     async def connect_to_server(self) -> None:
+        if self._get_upstream_state().cut or self._get_downstream_state().cut:
+            self._report_unreachable()
         await self._simulate_tcp_handshake()
         loop = asyncio.get_running_loop()
         route = self._route
@@ -146,12 +153,16 @@ class RelayedConnection(ProxiedConnection):
                 )
                 return
             if loop.time() >= deadline:
-                if route.purpose == "election":
-                    packets = self._relay.packets
-                    packets.add(Packet("UNREACHABLE", *_get_server_ids(route), packets.clock()))
+                self._report_unreachable()
                 self.close()
                 return
             await asyncio.sleep(_CONNECT_RETRY_DELAY_SECONDS)
+
+    def _report_unreachable(self) -> None:
+        """Record an attempt to vote. Without a connection, nothing else shows that the server is looking."""
+        if self._route.purpose == "election":
+            packets = self._relay.packets
+            packets.add(Packet("UNREACHABLE", *_get_server_ids(self._route), packets.clock()))
 
     def on_client_data(self, data: bytes) -> None:
         if self._handshake_buffer is None:
@@ -171,10 +182,12 @@ class RelayedConnection(ProxiedConnection):
 
     def on_client_eof(self, end: StreamEnd) -> None:
         _report_receiver_closed(self.downstream.link)
+        _report_sender_closed(self.upstream.link)
         super().on_client_eof(end)
 
     def on_server_eof(self, end: StreamEnd) -> None:
         _report_receiver_closed(self.upstream.link)
+        _report_sender_closed(self.downstream.link)
         super().on_server_eof(end)
 
     def on_closed(self) -> None:

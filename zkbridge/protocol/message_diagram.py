@@ -10,9 +10,12 @@ from typing import Literal
 
 from zkbridge.protocol.base import Exported, Message, Ms, Request
 
-ArrowKind = Literal["call", "reply", "broadcast", "vote", "join"]
+ArrowKind = Literal["call", "reply", "broadcast", "vote", "join", "close"]
 ArrowFate = Literal["delivered", "pending", "blocked", "lost"]
 LaneRole = Literal["unknown", "leader", "follower", "observer", "looking", "paused", "down"]
+NoteKind = Literal[
+    "majority", "minority", "vote", "tally", "elected", "discarded", "read", "cause", "disconnected", "value"
+]
 LogState = Literal["proposed", "committed", "discarded"]
 
 
@@ -35,14 +38,14 @@ class LoggedWrite(Message, frozen=True):
 
 
 class MessageLane(Message, frozen=True):
-    """A server or a client. Only servers have roles and a log."""
+    """A server, a client, or ZooKeeper as a whole. Only servers have roles and a log."""
 
     id: Exported[str]
-    kind: Exported[Literal["server", "client"]]
+    kind: Exported[Literal["server", "client", "ensemble"]]
     roles: Exported[list[RoleChange]] = []
     """Oldest first. The first is the role at the start of the diagram."""
-    log: Exported[list[LoggedWrite]] = []
-    """The last transactions that the diagram is about, oldest first."""
+    log: Exported[list[LoggedWrite] | None] = None
+    """The last transactions that the diagram is about, oldest first. None if they are unknown or left out."""
 
 
 class MessageArrow(Message, frozen=True):
@@ -70,17 +73,22 @@ class MessageArrow(Message, frozen=True):
     """How many identical votes the arrow stands for."""
     is_problem: Exported[bool] = False
     """Whether a reply is an error or an outdated value."""
+    is_old: Exported[bool] = False
+    """Whether the previous step of the scenario has shown it."""
 
 
 class LaneNote(Message, frozen=True):
-    """A conclusion about one moment on a server's lane. It is inferred from the messages."""
+    """A conclusion about one moment on a lane. It is derived from the messages."""
 
-    kind: Exported[Literal["majority", "minority", "elected", "discarded", "read"]]
+    kind: Exported[NoteKind]
     lane: Exported[str]
     at: Exported[Ms]
     text: Exported[str]
     detail: Exported[str] = ""
     zxid: Exported[str] = ""
+    is_problem: Exported[bool] = False
+    """Whether a value is wrong."""
+    is_old: Exported[bool] = False
 
 
 class LinkCut(Message, frozen=True):

@@ -238,13 +238,13 @@ def capture_failover(browser: Browser, directory: Path) -> None:
 
 
 def capture_messages(browser: Browser, directory: Path) -> None:
-    """Play "Isolated leader" up to the step in which the majority elects a new leader."""
+    """Play "Isolated leader" up to the step that tells the whole story."""
     with Demo(directory, node_count=1) as demo:
         page = sign_in(browser, demo.operator_link, demo.base_url)
         page.open("/lab").button("Start: Isolated leader").click()
         for number in count(1):
             wait_for_step(page, number)
-            if page.find(".messages-arrow[data-tone=join]").count():
+            if page.find(".messages:has([data-tone=elected]):has([data-tone=discarded])").count():
                 break
             page.find(".player-next").click()
         save(page, "messages.png", page.find(".messages"))

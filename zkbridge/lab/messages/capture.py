@@ -51,7 +51,8 @@ class Packet(msgspec.Struct, array_like=True, gc=False):
     """One message between two servers, which are given by their IDs.
 
     Attributes:
-        name: A `PacketType`, 'VOTE', or 'UNREACHABLE' for an attempt to send a vote to a server that is down.
+        name: A `PacketType`, 'VOTE', 'CLOSED' for the sender's end of a quorum connection, or 'UNREACHABLE' for an
+            attempt to connect for a vote to a server that is down or cut off.
         dropped_at: When the receiver closed the connection, if the packet had not been delivered by then.
         opcode: The type of a request or transaction.
         created_at: When the leader created the transaction, rounded down to a millisecond.
@@ -152,6 +153,7 @@ class Tap:
         self._sent_at: Ms = 0
         self._closed_at: Ms | None = None
         self._has_voted = False
+        self._reports_close = port == "quorum"
         # Each packet with the stream position of its end. The pipe's backpressure limits their number.
         self._in_transit: deque[tuple[int, Packet]] = deque()
 
@@ -182,6 +184,13 @@ class Tap:
         while self._in_transit and self._in_transit[0][0] <= self._delivered_bytes:
             packet = self._in_transit.popleft()[1]
             packet.delivered_at = max(now, packet.sent_at)
+
+    def on_sender_closed(self, is_cut: bool) -> None:
+        """Record the end of a quorum connection, once. Its receiver sees that at once, unless the link ``is_cut``."""
+        if self._reports_close:
+            self._reports_close = False
+            now = max(self._sent_at, self._recorder.clock())
+            self._recorder.add(Packet("CLOSED", self.sender, self.receiver, now, delivered_at=None if is_cut else now))
 
     def on_receiver_closed(self) -> None:
         """Give up on delivery. The relay may still write to the socket, but a server never half-closes one."""

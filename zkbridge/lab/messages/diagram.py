@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import NamedTuple
 
@@ -12,6 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.lab.messages.capture import Packet
+from zkbridge.lab.messages.election import find_closes, note_silences, summarize_votes
 from zkbridge.lab.messages.replay import Evidence, Operation, Replay, format_zxid
 from zkbridge.model.text import format_list
 from zkbridge.protocol.base import Ms
@@ -28,7 +29,7 @@ from zkbridge.protocol.message_diagram import (
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, ERRORS
 
 MAX_ARROWS = 200
-MAX_LOG_ENTRIES = 3
+MAX_LOG_ENTRIES = 2
 MAX_LISTED_WRITES = 8
 MAX_LISTED_ELECTIONS = 4
 
@@ -50,6 +51,10 @@ _VERBS = {
 }
 _FAILED = -1
 _SESSION_OPCODES = (-10, -11)
+_CONNECTION_LOSS = ERRORS[CONNECTION_LOSS][0]
+
+# On a slide, one of these stands for the whole handshake with which a server joins its leader.
+HANDSHAKE = ("DIFF", "TRUNC", "SNAP")
 
 
 class ClientCall(msgspec.Struct):
@@ -81,10 +86,15 @@ class ActivityPeriod(NamedTuple):
     zxid: int = 0
 
 
-def draw_calls(
-    evidence: Evidence, since: Ms, until: Ms, calls: Sequence[ClientCall], elections: bool
+def draw_slide(
+    evidence: Evidence, since: Ms, until: Ms, calls: Sequence[ClientCall], shows: Collection[str]
 ) -> MessageDiagram:
-    """Draw the calls of a period with the packets that they caused. The logs also have the writes of earlier calls."""
+    """Draw a period of a scenario. Of all writes, only those of ``calls`` are drawn.
+
+    Args:
+        shows: What to draw besides roles and cuts: names of packets, kinds of notes, 'call' for the clients' lanes,
+            and 'log' for the servers' logs, which also have the writes of earlier calls.
+    """
     replay = Replay(evidence, until)
     causes = {
         operation: call
@@ -93,32 +103,54 @@ def draw_calls(
         if call.session == operation.session and not call.is_read
         if call.sent_at <= operation.started_at <= call.ended_at
     }
-    packets = list(replay.election_packets) if elections else []
-    notes = list(replay.winners)
+    votes, notes = summarize_votes(replay, since)
+    notes += note_silences(replay, since)
+    packets = [*votes, *find_closes(replay), *(other for other in replay.election_packets if other.name in HANDSHAKE)]
     for operation, call in causes.items():
         # The last ACK and COMMIT of an earlier write would only distract, unless a cut link has delayed them.
         if call.ended_at >= since or any(_find_cut(replay, packet) for packet in operation.packets):
             packets += operation.packets
-        packets += operation.catch_up
-        notes += operation.notes
-    labels = {
-        zxid: _describe(write, causes.get(write))
-        for zxid, write in replay.writes.items()
-        if write in causes or not calls
-    }
-    diagram = _draw(replay, since, packets, notes, labels, replay.capture.writes_since)
-    current = [call for call in calls if call.ended_at >= since and call.sent_at <= until]
-    arrows = [*diagram.arrows, *(arrow for call in current for arrow in _draw_call(call, until))]
-    reads = [
-        LaneNote("read", call.server, call.sent_at, "local", "read")
-        for call in current
-        if call.is_read and call.ended_at <= until and call.response != ERRORS[CONNECTION_LOSS][0]
-    ]
+        for note in operation.notes:
+            notes.append(replace(note, text=f"Discards {call.request}") if note.kind == "discarded" else note)
+    current = [call for call in calls if call.ended_at >= since and call.sent_at <= until and "call" in shows]
+    for call in current:
+        if call.ended_at <= until and call.response == _CONNECTION_LOSS:
+            notes.append(LaneNote("disconnected", call.client, call.ended_at, call.response))
+        elif call.ended_at <= until and call.is_read:
+            notes.append(LaneNote("read", call.server, call.sent_at, "local read"))
+    labels = {zxid: _describe(write, causes[write]) for zxid, write in replay.writes.items() if write in causes}
+    diagram = _draw(
+        replay,
+        since,
+        [packet for packet in packets if packet.name in shows],
+        [note for note in notes if note.kind in shows],
+        labels if "log" in shows else {},
+        replay.capture.writes_since,
+    )
+    arrows = [*diagram.arrows, *(arrow for call in current for arrow in draw_call(call, until))]
+    started_at = min([since, *(call.sent_at for call in calls)])
     return replace(
         diagram,
-        lanes=_add_client_lanes(replay, diagram.lanes, calls),
+        lanes=_order_lanes(replay, diagram.lanes, calls if "call" in shows else (), started_at),
         arrows=sorted(arrows, key=lambda arrow: arrow.sent_at),
-        notes=[*diagram.notes, *reads],
+        notes=[*diagram.notes, *(note for note in notes if note.kind == "disconnected")],
+        cuts=[cut for cut in diagram.cuts if replay.servers[cut.sender].role_at(since) != "down"],
+    )
+
+
+def mark_old(diagram: MessageDiagram, previous: MessageDiagram) -> MessageDiagram:
+    """Mark what ``previous`` has shown, if ``diagram`` continues it."""
+    arrows = {(arrow.sender, arrow.receiver, arrow.sent_at): arrow.fate for arrow in previous.arrows}
+    notes = {(note.lane, note.at, note.text) for note in previous.notes}
+    if not any((first.sender, first.receiver, first.sent_at) in arrows for first in diagram.arrows[:1]):
+        return diagram
+    return replace(
+        diagram,
+        arrows=[
+            replace(arrow, is_old=arrows.get((arrow.sender, arrow.receiver, arrow.sent_at)) == arrow.fate)
+            for arrow in diagram.arrows
+        ],
+        notes=[replace(note, is_old=(note.lane, note.at, note.text) in notes) for note in diagram.notes],
     )
 
 
@@ -228,7 +260,9 @@ def _draw(
         server = replay.servers[server_id]
         roles = [RoleChange(since, server.role_at(since)), *(change for change in server.roles if change.at >= since)]
         log = [LoggedWrite(format_zxid(zxid), labels[zxid], *server.log[zxid]) for zxid in zxids if zxid in server.log]
-        lanes.append(MessageLane(server_id, "server", roles, log))
+        # Without a follower, a leader logs writes that it proposes to nobody.
+        is_alone = server.leader == server_id and up == {server_id}
+        lanes.append(MessageLane(server_id, "server", roles, None if is_alone else log))
     return MessageDiagram(lanes, arrows, shown_notes, cuts, notice)
 
 
@@ -253,7 +287,9 @@ def _draw_packet(replay: Replay, packet: Packet) -> MessageArrow:
     arrow = MessageArrow(
         "broadcast" if packet.is_broadcast else "join", name, packet.sender, packet.receiver, packet.sent_at
     )
-    if name == "VOTE":
+    if name == "CLOSED":
+        arrow = replace(arrow, kind="close", name="connection closed")
+    elif name == "VOTE":
         arrow = replace(
             arrow, kind="vote", epoch=packet.epoch, candidate=packet.candidate, is_settled=packet.is_settled
         )
@@ -281,26 +317,23 @@ def _fold_votes(replay: Replay, arrows: Iterable[MessageArrow]) -> list[MessageA
     return list(folded.values())
 
 
-def _draw_call(call: ClientCall, until: Ms) -> Iterator[MessageArrow]:
+def draw_call(call: ClientCall, until: Ms) -> Iterator[MessageArrow]:
+    """Draw a request and its reply. A connection loss is the client's own conclusion, and not a reply."""
     yield MessageArrow("call", call.request, call.client, call.server, call.sent_at, call.sent_at)
-    if (at := call.ended_at) <= until:
+    if (at := call.ended_at) <= until and call.response != _CONNECTION_LOSS:
         yield MessageArrow("reply", call.response, call.server, call.client, at, at, is_problem=call.is_problem)
 
 
-def _add_client_lanes(replay: Replay, servers: list[MessageLane], calls: Sequence[ClientCall]) -> list[MessageLane]:
-    """Put the first client at the top and the others at the bottom, each next to its server if possible."""
-    if not calls:
-        return servers
-    first, *others = sorted({call.client: call.server for call in calls}.items())
-    other_servers = {server for _, server in others}
-    started_at = min(call.sent_at for call in calls)
+def _order_lanes(
+    replay: Replay, servers: list[MessageLane], calls: Sequence[ClientCall], started_at: Ms
+) -> list[MessageLane]:
+    """Put the first client at the top and the others at the bottom, each next to its server, and then the leader."""
+    clients = sorted({call.client: call.server for call in calls}.items())
+    top, bottom = ({server for _, server in part} for part in (clients[:1], clients[1:]))
 
     def position(lane: MessageLane) -> tuple[bool, bool, bool, int]:
         has_led = replay.servers[lane.id].role_at(started_at) == "leader"
-        return lane.id != first[1], lane.id in other_servers, not has_led, int(lane.id)
+        return lane.id not in top, lane.id in bottom, not has_led, int(lane.id)
 
-    return [
-        MessageLane(first[0], "client"),
-        *sorted(servers, key=position),
-        *(MessageLane(client, "client") for client, _ in others),
-    ]
+    lanes = [MessageLane(client, "client") for client, _ in clients]
+    return [*lanes[:1], *sorted(servers, key=position), *lanes[1:]]

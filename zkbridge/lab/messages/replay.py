@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
@@ -13,6 +14,9 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import ProcessState
 from zkbridge.protocol.message_diagram import LaneNote, LaneRole, LogState, RoleChange
 from zkbridge.zookeeper.requests import Sync
+
+# The connections of a server that dies close up to this long before the supervisor reports its exit.
+EXIT_REPORT_MS = 1_000
 
 
 def format_zxid(zxid: int) -> str:
@@ -67,6 +71,7 @@ class ServerState(msgspec.Struct):
 
     Attributes:
         role: The role according to its messages. ``roles`` also reflects the state of its process.
+        leader: The server that it last followed, or its own ID if it has led since.
         serving_epoch: The epoch in which it last completed a synchronization.
         announced_epoch: The last epoch that it started as the leader.
         candidacy: Its vote for itself in the current election.
@@ -80,6 +85,7 @@ class ServerState(msgspec.Struct):
     process: ProcessState = "running"
     role: LaneRole = "unknown"
     roles: list[RoleChange] = []
+    leader: str = ""
     serving_epoch: int = 0
     announced_epoch: int = 0
     candidacy: Packet | None = None
@@ -116,6 +122,7 @@ class Replay:
         operations: All writes and syncs, oldest first.
         writes: Those that were proposed, by zxid.
         election_packets: The votes, and the packets with which servers joined a leader.
+        closes: The ends of quorum connections.
         winners: A note for each election.
     """
 
@@ -127,10 +134,12 @@ class Replay:
         self.operations: list[Operation] = []
         self.writes: dict[int, Operation] = {}
         self.election_packets: list[Packet] = []
+        self.closes: list[Packet] = []
         self.winners: list[LaneNote] = []
         self._requests: dict[tuple[int, int], Operation] = {}
         self._committed: set[int] = set()
         self._catching_up: set[str] = set()
+        self._exits = [change for change in evidence.processes if change.state not in ("running", "paused")]
         packets = self.capture.packets
         events: list[tuple[Ms, Callable[[Any], None], object]] = [
             *((change.at, self._on_process_changed, change) for change in evidence.processes),
@@ -150,7 +159,7 @@ class Replay:
         acks = [packet.delivered_at for packet in write.packets if packet.name == "ACK" and packet.delivered_at]
         at = max([write.proposal.sent_at, *(at for at in acks if at <= self.until)])
         text = f"No majority: {count} of {size}"
-        write.notes.append(LaneNote("minority", write.proposal.sender, at, text, "own ACK inferred", format_zxid(zxid)))
+        write.notes.append(LaneNote("minority", write.proposal.sender, at, text, zxid=format_zxid(zxid)))
 
     def _on_process_changed(self, change: ProcessChange) -> None:
         server = self.servers[change.server]
@@ -168,10 +177,11 @@ class Replay:
         sender = self.servers[packet.sender]
         if packet.name == "UNREACHABLE":
             # A serving server may only be answering a vote whose sender has since died. If it is looking, its votes
-            # to the running servers show that.
-            running_count = sum(self.servers[voter].process == "running" for voter in self.voters)
-            if not sender.has_joined or 2 * running_count <= len(self.voters):
+            # to the servers within reach show that.
+            if not sender.has_joined or 2 * self._count_reachable(sender, packet.sent_at) <= len(self.voters):
                 sender.set_role("looking", packet.sent_at)
+        elif packet.name == "CLOSED":
+            self._on_closed(packet, sender)
         elif packet.name == "VOTE":
             self._on_vote_sent(packet, sender)
         elif not packet.is_broadcast:
@@ -180,6 +190,19 @@ class Replay:
             self._on_broadcast_sent(packet, sender)
         if packet.voters and packet.receiver not in self._catching_up:
             self.voters = packet.voters
+
+    def _count_reachable(self, server: ServerState, at: Ms) -> int:
+        """Count the voters to which a server can open a connection, including itself."""
+        cuts = [cut for cut in self.capture.cuts if (cut.started_at or 0) <= at < (cut.ended_at or math.inf)]
+        links = [{cut.sender, cut.receiver} for cut in cuts]
+        return sum(self.servers[id].process == "running" and {server.id, id} not in links for id in self.voters)
+
+    def _on_closed(self, close: Packet, sender: ServerState) -> None:
+        self.closes.append(close)
+        at = close.sent_at
+        is_dying = any(exit.server == sender.id and 0 <= exit.at - at < EXIT_REPORT_MS for exit in self._exits)
+        if sender.role in ("follower", "observer") and sender.leader == close.receiver and not is_dying:
+            sender.set_role("looking", at)
 
     def _on_vote_sent(self, vote: Packet, sender: ServerState) -> None:
         if not vote.is_settled:
@@ -210,11 +233,12 @@ class Replay:
         at = packet.sent_at
         if packet.name in ("FOLLOWERINFO", "OBSERVERINFO"):
             sender.set_role("follower" if packet.name == "FOLLOWERINFO" else "observer", at)
+            sender.leader = packet.receiver
             sender.syncs.clear()
         elif packet.name == "LEADERINFO":
             if packet.zxid >> 32 != sender.announced_epoch and sender.candidacy is not None:
                 self.winners.append(LaneNote("elected", sender.id, at, "Elected", self._explain_win(sender.candidacy)))
-            sender.announced_epoch = packet.zxid >> 32
+            sender.leader, sender.announced_epoch = sender.id, packet.zxid >> 32
             sender.set_role("leader", at)
             self._catching_up.add(packet.receiver)
         elif packet.name == "NEWLEADER":
@@ -325,5 +349,5 @@ class Replay:
             write.awaited = []
             count, size = counts[-1]
             text = f"Majority: {count} of {size}"
-            write.notes.append(LaneNote("majority", leader.id, at, text, "own ACK inferred", format_zxid(ack.zxid)))
+            write.notes.append(LaneNote("majority", leader.id, at, text, zxid=format_zxid(ack.zxid)))
             leader.log[ack.zxid] = LogEntry("committed", is_inferred=ack.zxid not in self._committed)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
 import msgspec
@@ -13,7 +13,7 @@ import msgspec
 from zkbridge import ipc
 from zkbridge.lab import rpc
 from zkbridge.lab.messages.capture import Capture
-from zkbridge.lab.messages.diagram import ActivityPeriod, ClientCall, draw_activity, draw_calls, list_activities
+from zkbridge.lab.messages.diagram import ActivityPeriod, ClientCall, draw_activity, draw_slide, list_activities
 from zkbridge.lab.messages.replay import Evidence, ProcessChange
 from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.network import RELAY_TIMEOUT_SECONDS
@@ -70,15 +70,16 @@ class MessageSource:
             self._processes.append(ProcessChange(at, server, process.state))
 
     async def draw(
-        self, since: Ms, calls: Sequence[ClientCall], until: Ms | None = None, elections: bool = True
+        self, since: Ms, calls: Sequence[ClientCall], shows: Collection[str], until: Ms | None = None
     ) -> MessageDiagram:
         """Draw a scenario's diagram. It is recorded and can be exported, so it takes no path from the capture."""
         deadline = self._clock() + SETTLE_TIMEOUT_MS
         previous = None
         while True:
             evidence = await self._fetch(lambda path: False)
-            diagram = await asyncio.to_thread(draw_calls, evidence, since, until or self._clock(), calls, elections)
-            if until is not None or (diagram == previous and _is_acknowledged(diagram)) or self._clock() > deadline:
+            diagram = await asyncio.to_thread(draw_slide, evidence, since, until or self._clock(), calls, shows)
+            is_acknowledged = "ACK" not in shows or _is_acknowledged(diagram)
+            if until is not None or (diagram == previous and is_acknowledged) or self._clock() > deadline:
                 return diagram
             previous = diagram
             await asyncio.sleep(SETTLE_POLL_SECONDS)

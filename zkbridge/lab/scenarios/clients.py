@@ -5,18 +5,20 @@ A client sends each request once. It reconnects only to its own server, so its r
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable, Collection
 from typing import Any
 
 from zkbridge.lab.messages.diagram import ClientCall
-from zkbridge.lab.scenarios.driver import LabDriver
+from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Script
 from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.message_diagram import MessageDiagram
 from zkbridge.protocol.scenarios import Picture
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, ERRORS
 from zkbridge.zookeeper.requests import GetDataRequest, SetDataRequest, Sync, ZooKeeperRequest
@@ -26,8 +28,14 @@ from zkbridge.zookeeper.session import Session, ZooKeeperError
 OK = "ok"
 LOST = ERRORS[CONNECTION_LOSS][0]
 
+# What a slide about a write shows (see `zkbridge.lab.messages.diagram.draw_slide`).
+WRITE = ("call", "PROPOSAL", "ACK", "majority", "minority", "log")
+
 # Longer than a session waits for a silent server, so that each request ends with a reply or a connection loss.
 REQUEST_TIMEOUT_SECONDS = 30.0
+
+# Each poll replays the whole capture.
+CAPTURE_POLL_SECONDS = 0.3
 
 
 class Client:
@@ -35,7 +43,7 @@ class Client:
 
     Attributes:
         calls: The requests and their responses, oldest first.
-        version: The data version that the last successful `get` returned.
+        version: The data version that the last successful `get` or `set` returned.
     """
 
     def __init__(self, driver: LabDriver, session: Session, name: str, server: str) -> None:
@@ -61,9 +69,11 @@ class Client:
         """Return `OK`, or the name of an error. ``label`` stands for the value in the diagram."""
         target = "" if path == SCENARIO_ROOT else f"{path.removeprefix(f'{SCENARIO_ROOT}/')}, "
         condition = "" if version == -1 else f" if v{version}"
-        call, _ = await self._request(
+        call, packed = await self._request(
             f"set({target}{label or value}){condition}", SetDataRequest(path, value.encode(), version)
         )
+        if packed:
+            self.version = unpack(packed).version
         return call.response
 
     async def sync(self) -> str:
@@ -102,16 +112,30 @@ async def open_client(driver: LabDriver, server: str, name: str = "Client") -> A
 
 
 async def draw_messages(
-    driver: LabDriver, since: Ms, *clients: Client, until: Ms | None = None, elections: bool = False
+    driver: LabDriver, since: Ms, *clients: Client, shows: Collection[str], until: Ms | None = None
 ) -> Picture:
-    """Record the messages of a period: the clients' calls, the packets that they caused, and optionally ``elections``.
-
-    The logs also show the writes of earlier calls. Without ``until``, wait briefly for outstanding ACKs.
-    """
+    """Record what a step ``shows`` of a period. Without ``until``, wait briefly for outstanding ACKs."""
     assert driver.context.messages is not None
     calls = [call for client in clients for call in client.calls]
-    messages = await driver.context.messages.draw(since, calls, until, elections)
+    messages = await driver.context.messages.draw(since, calls, shows, until)
     return Picture(until or driver.now, messages=messages)
+
+
+async def wait_for_messages(
+    driver: LabDriver,
+    description: str,
+    since: Ms,
+    shows: Collection[str],
+    condition: Callable[[MessageDiagram], object],
+) -> MessageDiagram:
+    """Return the first diagram of the servers that meets ``condition``, or raise `ScenarioError` after a timeout."""
+    deadline = driver.now + EXPIRY_TIMEOUT_SECONDS * 1000
+    while driver.now < deadline:
+        diagram = (await draw_messages(driver, since, shows=shows, until=driver.now)).messages
+        if diagram is not None and condition(diagram):
+            return diagram
+        await asyncio.sleep(CAPTURE_POLL_SECONDS)
+    raise ScenarioError(f"Timed out after {EXPIRY_TIMEOUT_SECONDS:g} s waiting until {description}.")
 
 
 async def read_all_servers(driver: LabDriver) -> str:
@@ -138,7 +162,7 @@ async def open_two_clients(script: Script, value: str) -> AsyncIterator[tuple[Cl
         script.show(
             f'Client A writes "{value}" to server {leader}, the quorum leader, and client B reads it from server '
             f"{b.server}, a follower.",
-            await draw_messages(driver, since, a, b),
+            await draw_messages(driver, since, a, b, shows=("call", "log")),
         )
         script.check("Value that client B read", value, read_value)
         yield a, b

@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
-from zkbridge.lab.scenarios.clients import LOST, OK, draw_messages, open_two_clients, read_all_servers
+from zkbridge.lab.messages.diagram import HANDSHAKE
+from zkbridge.lab.scenarios.clients import (
+    LOST,
+    OK,
+    WRITE,
+    draw_messages,
+    open_two_clients,
+    read_all_servers,
+    wait_for_messages,
+)
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
@@ -28,10 +37,10 @@ async def play(script: Script) -> None:
         await driver.call("link.cut", **link)
         write = await a.set("new")
         duration = format_duration(driver.now - cut_at)
-        isolated = await draw_messages(driver, cut_at, a, b)
+        isolated = await draw_messages(driver, cut_at, a, b, shows=WRITE)
         script.show(
-            f"Server {old_leader} logs the write, but its proposals reach nobody, and after {duration} client A "
-            f"gets {write}.",
+            f"Server {old_leader} logs the write, but its proposals reach nobody, and after {duration} it steps "
+            f"down and closes the connection: client A reports {write}.",
             isolated,
         )
         script.check("Client A's write", LOST, write, answer=UNKNOWN_OUTCOME)
@@ -46,15 +55,22 @@ async def play(script: Script) -> None:
         )
         new_leader = driver.ensemble().leader
         await b.catch_up()
+        await wait_for_messages(
+            driver,
+            f"server {old_leader} looks for a leader",
+            cut_at,
+            (),
+            lambda diagram: any(lane.id == old_leader and lane.roles[-1].role == "looking" for lane in diagram.lanes),
+        )
         script.show(
-            f"The other servers are still a majority, and elect server {new_leader}.",
-            await draw_messages(driver, cut_at, a, b, elections=True),
+            f"The other servers receive nothing from it. They are still a majority, and elect server {new_leader}.",
+            await draw_messages(driver, cut_at, a, b, shows=(*WRITE, "cause", "elected")),
         )
         elected_at = driver.now
         majority_write = await b.set("x", path=OTHER_PATH)
         script.show(
             f"They commit client B's write to another znode, in a new epoch that server {old_leader} knows nothing of.",
-            await draw_messages(driver, elected_at, a, b),
+            await draw_messages(driver, elected_at, a, b, shows=WRITE),
         )
         script.check("Client B's write", OK, majority_write)
         script.ask(leader=old_leader)
@@ -64,14 +80,15 @@ async def play(script: Script) -> None:
         await driver.call("link.heal", **link)
         await a.catch_up()
         value = await a.get()
-        # This step is about the synchronization, so it begins after the votes.
-        messages = (await draw_messages(driver, healed_at, elections=True)).messages
-        assert messages is not None
-        joined_at = next((arrow.sent_at for arrow in messages.arrows if arrow.kind == "join"), healed_at)
-        rejoined = await draw_messages(driver, joined_at, a, b, elections=True)
-        whole_story = await draw_messages(driver, cut_at, a, b)
+        rejoined = await draw_messages(driver, healed_at, a, b, shows=("call", *HANDSHAKE, "discarded", "log"))
+        a.calls.pop()
+        story = ("call", "PROPOSAL", "minority", "elected", "ACK", "majority", "TRUNC", "SNAP", "discarded")
+        whole_story = await draw_messages(driver, cut_at, a, b, shows=story)
         values = await read_all_servers(driver)
-        script.show(f'Server {old_leader} rejoins as a follower, and client A reads "{value}".', rejoined)
+        script.show(
+            f'Server {old_leader} rejoins as a follower and adopts the new history, so client A reads "{value}".',
+            rejoined,
+        )
         script.check("Value on every server afterward", "old", values, answer=DISCARDED)
         script.check("Servers that discarded a write", old_leader, _find_servers(rejoined, "discarded"))
         script.show("Of the two writes, only the one that reached a majority was acknowledged and kept.", whole_story)
@@ -80,7 +97,9 @@ async def play(script: Script) -> None:
 def _find_servers(picture: Picture, state: str) -> str:
     """Return the IDs of the servers whose logs have a write in ``state``."""
     assert picture.messages is not None
-    return " and ".join(lane.id for lane in picture.messages.lanes if any(write.state == state for write in lane.log))
+    return " and ".join(
+        lane.id for lane in picture.messages.lanes if any(write.state == state for write in lane.log or ())
+    )
 
 
 SCENARIO = Scenario(

@@ -1,12 +1,11 @@
-"""Scenario: measure how many failures an ensemble of 3, 4 or 5 servers tolerates."""
+"""Scenario: measure how many failures an ensemble of 3 or 4 servers tolerates."""
 
 from __future__ import annotations
 
 import asyncio
 
-from msgspec.structs import replace
-
-from zkbridge.lab.scenarios.clients import LOST, OK, Client, draw_messages, open_client
+from zkbridge.lab.messages.diagram import HANDSHAKE
+from zkbridge.lab.scenarios.clients import LOST, OK, WRITE, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -24,9 +23,8 @@ async def play(script: Script) -> None:
     await driver.create(SCENARIO_ROOT)
     await _play_three_servers(script)
     await _play_four_servers(script)
-    await _play_five_servers(script)
-    # The checks have confirmed each row.
     rows = [[size, size // 2 + 1, f"{(size - 1) // 2} down", f"{(size + 1) // 2} down"] for size in (3, 4, 5)]
+    rows[-1][0] = "5 (calculated)"  # The checks have confirmed the other rows.
     columns = ["Servers", "Majority", "Writes succeed with", "Writes stop with"]
     script.show(
         "Four servers tolerate no more failures than three.",
@@ -57,11 +55,11 @@ async def _play_four_servers(script: Script) -> None:
         script.check("Write with 1 of 4 servers down", OK, response)
         script.ask()
         await script.proceed(f"Killing server {second}")
-        since = driver.now
         response = await _kill_and_write(script, client, [second], "e", "With 2 of 4 servers down")
         script.check("Write with 2 of 4 servers down", LOST, response, answer=NOT_ACKNOWLEDGED)
 
         script.report(f"Restarting server {second}")
+        since = driver.now
         await driver.call("server.start", id=second)
         await client.catch_up()
         value = await client.get()
@@ -72,21 +70,9 @@ async def _play_four_servers(script: Script) -> None:
             if value == "e"
             else f'Server {leader} stepped down before it could log "e", which would otherwise be committed now: the '
             "most recent log wins the election, and the winner commits everything in it.",
-            await draw_messages(driver, since, client),
+            await draw_messages(driver, since, client, shows=("call", "elected", *HANDSHAKE, "log")),
         )
         script.check("Value after the restart", "d or e", value, value in ("d", "e"))
-
-
-async def _play_five_servers(script: Script) -> None:
-    leader, (first, second, third, _) = await _grow(script, 5)
-    async with open_client(script.driver, leader) as client:
-        response = await _kill_and_write(
-            script, client, [first, second], "f", "In an ensemble of 5 with 2 servers down"
-        )
-        script.check("Write with 2 of 5 servers down", OK, response)
-        await script.proceed(f"Killing server {third}")
-        response = await _kill_and_write(script, client, [third], "g", "With 3 of 5 servers down")
-        script.check("Write with 3 of 5 servers down", LOST, response)
 
 
 async def _grow(script: Script, size: int) -> tuple[str, list[str]]:
@@ -116,10 +102,9 @@ async def _kill_and_write(
     since = driver.now
     await _kill(driver, victims)
     response = await client.set(value)
-    picture = await draw_messages(driver, since, client)
-    if hides_majority and picture.messages is not None:
-        picture = replace(picture, messages=replace(picture.messages, notes=[]))
-    outcome = "is committed" if response == OK else f"finds no majority, and the client gets {response}"
+    shows = set(WRITE) - {"majority"} if hides_majority else WRITE
+    picture = await draw_messages(driver, since, client, shows=shows)
+    outcome = "is committed" if response == OK else f"finds no majority, and the client reports {response}"
     script.show(f'{situation}, the write of "{value}" {outcome}.', picture)
     return response
 
@@ -148,7 +133,7 @@ async def _wait_until_all_serving(driver: LabDriver, size: int) -> None:
 SCENARIO = Scenario(
     "quorum",
     "Quorum and consensus",
-    "Servers are killed one at a time in ensembles of three, four and five. How many failures can each tolerate "
+    "Servers are killed one at a time in ensembles of three and four. How many failures can each tolerate "
     "before it cannot reach consensus on a write?",
     play,
     questions=(

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge.lab.messages.diagram import mark_old
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.text import format_count, format_list
@@ -94,9 +95,12 @@ class Script:
 
         The conclusion repeats the picture that ``is_key``, or else the last one.
         """
-        self.steps.append(Step(len(self.steps) + 1, "statement", text, picture or self.driver.draw_nodes()))
+        picture = picture or self.driver.draw_nodes()
         if is_key:
-            self._key_picture = self._last_picture
+            self._key_picture = picture
+        if picture.messages and (previous := self._last_picture.messages):
+            picture = replace(picture, messages=mark_old(picture.messages, previous))
+        self.steps.append(Step(len(self.steps) + 1, "statement", text, picture))
 
     def define(self, text: str) -> None:
         """Explain new terms below the step that was just recorded. Put each term between asterisks."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from zkbridge.lab.scenarios.clients import OK, draw_messages, open_two_clients
+from zkbridge.lab.scenarios.clients import OK, WRITE, draw_messages, open_two_clients
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 
 # How long the link stays cut after the sync was sent. On a healthy link, a sync takes a few milliseconds.
@@ -25,17 +25,19 @@ async def play(script: Script) -> None:
         write = await a.set("new")
         stale_value = await b.get()
         b.calls[-1].is_problem = stale_value != "new"
-        read_at = b.calls[-1].answered_at
+        stale_read = b.calls[-1]
         sync = asyncio.create_task(b.sync())
         _, waiting = await asyncio.wait([sync], timeout=SYNC_WAIT_SECONDS)
         await driver.call("link.heal", **link)
         await sync
         synced_value = await b.get()
-        synced = await draw_messages(driver, since, a, b)
+        synced = await draw_messages(
+            driver, stale_read.sent_at, a, b, shows=("call", "REQUEST", "COMMIT", "SYNC", "log")
+        )
 
         script.show(
             f'Client A writes "new" and gets "{write}", and after that client B still reads "{stale_value}".',
-            await draw_messages(driver, since, a, b, until=read_at),
+            await draw_messages(driver, since, a, b, shows=(*WRITE, "read"), until=stale_read.answered_at),
         )
         script.check("Client A's write", OK, write)
         script.check("Client B's read", "old", stale_value, answer="old")
@@ -62,6 +64,7 @@ SCENARIO = Scenario(
             "What does sync() do if client B calls it while the link is cut?",
             (SYNC_WAITS, "It returns at once", "It asks another follower"),
             "sync() goes through the quorum leader, and returns only when the client's server has caught up.",
+            introduction="sync() asks a client's server to catch up.",
         ),
     ),
     conclusion="This is a stale read: writes are linearizable, but reads can lag. Calling sync() first almost always "

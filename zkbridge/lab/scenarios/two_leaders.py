@@ -1,12 +1,17 @@
-"""A scenario that kills the quorum leader to show that the application's leader is unaffected."""
+"""A scenario that kills the quorum leader to show who wins the election, and that the application is unaffected."""
 
 from __future__ import annotations
 
-from zkbridge.lab.scenarios.clients import draw_messages
+from zkbridge.lab.messages.diagram import HANDSHAKE
+from zkbridge.lab.scenarios.clients import OK, draw_messages, open_client, wait_for_messages
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, get_candidates
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
+from zkbridge.model.text import format_list
 from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble
 from zkbridge.protocol.groups import Node
+
+UP_TO_DATE = "Server {winner}, which has the latest write"
 
 
 async def play(script: Script) -> None:
@@ -23,34 +28,16 @@ async def play(script: Script) -> None:
         f"{leader.name} leads the application, and server {server} is the quorum leader.",
         driver.draw_nodes(with_servers=True),
     )
-    script.ask(server=server, leader=leader.name, successor=nodes[1].name)
-
-    def find_new_epoch() -> Ensemble | None:
-        current = _with_known_leader(driver.ensemble())
-        return current if current is not None and current.leader != server and current.epoch != before.epoch else None
+    await _play_election(script, before)
+    script.ask(leader=leader.name, successor=nodes[1].name)
 
     def has_reconnected(node: Node) -> bool:
-        return node.lab.connection == "connected" and node.server != server
+        return node.lab.connection == "connected"
 
-    await script.proceed(f"Killing server {server}")
-    killed_at = driver.now
-    await driver.call("server.kill", id=server)
-    after = await driver.wait_until("another server is elected in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS)
-    script.show(
-        f"The remaining servers vote for the highest epoch, then zxid, then ID, so server {after.leader} wins and "
-        f"starts epoch {after.epoch}.",
-        await draw_messages(driver, killed_at, elections=True),
-    )
-    script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
     script.report("Waiting for the nodes")
     await driver.wait_until(
         "every node reconnects",
         lambda: not driver.diagram().leaderless and all(has_reconnected(driver.node(node.id)) for node in nodes),
-        EXPIRY_TIMEOUT_SECONDS,
-    )
-    await driver.wait_until(
-        "the remaining servers report their roles",
-        lambda: all(other.role in SERVING_ROLES for other in driver.ensemble().servers.values() if other.id != server),
         EXPIRY_TIMEOUT_SECONDS,
     )
     leader_now = driver.node(leader.id)
@@ -65,6 +52,78 @@ async def play(script: Script) -> None:
     script.check("Elections in the application", 0, len(driver.find_records("elected")))
 
 
+async def _play_election(script: Script, before: Ensemble) -> None:
+    """Let the followers with the highest IDs miss a write, and kill the leader."""
+    driver = script.driver
+    server, followers = await driver.wait_for_roles()
+    # As many as can miss a write. The others then have no majority without one of them.
+    lagging = followers[: len(followers) // 2]
+    names = f"server{'s' * (len(lagging) > 1)} {format_list(lagging[::-1])}"
+    links = [{"from": f"server-{server}", "to": f"server-{other}", "bidirectional": False} for other in lagging]
+
+    def find_new_epoch() -> Ensemble | None:
+        current = _with_known_leader(driver.ensemble())
+        if current is None or current.epoch == before.epoch:
+            return None
+        return current if all(other.role in SERVING_ROLES for other in current.servers.values()) else None
+
+    # The rest runs without a pause, because the sessions on a server that is cut off would expire.
+    await script.proceed(f"Cutting a link to {names}, and writing")
+    await driver.create(SCENARIO_ROOT)
+    async with open_client(driver, followers[-1]) as client:
+        await client.catch_up()
+        for link in links:
+            await driver.call("link.cut", **link)
+        since = driver.now
+        response = await client.set("new")
+        killed_at = driver.now
+        await driver.call("server.kill", id=server, force=True)
+        script.show(
+            f"A cut link makes {names} miss a write, which a majority commits.",
+            await draw_messages(driver, since, client, shows=("PROPOSAL", "ACK", "majority", "log"), until=killed_at),
+        )
+        script.check("Response to the write", OK, response)
+
+        script.report(f"Killing server {server}, and waiting for the election")
+        outcome = await wait_for_messages(
+            driver, "a server is elected", killed_at, ("elected", *HANDSHAKE), lambda seen: seen.notes and seen.arrows
+        )
+        elected, handshake = outcome.notes[0], outcome.arrows[0]
+        # A follower that catches up on a write can stall a leader that depends on it, and force one election after
+        # another (ZOOKEEPER-4685). The old leader has the write, so its return ends that.
+        for link in links:
+            await driver.call("link.heal", **link)
+        await driver.call("server.start", id=server)
+        # The votes of more than three servers leave no room for the write.
+        start, cause = (since, ["PROPOSAL", "majority"]) if len(followers) == 2 else (killed_at, [])
+        cause += ["CLOSED", "cause"]
+        script.show(
+            f"Server {server} is killed. A follower looks for a new leader once its connection closes or, behind the "
+            "cut, after 4 s of silence.",
+            await draw_messages(driver, start, client, shows=(*cause, "log"), until=elected.at),
+        )
+        script.define("A *looking* server serves no clients. It sends its *vote* to the others, at growing intervals.")
+        script.ask(winner=elected.lane, highest=lagging[0], server=server)
+        votes = (*cause, "VOTE", "vote", "tally", "elected")
+        script.show(
+            f"Each server votes for itself, and then for any better candidate, until server {elected.lane} has a "
+            "majority.",
+            await draw_messages(driver, start, client, shows=votes, until=handshake.sent_at),
+        )
+        answer = UP_TO_DATE.format(winner=elected.lane)
+        script.check("The winner had the write", True, elected.lane not in lagging, answer=answer)
+
+        script.report(f"Restarting server {server}")
+        after = await driver.wait_until("all servers are in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS)
+        script.show(
+            f"Server {after.leader} starts a new epoch, and brings each follower up to date. Server {server} is "
+            "restarted, and follows it too.",
+            await draw_messages(driver, handshake.sent_at, client, shows=(*HANDSHAKE, "log")),
+        )
+        script.define("*DIFF* sends a follower the writes that it lacks, and *SNAP* the whole tree.")
+        script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
+
+
 def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
     return ensemble if ensemble.leader and ensemble.epoch is not None else None
 
@@ -76,15 +135,20 @@ SCENARIO = Scenario(
     play,
     questions=(
         Question(
-            "Who leads the application once server {server} is down?",
+            "Which server wins the election?",
+            (UP_TO_DATE, "Server {highest}, which has the highest ID", "None, until server {server} returns"),
+            "The later epoch wins, then the later zxid, and only then the higher ID. So no committed write is lost.",
+        ),
+        Question(
+            "Who leads the application after the servers' election?",
             ("{leader}", "{successor}", "no one"),
-            "The application's leader is just a client. It reconnects to another server and keeps its session and "
-            "its znode.",
-            introduction="Server {server}, the quorum leader, will be killed.",
+            "The application's leader is just a client. It reconnects, and keeps its session and its znode.",
+            introduction="{leader} led the application, and lost its connection when the quorum leader died.",
         ),
     ),
     conclusion="There are two independent elections. The servers elect a quorum leader to order writes, and the "
     "application elects its own leader through znodes. Either can change without the other.",
     sizes=(3, 5, 7),
     min_nodes=2,
+    needs_network_faults=True,
 )

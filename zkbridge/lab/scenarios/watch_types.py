@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.lab.scenarios.watcher import Watcher, WatchKind, WatchRequest, open_watcher
-from zkbridge.model.observations import WatchEvent
+from zkbridge.lab.scenarios.watcher import Watcher, WatchKind, open_watcher
 from zkbridge.model.text import format_count
-from zkbridge.model.znode import unpack
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.scenarios import Picture
 
@@ -30,8 +27,6 @@ EXPECTED: dict[WatchKind, tuple[str, ...]] = {
 }
 
 QUESTION_OPTIONS = ("set", "create child", "set child")
-
-WRITE_PAIRS = 50
 
 
 async def play(script: Script) -> None:
@@ -54,7 +49,6 @@ async def play(script: Script) -> None:
         answer = " and ".join(change for change in QUESTION_OPTIONS if child_events[change] != NO_EVENT)
         script.check("Watches that behaved as documented", expected_summary, actual_summary, answer=answer)
         await _show_one_time_trigger(script, client)
-        await _show_rewatching(script, client)
 
 
 async def _measure_matrix(script: Script, client: Watcher) -> dict[WatchKind, list[str]]:
@@ -133,55 +127,6 @@ async def _show_one_time_trigger(script: Script, client: Watcher) -> None:
         driver.draw_table("One watch, two writes", ["Action", "Event"], rows),
     )
     script.check("Events for two writes and one watch", 1, len(client.events), answer=len(client.events))
-
-
-async def _show_rewatching(script: Script, client: Watcher) -> None:
-    """Show that a client always reads the latest value if it sets its watch again after each event.
-
-    This holds even when two writes cause only one event.
-    """
-    driver = script.driver
-    path = f"{SCENARIO_ROOT}/again"
-    event_counts: list[int] = []
-    stale_count = 0
-    await script.proceed(f"Writing twice in quick succession, {WRITE_PAIRS} times")
-    await driver.create(path)
-    await client.catch_up(path)
-    seen_version = 0
-
-    def on_reply(value: bytes | None, error: int) -> None:
-        nonlocal seen_version
-        if value is not None and not error:
-            seen_version = unpack(value).version
-
-    def rewatch(_: WatchEvent) -> None:
-        client.session.send(WatchRequest("getData", client.session.hosts.to_absolute(path)), on_reply)
-
-    client.received.connect(rewatch)
-    await client.watch("getData", path)
-    for pair in range(1, WRITE_PAIRS + 1):
-        client.events.clear()
-        await asyncio.gather(driver.set(path, b"a"), driver.set(path, b"b"))
-        # The first call waits for all events. Each event triggers a read, which the second call waits for.
-        await client.catch_up(path)
-        await client.catch_up(path)
-        event_counts.append(len(client.events))
-        if seen_version != 2 * pair:
-            stale_count += 1
-    client.received.disconnect(rewatch)
-    rows = [[format_count(number, "event"), event_counts.count(number)] for number in sorted({1, 2, *event_counts})]
-    script.show(
-        "A client that sets its watch again after each event can miss a write, but it "
-        f"{'does not always read' if stale_count else 'always reads'} the latest value.",
-        driver.draw_table(f"{WRITE_PAIRS} pairs of quick writes", ["The client received", "Pairs"], rows),
-    )
-    script.check(
-        "Events per pair of writes",
-        "1 or 2",
-        " or ".join(map(str, sorted(set(event_counts)))),
-        set(event_counts) <= {1, 2},
-    )
-    script.check("Pairs that left the client with a stale value", 0, stale_count)
 
 
 SCENARIO = Scenario(

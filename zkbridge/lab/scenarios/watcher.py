@@ -11,11 +11,9 @@ import msgspec
 
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.znode import PackedZnode
 from zkbridge.protocol.base import Path
-from zkbridge.runtime.signals import Signal
 from zkbridge.zookeeper.errors import NO_NODE
-from zkbridge.zookeeper.requests import GetDataRequest, Sync, encode_string
+from zkbridge.zookeeper.requests import Sync, encode_string
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 WatchKind = Literal["exists", "getData", "getChildren"]
@@ -26,7 +24,7 @@ CONNECT_TIMEOUT_SECONDS = 30.0
 
 
 class WatchRequest(msgspec.Struct, frozen=True):
-    """A read request that sets a watch. A getData request returns the packed znode, and the others None."""
+    """A read request that sets a watch. Its reply is ignored."""
 
     kind: WatchKind
     path: Path
@@ -39,27 +37,25 @@ class WatchRequest(msgspec.Struct, frozen=True):
     def serialize(self) -> bytes:
         return encode_string(self.path) + (b"\1" if self.watch else b"\0")
 
-    def deserialize(self, body: bytes, offset: int) -> PackedZnode | None:
-        return GetDataRequest(self.path).deserialize(body, offset) if self.kind == "getData" else None
+    def deserialize(self, body: bytes, offset: int) -> None:
+        return None
 
 
 class Watcher:
     """A client that sets one-time watches, as applications do. Create it with `open_watcher`.
 
-    ``events`` collects the watch events, oldest first, and ``received`` is sent with each event.
+    ``events`` collects the watch events, oldest first.
     """
 
     def __init__(self, session: Session) -> None:
         self.session = session
         self.events: list[WatchEvent] = []
-        self.received: Signal[[WatchEvent]] = Signal()
 
     def on_connected(self) -> None:
         """Do nothing. The session listener interface requires this method."""
 
     def event(self, event: WatchEvent) -> None:
         self.events.append(event)
-        self.received.send(event)
 
     def on_disconnected(self, reason: str) -> None:
         """Do nothing. The session listener interface requires this method."""

@@ -7,8 +7,9 @@ import { styles } from "../../ui/styles_directive";
 import "../messages";
 import "./scenario_picture.css";
 
-export function renderPicture(picture: Picture): unknown {
-  if (picture.messages) return html`<zs-message-diagram .diagram=${picture.messages}></zs-message-diagram>`;
+export function renderPicture(picture: Picture, isProjected: boolean): unknown {
+  if (picture.messages)
+    return html`<zs-message-diagram .diagram=${picture.messages} .isProjected=${isProjected}></zs-message-diagram>`;
   if (picture.diagram) return html`<zs-diagram .picture=${picture}></zs-diagram>`;
   if (picture.table) return renderResultTable(picture.table);
   return picture.znodes?.length ? renderZnodes(picture.znodes) : nothing;

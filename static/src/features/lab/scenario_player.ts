@@ -2,7 +2,6 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import { formatTimeOfDay } from "../../format/times";
 import type { Question, ScenarioQuestion, ScenarioRun, Step } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
@@ -29,12 +28,11 @@ export class ScenarioPlayer extends AppComponent {
       <header>
         <h1>${run.title}</h1>
         <span class="player-position">${step && (STEP_LABELS[step.kind] ?? `Step ${step.number}`)}</span>
-        <span class="player-position">${step && `recorded at ${formatTimeOfDay(step.picture.at)}`}</span>
         <span class="player-activity" role="status">${run.activity && `${escapeInvisible(run.activity)}…`}</span>
         ${this.isPresenter ? this.renderControls(run) : nothing}
       </header>
       <div class="player-text" aria-live="polite">${step && this.renderText(run, step)}</div>
-      <div class="player-picture">${step && renderPicture(step.picture)}</div>
+      <div class="player-picture">${step && renderPicture(step.picture, this.view.presentationMode)}</div>
     </article>`;
   }
 

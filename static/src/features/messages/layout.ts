@@ -4,8 +4,8 @@ import type { LaneNote, LinkCut, MessageArrow, MessageDiagram, MessageLane, Role
 import { escapeInvisible } from "../../format/names";
 import { textWidth, truncateToWidth } from "../../ui/text_width";
 
-export const FONT_SIZE = 13;
-export const LANE_HEIGHT = 16;
+export const FONT_SIZE = 14;
+export const LANE_HEIGHT = 18;
 /** Bold text is this much wider than `textWidth` estimates. */
 const BOLD_FACTOR = 1.07;
 /** What the clients ask and get is the story, so it is larger than the packets. */
@@ -15,8 +15,17 @@ const MAX_LABEL_WIDTH = 150;
 const SLANT = 22;
 const GAP = 7;
 const WAIT_WIDTH = 26;
-/** A longer pause is labeled, and a message that takes longer is received separately from its sending. */
-const LONG_WAIT_MS = 250;
+/** A message that takes longer is received separately from its sending. */
+const LONG_DELAY_MS = 250;
+/** A longer pause is labeled. */
+const LONG_WAIT_MS = 1_000;
+/** The distances between rows. Labels have up to three lines in a full diagram, and one on a slide. */
+const DISTANCES = {
+  full: { top: 52, server: 84, client: 58, aboveBarrier: 62, belowBarrier: 62 },
+  slide: { top: 38, server: 40, client: 44, aboveBarrier: 36, belowBarrier: 32 },
+};
+
+type Detail = keyof typeof DISTANCES;
 
 export interface Point {
   x: number;
@@ -65,13 +74,17 @@ interface Row {
   usedX: number;
   /** The same for the space between this row and the next. */
   belowX: number;
+  /** The right edge of the last note that reaches into that space. */
+  noteX: number;
 }
 
-/** Returns the lines of an arrow's label. */
-export function getLabelLines(arrow: MessageArrow): string[] {
+/** Returns the lines of an arrow's label. A slide gives a zxid only once, and has notes for the contents of votes. */
+export function getLabelLines(arrow: MessageArrow, detail: Detail = "full"): string[] {
+  if (detail === "slide" && arrow.kind === "vote") return ["vote"];
   const epoch = typeof arrow.epoch === "number" ? `epoch ${arrow.epoch}` : "";
   if (arrow.kind !== "vote") {
     const name = truncateToWidth(escapeInvisible(arrow.name), MAX_LABEL_WIDTH, FONT_SIZE);
+    if (detail === "slide") return [name === "PROPOSAL" ? `${name} ${arrow.zxid}` : name];
     return [name, arrow.zxid || epoch].filter(Boolean);
   }
   const repeats = (arrow.count ?? 1) > 1 ? ` ×${arrow.count}` : "";
@@ -83,27 +96,25 @@ export function getLabelLines(arrow: MessageArrow): string[] {
 const measure = (lines: string[]): number =>
   Math.max(0, ...lines.map((line, index) => textWidth(line, FONT_SIZE) * (index ? 1 : BOLD_FACTOR)));
 
-/** Returns the lanes, with a barrier next to the end of each cut link that has lost more links. */
-function buildRows(lanes: MessageLane[], cuts: LinkCut[], spacing: number): Row[] {
-  const indexOf = (id: string) => lanes.findIndex((lane) => lane.id === id);
-  const countCuts = (index: number) =>
-    cuts.filter((cut) => [cut.sender, cut.receiver].includes(lanes[index]!.id)).length;
-  const getLaneAbove = (cut: LinkCut) => {
-    const ends = [indexOf(cut.sender), indexOf(cut.receiver)];
-    const [upper, lower] = [Math.min(...ends), Math.max(...ends)];
-    return countCuts(upper) > countCuts(lower) ? upper : lower - 1;
-  };
-  const serverDistance = lanes.length > 5 ? 68 : 84;
-  const start = { eventX: 0, textX: 0, usedX: 0, belowX: 0 };
+/** Returns the lanes, with a barrier above the first of those that are cut off from a lane further up. */
+function buildRows(lanes: MessageLane[], cuts: LinkCut[], detail: Detail, spacing: number): Row[] {
+  const getEnds = (cut: LinkCut) =>
+    [cut.sender, cut.receiver].map((id) => lanes.findIndex((lane) => lane.id === id)).sort((a, b) => a - b);
+  const getLaneBelow = (cut: LinkCut) =>
+    Math.min(...cuts.map(getEnds).flatMap(([upper, lower]) => (upper === getEnds(cut)[0] ? [lower!] : [])));
+  const distances = DISTANCES[detail];
+  const start = { eventX: 0, textX: 0, usedX: 0, belowX: 0, noteX: 0 };
   const rows: Row[] = [];
-  let y = lanes[0]?.kind === "client" ? 32 : 52;
+  let y = lanes[0]?.kind === "client" ? 14 : distances.top;
   for (const [index, lane] of lanes.entries()) {
     rows.push({ ...start, lane, cuts: [], y });
-    const barrier = cuts.filter((cut) => getLaneAbove(cut) === index);
+    const barrier = cuts.filter((cut) => getLaneBelow(cut) === index + 1);
+    const kinds = [lane.kind, lanes[index + 1]?.kind];
     if (barrier.length) {
-      rows.push({ ...start, cuts: barrier, y: y + 62 * spacing });
-      y += 124 * spacing;
-    } else y += spacing * (lane.kind === "server" && lanes[index + 1]?.kind === "server" ? serverDistance : 58);
+      rows.push({ ...start, cuts: barrier, y: (y += distances.aboveBarrier * spacing) });
+      y += distances.belowBarrier * spacing;
+    } else if (kinds.includes("ensemble")) y += 2 * distances.client * spacing;
+    else y += spacing * (kinds.includes("client") ? distances.client : distances.server);
   }
   return rows;
 }
@@ -116,9 +127,10 @@ function groupFanOuts(arrows: MessageArrow[]): MessageArrow[][] {
     const key = [arrow.sender, ...getLabelLines(arrow)].join("\n");
     const group = latest.get(key);
     // Other messages answer one server, and must stay behind the message that they answer.
-    const isToAll = arrow.kind === "vote" ? !arrow.is_settled : arrow.kind === "broadcast" && arrow.zxid;
+    const isToAll =
+      arrow.kind === "vote" ? !arrow.is_settled : arrow.kind === "close" || (arrow.kind === "broadcast" && arrow.zxid);
     const isCopy = (other: MessageArrow) =>
-      other.receiver !== arrow.receiver && arrow.sent_at - other.sent_at < LONG_WAIT_MS;
+      other.receiver !== arrow.receiver && arrow.sent_at - other.sent_at < LONG_DELAY_MS;
     if (isToAll && group?.every(isCopy)) group.push(arrow);
     else {
       groups.push([arrow]);
@@ -130,7 +142,7 @@ function groupFanOuts(arrows: MessageArrow[]): MessageArrow[][] {
 }
 
 const isDelayed = ({ held_until, delivered_at, sent_at }: MessageArrow): boolean =>
-  Boolean(held_until) || (delivered_at ?? 0) - sent_at > LONG_WAIT_MS;
+  Boolean(held_until) || (delivered_at ?? 0) - sent_at > LONG_DELAY_MS;
 
 /** A straight part of an arrow, between two rows. One that `stopsShort` ends before it reaches the row `to`. */
 interface Leg {
@@ -148,23 +160,30 @@ class LayoutBuilder {
   private floorX = GAP;
   private lastReplyX = 0;
 
-  constructor({ lanes = [], arrows = [], notes = [], cuts = [] }: MessageDiagram, spacing: number) {
-    this.rows = buildRows(lanes, cuts, spacing);
+  constructor(
+    { lanes = [], arrows = [], notes = [], cuts = [] }: MessageDiagram,
+    private readonly detail: Detail,
+    spacing: number,
+  ) {
+    this.rows = buildRows(lanes, cuts, detail, spacing);
     const last = this.rows.at(-1);
     const height = (last?.y ?? 0) + (last?.lane?.kind === "client" ? 28 : 38);
     this.layout = { width: 0, height, lanes: [], arrows: [], notes: [], barriers: [], heals: [], waits: [] };
     // Events with the same time keep this order.
-    for (const row of this.rows) this.addBarrier(row);
+    for (const row of this.rows) this.addBarrier(row, arrows);
     for (const note of notes) if (note.kind === "elected") this.addNote(note);
     for (const row of this.rows) if (row.lane) this.addLane(row, row.lane);
+    for (const note of notes) if (note.kind === "vote") this.addNote(note);
     for (const group of groupFanOuts(arrows)) this.addArrows(group);
-    for (const note of notes) if (note.kind !== "elected") this.addNote(note);
+    for (const note of notes) if (note.kind !== "elected" && note.kind !== "vote") this.addNote(note);
   }
 
   build(): Layout {
+    // Without servers, a pause only means that the presenter was talking.
+    const hasServers = this.rows.some((row) => row.lane?.kind === "server");
     let previousAt = Infinity;
     for (const { at, addToLayout } of this.events.sort((a, b) => a.at - b.at)) {
-      if (at - previousAt > LONG_WAIT_MS) {
+      if (hasServers && at - previousAt > LONG_WAIT_MS) {
         const x = Math.max(this.getRightEdge() + WAIT_WIDTH / 2, (this.layout.waits.at(-1)?.x ?? 0) + 48);
         this.layout.waits.push({ x, durationMs: at - previousAt });
         this.advanceAll(x + WAIT_WIDTH / 2);
@@ -208,7 +227,7 @@ class LayoutBuilder {
     this.layout.lanes.push({ lane, y: row.y, roles });
   }
 
-  private addBarrier(row: Row): void {
+  private addBarrier(row: Row, arrows: MessageArrow[]): void {
     const periods = new Map<string, LinkCut[]>();
     for (const cut of row.cuts) {
       const key = `${cut.started_at} ${cut.ended_at}`;
@@ -234,19 +253,35 @@ class LayoutBuilder {
       if (started_at) this.events.push({ at: started_at, addToLayout: begin });
       else begin();
       if (ended_at) this.events.push({ at: ended_at, addToLayout: end });
+      // A cut no longer matters once its sender has died, and the barrier would seem to stop the others' messages.
+      const close = arrows.findLast((arrow) => arrow.kind === "close" && arrow.sender === cuts[0]!.sender);
+      if (close) this.events.push({ at: close.sent_at + 1, addToLayout: () => (barrier.to = row.usedX + 2 * GAP) });
       this.layout.barriers.push(barrier);
     }
   }
 
   private addNote(note: LaneNote): void {
     const addToLayout = () => {
-      const row = this.rows[this.indexOf(note.lane)];
+      const index = this.indexOf(note.lane);
+      const row = this.rows[index];
       if (!row) return;
       const lines = note.detail ? [note.text, note.detail] : [note.text];
-      const width = measure(lines) + 12;
-      // This note directly follows the proposals, which it would cover.
-      const left = Math.max(this.floorX, row.usedX + 5, note.kind === "minority" ? row.belowX : 0);
-      this.layout.notes.push({ note, lines, width, x: left + width / 2, y: row.y });
+      const fontScale = row.lane?.kind === "server" ? 1 : CLIENT_FONT_SCALE;
+      const width = measure(lines) * fontScale + 12;
+      // A tall note would cover the labels beside its lane, and the lack of a majority would cover the proposals.
+      const isTall = lines.length > 1 && this.detail === "slide";
+      const spaces = isTall
+        ? this.rows.slice(Math.max(0, index - 1), index + 1)
+        : note.kind === "minority"
+          ? [row]
+          : [];
+      // No arrow leads to a connection loss, so only its position shows that it follows the server's events.
+      const floorX = note.kind === "disconnected" ? Math.max(...this.rows.map((other) => other.eventX)) : 0;
+      const left = Math.max(this.floorX, floorX, row.usedX + 5, ...spaces.map((space) => space.belowX));
+      for (const space of spaces) space.noteX = Math.max(space.noteX, left + width - GAP);
+      this.layout.notes.push({ note, lines, fontScale, width, x: left + width / 2, y: row.y });
+      // What follows an election on other lanes is its consequence.
+      if (note.kind === "elected") this.floorX = left + width / 2;
       row.eventX = row.textX = row.usedX = left + width;
     };
     this.events.push({ at: note.at, addToLayout });
@@ -286,7 +321,7 @@ class LayoutBuilder {
   private placeLegs(legs: Leg[]): void {
     if (!legs.length) return;
     const { arrow } = legs[0]!.placed;
-    const lines = getLabelLines(arrow);
+    const lines = getLabelLines(arrow, this.detail);
     const fontScale = arrow.kind === "call" || arrow.kind === "reply" ? CLIENT_FONT_SCALE : 1;
     const width = measure(lines) * fontScale + 4;
     // A vote's label needs the room between two lanes, so a copy that ends at a barrier has none if it can do without.
@@ -316,7 +351,7 @@ class LayoutBuilder {
   private shapeLeg({ from, to, stopsShort }: Leg, labelWidth: number, twins: number) {
     const direction = Math.sign(to - from);
     const [first, last] = [this.rows[from]!, this.rows[to]!];
-    const edge = (row: Row) => (row.lane?.kind === "server" ? (direction * LANE_HEIGHT) / 2 : 0);
+    const edge = (row: Row) => (row.lane && row.lane.kind !== "client" ? (direction * LANE_HEIGHT) / 2 : 0);
     const start = { x: 0, y: first.y + edge(first) };
     const end = {
       x: SLANT + (Math.abs(to - from) - 1) * 6 + twins * 14,
@@ -338,7 +373,8 @@ class LayoutBuilder {
       const half = Math.max(index === from ? labelWidth / 2 : 0, 5);
       const x = xAt(y);
       middles.push({ x, y });
-      claims.push({ row: direction > 0 ? row : next, from: x - half, to: x + half, after: "belowX", sets: "belowX" });
+      const space = { row: direction > 0 ? row : next, from: x - half, to: x + half, sets: "belowX" } as const;
+      claims.push({ ...space, after: "belowX" }, { ...space, after: "noteX" });
       if (index !== from) claims.push({ row, from: xAt(row.y), to: xAt(row.y), after: "textX", sets: "usedX" });
     }
     return { start, end, middle: middles[0]!, claims };
@@ -348,7 +384,7 @@ class LayoutBuilder {
 /** Space that a leg needs, relative to its start. It lies behind the row's position `after`, and advances `sets`. */
 interface Claim extends Span {
   row: Row;
-  after: "eventX" | "textX" | "belowX";
+  after: "eventX" | "textX" | "belowX" | "noteX";
   sets: "eventX" | "usedX" | "belowX";
 }
 
@@ -364,4 +400,5 @@ function describeCuts(cuts: LinkCut[]): string {
 }
 
 /** `spacing` multiplies the distances between lanes. A span that lasts beyond the last event ends at `Infinity`. */
-export const layOut = (diagram: MessageDiagram, spacing = 1): Layout => new LayoutBuilder(diagram, spacing).build();
+export const layOut = (diagram: MessageDiagram, detail: Detail = "full", spacing = 1): Layout =>
+  new LayoutBuilder(diagram, detail, spacing).build();

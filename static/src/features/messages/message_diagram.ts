@@ -1,6 +1,6 @@
 import { html, nothing, type PropertyValues, svg, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
-import type { LoggedWrite, MessageArrow, MessageDiagram, MessageLane } from "../../api/endpoints";
+import type { LaneNote, LoggedWrite, MessageArrow, MessageDiagram, MessageLane } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration } from "../../format/times";
 import { Component } from "../../ui/component";
@@ -13,13 +13,21 @@ import "./message_diagram.css";
 /** The layout is stretched or squeezed to the available width within these limits. A wider one scrolls. */
 const MIN_SCALE = 0.8;
 const MAX_SCALE = 2.2;
-const LINE_HEIGHT_PX = 13.5;
-const MAX_SPACING = 1.4;
+const LINE_HEIGHT_PX = 14.5;
+const MAX_SPACING = 2.6;
 const MIN_FITTED_WIDTH_PX = 900;
-/** The room that the style sheet gives to the caption, and to the names and the logs. */
-const CAPTION_HEIGHT_PX = 30;
-const SIDES_WIDTH_PX = 292;
+/** A slide is zoomed as if it were at least this wide, so that its text grows with the window. */
+const MIN_SLIDE_WIDTH_PX = 940;
+/** Outside the projector view, a slide is zoomed by only this share of what would fit. */
+const DESK_ZOOM_SHARE = 0.82;
+/** The room that the style sheet gives to the names and the logs. */
+const NAMES_WIDTH_PX = 82;
+const LOGS_WIDTH_PX = 226;
 
+const CAPTION = html`<figcaption>
+  Time runs to the right, not to scale. A zxid such as <b>2:14</b> is write 14 of epoch 2, and each new leader starts an
+  epoch. <i>Italics</i> are inferred, such as a leader’s own ACK.
+</figcaption>`;
 const PHASES: Partial<Record<MessageArrow["kind"], string>> = { vote: "Election", join: "Synchronization" };
 const FATES = { delivered: "", pending: ", in transit", blocked: ", stopped by a cut link", lost: ", never delivered" };
 
@@ -27,35 +35,39 @@ const FATES = { delivered: "", pending: ", in transit", blocked: ", stopped by a
 @customElement("zs-message-diagram")
 export class MessageDiagramView extends Component {
   @property({ attribute: false }) diagram: MessageDiagram = {};
-  /** Whether to fill the parent, whose height must then not depend on its content, except on a phone. */
-  @property({ attribute: false }) fillsParent = true;
+  /** A slide has short labels and fills its parent, whose height must not depend on its content, except on a phone. */
+  @property({ attribute: false }) isSlide = true;
+  @property({ attribute: false }) isProjected = false;
 
   protected override render(): TemplateResult {
-    const layout = layOut(this.diagram);
-    if (!this.fillsParent) return this.renderFigure(layout, 1);
+    if (!this.isSlide) return this.renderFigure(layOut(this.diagram), 1);
     return html`<div class="messages-frame">
       ${sized(
         { width: 0, height: 0 },
         () => ({}),
-        (size) => this.renderFitted(layout, size),
+        (size) => this.renderFitted(size),
       )}
     </div>`;
   }
 
   /** A step of a scenario is about its last messages, so a diagram that must scroll opens at its end. */
   protected override updated(changed: PropertyValues): void {
-    if (!this.fillsParent || !changed.has("diagram")) return;
+    if (!this.isSlide || !changed.has("diagram")) return;
     const plot = this.querySelector(".messages-plot")!;
     plot.scrollLeft = plot.scrollWidth;
   }
 
   /** Zooms as far as both dimensions allow, and spreads the lanes over the height that is left. */
-  private renderFitted(layout: Layout, { width, height }: Size): TemplateResult {
-    if (width < MIN_FITTED_WIDTH_PX) return this.renderFigure(layout, 1);
-    const heightFit = height / (layout.height + CAPTION_HEIGHT_PX);
-    const widthFit = width / Math.max(layout.width + SIDES_WIDTH_PX, MIN_FITTED_WIDTH_PX);
-    const zoom = Math.max(MIN_SCALE, Math.min(heightFit, Math.max(widthFit, 1)));
-    return this.renderFigure(layOut(this.diagram, Math.max(1, Math.min(heightFit / zoom, MAX_SPACING))), zoom);
+  private renderFitted({ width, height }: Size): TemplateResult {
+    const layout = layOut(this.diagram, "slide");
+    if (width < MIN_FITTED_WIDTH_PX) return this.renderFigure(layOut(this.diagram, "slide", 1.3), 1);
+    const sidesWidth = NAMES_WIDTH_PX + (layout.lanes.some(({ lane }) => lane.log?.length) ? LOGS_WIDTH_PX : 0);
+    const widthFit = width / Math.max(layout.width + sidesWidth + 2, MIN_SLIDE_WIDTH_PX);
+    const heightFit = height / (layout.height + 2);
+    const fit = Math.max(MIN_SCALE, Math.min(heightFit, widthFit));
+    const zoom = this.isProjected ? fit : Math.min(fit, Math.max(1, DESK_ZOOM_SHARE * fit));
+    const spacing = Math.max(1, Math.min(heightFit / zoom, MAX_SPACING));
+    return this.renderFigure(layOut(this.diagram, "slide", spacing), zoom);
   }
 
   private renderFigure(layout: Layout, zoom: number): TemplateResult {
@@ -71,16 +83,12 @@ export class MessageDiagramView extends Component {
           ${sized(
             { width: layout.width, height: 0 },
             () => ({}),
-            ({ width }) => new Plot(layout, width).render(),
+            ({ width }) => new Plot(layout, width, this.isSlide).render(),
           )}
         </div>
         ${renderLogs(layout)}
       </div>
-      ${renderTranscript(diagram)}
-      <figcaption>
-        Time runs to the right, not to scale. A zxid such as <b>2:14</b> is write 14 of epoch 2, and each new leader
-        starts an epoch. <i>Italics</i> are inferred.
-      </figcaption>
+      ${renderTranscript(diagram)} ${this.isSlide ? nothing : CAPTION}
     </figure>`;
   }
 }
@@ -102,6 +110,7 @@ class Plot {
   constructor(
     private readonly layout: Layout,
     availableWidth: number,
+    private readonly isSlide: boolean,
   ) {
     const fit = (availableWidth - 1) / layout.width;
     this.scale = Math.max(MIN_SCALE, Math.min(fit, MAX_SCALE));
@@ -112,11 +121,12 @@ class Plot {
   render(): TemplateResult {
     const { height, lanes, arrows, notes, barriers, heals, waits } = this.layout;
     return html`<svg width=${this.width} height=${height} font-size=${FONT_SIZE * this.textScale} aria-hidden="true">
-      ${this.renderPhases()} ${waits.map((wait) => this.renderWait(wait))} ${lanes.map((lane) => this.renderLane(lane))}
-      ${barriers.map((barrier) => this.renderBarrier(barrier))} ${arrows.map((arrow) => this.renderArrow(arrow))}
-      ${arrows.map(({ arrow, labels }) => labels.map((label) => this.renderLabel(label, "label", getTone(arrow))))}
+      ${this.isSlide ? nothing : this.renderPhases()} ${waits.map((wait) => this.renderWait(wait))}
+      ${lanes.map((lane) => this.renderLane(lane))} ${barriers.map((barrier) => this.renderBarrier(barrier))}
+      ${arrows.map((arrow) => this.renderArrow(arrow))}
+      ${arrows.map(({ arrow, labels }) => labels.map((label) => this.renderLabel(label, "label", getTone(arrow), arrow.is_old)))}
       ${heals.map((label) => this.renderLabel(label, "note", "healed"))}
-      ${notes.map((label) => this.renderLabel(label, "note", label.note.kind))}
+      ${notes.map((label) => this.renderLabel(label, "note", getTone(label.note), label.note.is_old))}
     </svg>`;
   }
 
@@ -155,6 +165,8 @@ class Plot {
 
   private renderLane({ lane, y, roles }: Layout["lanes"][number]) {
     if (lane.kind === "client") return svg`<path class="messages-client" d="M0 ${y}H${this.width}"></path>`;
+    if (lane.kind === "ensemble")
+      return svg`<rect class="messages-ensemble" y=${y - LANE_HEIGHT / 2} width=${this.width} height=${LANE_HEIGHT}></rect>`;
     return roles.map(
       ({ role, from, to }) => svg`<g class="messages-role" data-role=${role}>
         <rect x=${this.x(from)} y=${y - LANE_HEIGHT / 2} width=${this.x(to) - this.x(from)} height=${LANE_HEIGHT}></rect>
@@ -180,35 +192,34 @@ class Plot {
       arrow.fate === "blocked" || arrow.fate === "lost"
         ? svg`<path class="messages-stop" d="M${end.x - 5} ${end.y - 5}l10 10m0 -10l-10 10"></path>`
         : svg`<path d="M0 0l-9 -4v8z" transform="translate(${end.x} ${end.y}) rotate(${degrees})"></path>`;
-    return svg`<g class="messages-arrow" data-tone=${getTone(arrow)} data-fate=${arrow.fate ?? "delivered"}>
+    return svg`<g class="messages-arrow" data-tone=${getTone(arrow)} ?data-old=${arrow.is_old} data-fate=${arrow.fate ?? "delivered"}>
       <polyline points=${scaled.map(({ x, y }) => `${x},${y}`).join(" ")}></polyline>${tip}
     </g>`;
   }
 
-  private renderLabel(label: Label, kind: "label" | "note", tone: string) {
+  private renderLabel(label: Label, kind: "label" | "note", tone: string, isOld = false) {
     const { lines, y, fontScale = 1 } = label;
     const width = label.width * this.textScale;
     // In a stretched layout, a note stays next to the message that it follows from.
     const x = kind === "note" ? this.x(label.x - label.width / 2) + width / 2 : this.x(label.x);
     const lineHeight = LINE_HEIGHT_PX * fontScale * Math.min(this.textScale, lines.length > 2 ? 0.96 : Infinity);
     const height = lines.length * lineHeight + (kind === "note" ? 6 : 1);
-    return svg`<g class=${kind === "note" ? "messages-note" : "messages-label"} data-tone=${tone} font-size="${fontScale}em">
+    return svg`<g class=${kind === "note" ? "messages-note" : "messages-label"} data-tone=${tone} ?data-old=${isOld} font-size="${fontScale}em">
       <rect x=${x - width / 2} y=${y - height / 2} width=${width} height=${height} rx="4"></rect>
       ${lines.map((line, index) => svg`<text x=${x} y=${y + (index - (lines.length - 1) / 2) * lineHeight}>${line}</text>`)}
     </g>`;
   }
 }
 
-const getTone = (arrow: MessageArrow): string => (arrow.is_problem ? "problem" : arrow.kind);
+const getTone = ({ is_problem, kind }: MessageArrow | LaneNote): string => (is_problem ? "problem" : kind);
 
 /** Renders each server's log with a row for every zxid, so that a missing entry leaves a visible hole. */
 function renderLogs({ lanes }: Layout): TemplateResult | typeof nothing {
   const zxids = [...new Set(lanes.flatMap(({ lane }) => lane.log ?? []).map(({ zxid }) => zxid))];
   if (!zxids.length) return nothing;
   zxids.sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
-  const hasClients = lanes.some(({ lane }) => lane.kind === "client");
   const logs = lanes
-    .filter(({ lane }) => lane.kind === "server")
+    .filter(({ lane }) => lane.log)
     .map(
       ({ lane, y }) =>
         html`<div class="messages-log" style=${styles({ top: `${y}px` })}>
@@ -219,7 +230,7 @@ function renderLogs({ lanes }: Layout): TemplateResult | typeof nothing {
         </div>`,
     );
   return html`<div class="messages-logs">
-    <p>${hasClients ? "End of each log (the clients’ writes)" : "End of each server’s log"}</p>
+    <p>End of each server’s log</p>
     ${logs}
   </div>`;
 }

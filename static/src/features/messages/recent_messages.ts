@@ -62,7 +62,7 @@ export class RecentMessagesPanel extends AppComponent {
     return html`<section class="lab-section recent-messages" aria-label="Messages">
       <h2>${shown ? html`Messages at ${renderActivity(shown.activity, ":")}` : "Messages"}</h2>
       ${problemNote(problem)} ${notice ? html`<p class="lab-hint">${notice}</p>` : nothing}
-      ${shown ? html`<zs-message-diagram .diagram=${shown.diagram} .fillsParent=${false}></zs-message-diagram>` : nothing}
+      ${shown ? html`<zs-message-diagram .diagram=${shown.diagram} .isSlide=${false}></zs-message-diagram>` : nothing}
       <h3>Recent activity</h3>
       <div class="recent-activities" role="group" aria-label="Recent activity">
         ${this.renderChoice("", "Follow the newest")}

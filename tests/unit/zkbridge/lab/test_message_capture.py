@@ -11,8 +11,9 @@ from itertools import count
 import pytest
 
 from zkbridge.lab.messages.capture import MAX_BROADCAST_PACKETS, Capture, Packet, PacketRecorder, Tap
-from zkbridge.lab.messages.diagram import ClientCall, draw_calls
+from zkbridge.lab.messages.diagram import ActivityPeriod, ClientCall, draw_activity, draw_slide, mark_old
 from zkbridge.lab.messages.replay import Evidence, ProcessChange
+from zkbridge.protocol.message_diagram import Activity, LinkCut
 from zkbridge.zookeeper.quorum_packets import AUTH_HEADER, AUTH_MAGIC, PacketType
 from zkbridge.zookeeper.snapshots import STORED_FIELDS
 
@@ -52,7 +53,7 @@ def test_burst_of_writes_is_bounded_and_keeps_the_election(recorder: PacketRecor
     Tap(recorder, "1", "2", "quorum").on_sent(encode_packet(PacketType.UPTODATE) + burst)
     capture = recorder.read()
     assert [packet.name for packet in capture.packets] == ["UPTODATE", *["COMMIT"] * MAX_BROADCAST_PACKETS]
-    assert draw_calls(Evidence(capture, (), ("1", "2")), capture.packets[0].sent_at, 100, [], elections=True).notice
+    assert draw_slide(Evidence(capture, (), ("1", "2")), capture.packets[0].sent_at, 100, [], ()).notice
 
 
 @pytest.mark.parametrize(("size", "majority_at"), [(3, [20]), (4, [30]), (5, [30]), (7, [])])
@@ -64,18 +65,18 @@ def test_majority_is_counted_among_the_voters_at_the_time(size: int, majority_at
         Packet("ACK", "3", "1", 12, ZXID, delivered_at=30),
     ]
     calls = [ClientCall("A", "1", 9, "set()", 5)]
-    diagram = draw_calls(Evidence(Capture(packets), (), ("1", "2")), 5, 100, calls, elections=True)
+    diagram = draw_slide(Evidence(Capture(packets), (), ("1", "2")), 5, 100, calls, ["majority"])
     assert [note.at for note in diagram.notes if note.kind == "majority"] == majority_at
 
 
 def test_repeated_votes_are_folded() -> None:
     votes = [Packet("VOTE", "1", "2", at, ZXID, at, epoch=1, candidate=choice) for at, choice in enumerate("1112", 1)]
-    diagram = draw_calls(Evidence(Capture(votes), (), ("1", "2")), 0, 100, [], elections=True)
+    diagram = draw_activity(Evidence(Capture(votes), (), ("1", "2")), ActivityPeriod(Activity("", 0, ""), 100))
     assert [(arrow.candidate, arrow.count) for arrow in diagram.arrows] == [("1", 3), ("2", 1)]
 
 
 def get_last_role(evidence: Evidence, server: str) -> str:
-    lanes = draw_calls(evidence, 0, 100, [], elections=True).lanes
+    lanes = draw_slide(evidence, 0, 100, [], ()).lanes
     return next(lane.roles[-1].role for lane in lanes if lane.id == server)
 
 
@@ -100,4 +101,49 @@ def test_follower_that_cannot_reach_a_server_is_looking_only_without_a_majority(
 def test_single_server_is_not_down_for_lack_of_messages() -> None:
     evidence = Evidence(Capture(), [ProcessChange(1, "1", "running")], ("1",))
     assert get_last_role(evidence, "1") == "unknown"
-    assert draw_calls(evidence, 0, 100, [], elections=True).notice
+    assert draw_slide(evidence, 0, 100, [], ()).notice
+
+
+LED_BY_3 = [Packet("FOLLOWERINFO", "1", "3", 1), Packet("LEADERINFO", "3", "1", 2, 1 << 32)]
+
+
+@pytest.mark.parametrize(("cut_off", "role"), [("2", "leader"), ("12", "looking")])
+def test_leader_that_tries_to_vote_across_a_cut_is_looking_only_without_a_majority(cut_off: str, role: str) -> None:
+    cuts = [LinkCut("3", server, 3) for server in cut_off]
+    capture = Capture([*LED_BY_3, Packet("UNREACHABLE", "3", "2", 4)], cuts)
+    assert get_last_role(Evidence(capture, (), ("1", "2", "3")), "3") == role
+
+
+@pytest.mark.parametrize(("exits", "role"), [([], "looking"), ([ProcessChange(50, "1", "stopped")], "down")])
+def test_follower_that_closes_its_connection_is_looking_unless_it_exits(exits: list[ProcessChange], role: str) -> None:
+    evidence = Evidence(Capture([*LED_BY_3, Packet("CLOSED", "1", "3", 4)]), exits, ("1", "2", "3"))
+    lane = next(lane for lane in draw_slide(evidence, 3, 100, [], ()).lanes if lane.id == "1")
+    assert [change.role for change in lane.roles] == ["follower", role]
+
+
+def test_lone_leader_has_no_log_and_connection_loss_is_no_reply() -> None:
+    kills = [ProcessChange(3, server, "killed") for server in "12"]
+    calls = [ClientCall("A", "3", 9, "set()", 5, "ConnectionLoss", 6)]
+    diagram = draw_slide(Evidence(Capture(LED_BY_3), kills, ("1", "2", "3")), 3, 100, calls, ("call", "log"))
+    assert [lane.id for lane in diagram.lanes if lane.log is not None] == ["1", "2"]
+    assert [arrow.kind for arrow in diagram.arrows] == ["call"]
+    assert [(note.kind, note.lane) for note in diagram.notes] == [("disconnected", "A")]
+
+
+def test_slide_has_each_change_of_vote_and_marks_what_the_previous_one_showed() -> None:
+    def vote(sender: str, receiver: str, at: int, candidate: str) -> Packet:
+        return Packet("VOTE", sender, receiver, at, ZXID - (candidate == "2"), at, epoch=1, candidate=candidate)
+
+    # Server 2 ignores the first vote, because it still follows server 3.
+    packets = [Packet("FOLLOWERINFO", "2", "3", 1), vote("1", "2", 2, "1"), vote("2", "1", 3, "2")]
+    packets += [vote("1", "2", 4, "1"), vote("2", "1", 6, "1"), Packet("LEADERINFO", "1", "2", 9, 2 << 32)]
+    evidence = Evidence(Capture(packets), (), ("1", "2", "3"))
+    earlier, later = (draw_slide(evidence, 2, until, [], ("VOTE", "vote", "elected")) for until in (7, 100))
+    diagram = mark_old(later, earlier)
+    assert [(arrow.sent_at, arrow.is_old) for arrow in diagram.arrows] == [(4, True), (6, False)]
+    assert [(note.lane, int(note.at), note.text, note.is_old) for note in diagram.notes] == [
+        ("1", 2, "Votes for 1", True),
+        ("2", 3, "Votes for 2", True),
+        ("2", 6, "Votes for 1", True),
+        ("1", 6, "Elected: 2 of 3", False),
+    ]

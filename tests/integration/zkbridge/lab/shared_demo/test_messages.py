@@ -34,6 +34,7 @@ from zkbridge.zookeeper.srvr import query_mode
 pytestmark = pytest.mark.ensemble
 
 PATH = "/messages"
+SHOWS = ("call", "log", "REQUEST", "PROPOSAL", "ACK", "COMMIT", "TRUNC", "majority", "minority", "read", "elected")
 
 
 def now_ms() -> float:
@@ -98,8 +99,10 @@ class Lab:
         call.response, call.answered_at = "done", now_ms()
 
     def draw(self, since: float, is_complete: Callable[[MessageDiagram], object]) -> MessageDiagram:
-        wait_for("the diagram is complete", lambda: is_complete(asyncio.run(self.source.draw(since, self.calls))))
-        return asyncio.run(self.source.draw(since, self.calls))
+        wait_for(
+            "the diagram is complete", lambda: is_complete(asyncio.run(self.source.draw(since, self.calls, SHOWS)))
+        )
+        return asyncio.run(self.source.draw(since, self.calls, SHOWS))
 
     def read_recent(self, text: str) -> MessageDiagram:
         """Return the diagram of the newest activity with ``text`` in its description, or an empty one."""
@@ -123,7 +126,7 @@ def get_roles(diagram: MessageDiagram) -> dict[str, str]:
 
 
 def get_states(diagram: MessageDiagram, zxid: str) -> dict[str, str]:
-    return {lane.id: entry.state for lane in diagram.lanes for entry in lane.log if entry.zxid == zxid}
+    return {lane.id: entry.state for lane in diagram.lanes for entry in lane.log or () if entry.zxid == zxid}
 
 
 def list_broadcast(diagram: MessageDiagram) -> list[tuple[str, ...]]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import os
 import re
 import signal
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager
+from itertools import pairwise
 from pathlib import Path
 
 import msgspec
@@ -52,7 +54,7 @@ SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS if not scenario.
 
 # By default, `test_scenario_passes_and_resets_the_lab` runs for this scenario only. "kinds" is also covered through a
 # command line test and "kill-leader" through a browser test.
-QUICK_SCENARIO = "two-leaders"
+QUICK_SCENARIO = "commit"
 
 FAULT_ACTIONS = ("node.stop", "node.kill", "node.pause", "server.stop", "server.kill", "server.pause", "link.cut")
 
@@ -119,9 +121,12 @@ def on_activity(prefix: str, action: Callable[[ScenarioRun], object]) -> Callabl
     return on_update
 
 
-def has_bad_reply_behind_a_cut(picture: Picture) -> bool:
+def has_bad_outcome_behind_a_cut(picture: Picture) -> bool:
     arrows = picture.messages.arrows
-    return any(arrow.fate == "blocked" for arrow in arrows) and any(arrow.is_problem for arrow in arrows)
+    is_disconnected = any(note.kind == "disconnected" for note in picture.messages.notes)
+    return any(arrow.fate == "blocked" for arrow in arrows) and is_disconnected != any(
+        arrow.is_problem for arrow in arrows
+    )
 
 
 def has_rejection_between_two_leaders(picture: Picture) -> bool:
@@ -130,17 +135,58 @@ def has_rejection_between_two_leaders(picture: Picture) -> bool:
     return [verdicts.get(number) for number in sorted(believers)] == ["refused", "accepted"]
 
 
-def predict_winner(diagram: MessageDiagram) -> str:
-    """Apply the rule that "two-leaders" states. With three servers, both survivors must vote, so it always holds."""
-    votes = [arrow for arrow in diagram.arrows if arrow.candidate == arrow.sender and not arrow.is_settled]
-    return max(votes, key=lambda vote: (vote.epoch, *map(int, vote.zxid.split(":")), int(vote.candidate))).candidate
+def is_won_by_the_later_zxid(picture: Picture) -> bool:
+    notes = picture.messages.notes if picture.messages else []
+    zxids = {note.lane: note.detail for note in reversed(notes) if note.kind == "vote"}
+    ranking = sorted(zxids, key=lambda server: [int(number) for number in re.findall(r"\d+", zxids[server])])
+    winners = [note.lane for note in notes if note.kind == "elected"]
+    return len(ranking) == 2 and winners == [ranking[-1]] == [min(ranking)]
+
+
+class LoggedRoles:
+    """The roles that the servers write to their own logs. The lines have no times, so this notes when they appear."""
+
+    ROLES = {b"LOOKING": "looking", b"FOLLOWING": "follower", b"LEADING": "leader", b"OBSERVING": "observer"}
+    # A server logs its role before the message that shows it.
+    TOLERANCE_MS = 2_000
+
+    def __init__(self, demo: Command) -> None:
+        self._directory = demo.path / "logs"
+        self._offsets: dict[Path, int] = {}
+        self._changes: dict[str, list[tuple[float, str]]] = {}
+
+    async def follow(self) -> None:
+        while True:
+            for path in self._directory.glob("server-*.log"):
+                with path.open("rb") as file:
+                    file.seek(self._offsets.get(path, 0))
+                    states = re.findall(rb"QuorumPeer - ([A-Z]+ING)\n", file.read())
+                    self._offsets[path] = file.tell()
+                changes = self._changes.setdefault(path.stem.removeprefix("server-"), [])
+                changes += [(time.time() * 1000, self.ROLES[state]) for state in states]
+            await asyncio.sleep(0.05)
+
+    def assert_matches(self, diagram: MessageDiagram, until: float) -> None:
+        for lane in diagram.lanes:
+            claims = [(change.at, change.role) for change in lane.roles]
+            for at, role in [*claims, *((until, role) for _, role in claims[-1:])]:
+                periods = pairwise([*self._changes[lane.id], (math.inf, "")])
+                logged = {
+                    name
+                    for (start, name), (end, _) in periods
+                    if start - self.TOLERANCE_MS < at < end + self.TOLERANCE_MS
+                }
+                assert role in {*logged, "down", "unknown"}, (
+                    f"server {lane.id}, {until - at:.0f} ms before the end: {lane.roles}"
+                )
 
 
 # What the picture of one of the scenario's answers must show.
 KEY_PICTURES: dict[str, Callable[[Picture], bool]] = {
-    "stale-read": has_bad_reply_behind_a_cut,
-    "isolated-leader": has_bad_reply_behind_a_cut,
-    "lost-update": lambda picture: [arrow.name for arrow in picture.messages.arrows].count("set(0+1)") == 2,
+    "stale-read": has_bad_outcome_behind_a_cut,
+    "isolated-leader": has_bad_outcome_behind_a_cut,
+    "lost-update": lambda picture: [note.is_problem for note in picture.messages.notes] == [False, False, True],
+    "two-leaders": is_won_by_the_later_zxid,
     "zombie": has_rejection_between_two_leaders,
     "registry": lambda picture: [znode.owner_state for znode in picture.znodes if not znode.is_reachable] == ["killed"],
 }
@@ -153,12 +199,20 @@ KEY_PICTURES: dict[str, Callable[[Picture], bool]] = {
 async def test_scenario_passes_and_resets_the_lab(
     demo: Command, operator: SignedInUser, scenario_client: ScenarioClient, name: str
 ) -> None:
-    """This test also checks the scenario's questions, pictures and recording."""
+    """This test also checks the scenario's questions, pictures and recording.
+
+    The scenarios run in the lesson's order, so the roles of the isolated leader are checked after a reconfiguration.
+    """
     before = await asyncio.to_thread(capture_state, demo)
     updates: list[tuple[float, ScenarioRun]] = []
-    final_run = await run_and_verify_playback(
-        operator, scenario_client, name, lambda run: updates.append((time.time() * 1000, run))
-    )
+    roles = LoggedRoles(demo)
+    following = asyncio.create_task(roles.follow())
+    try:
+        final_run = await run_and_verify_playback(
+            operator, scenario_client, name, lambda run: updates.append((time.time() * 1000, run))
+        )
+    finally:
+        following.cancel()
     assert final_run.state == "passed", final_run.message
     steps = list({run.step.number: run.step for _, run in updates if run.step}.values())
     scenario = next(candidate for candidate in SCENARIOS if candidate.name == name)
@@ -167,10 +221,11 @@ async def test_scenario_passes_and_resets_the_lab(
     assert all(len(set(step.question.options)) == 3 for step in steps if step.question)
     question_shown_at = next(at for at, run in updates if run.step and run.step.kind == "question")
     early_faults = [at for at in read_fault_times(demo) if final_run.started_at <= at < int(question_shown_at)]
-    assert not early_faults, "a question must be shown before any fault"
-    if name == "two-leaders":
-        election = next(step.picture.messages for step in steps if step.picture.messages)
-        assert steps[-1].picture.ensemble.leader == predict_winner(election)
+    # The election's question is about the picture of its faults.
+    assert not early_faults or name == "two-leaders", "a question must be shown before any fault"
+    for step in steps:
+        if step.picture.messages:
+            roles.assert_matches(step.picture.messages, step.picture.at)
     assert all(step.picture != Picture(step.picture.at) for step in steps), "every step needs a picture"
     assert any(KEY_PICTURES.get(name, bool)(step.picture) for step in steps if step.kind == "answer")
     assert await asyncio.to_thread(capture_state, demo) == before
