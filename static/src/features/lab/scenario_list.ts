@@ -26,10 +26,12 @@ export class ScenarioList extends AppComponent {
     const findLastRun = ({ name }: Scenario) => past.find((run) => run.name === name);
     const parts = [...new Set(course.map(({ heading }) => heading))].map((heading) => {
       const entries = course.filter((scenario) => scenario.heading === heading);
-      return html`<h2>${heading}</h2>
+      return html`<div>
+        <h2>${heading}</h2>
         <ol class="scenario-list">
           ${entries.map((scenario) => this.renderEntry(scenario, findLastRun(scenario), labProblem))}
-        </ol>`;
+        </ol>
+      </div>`;
     });
     return html`<section class="lab-section scenarios" aria-label="Scenarios">
       <p class="lab-hint">
@@ -37,7 +39,7 @@ export class ScenarioList extends AppComponent {
         real experiment that you step through like slides. They build on each other.
       </p>
       ${labProblem ? html`<p class="scenario-notice" role="status">${escapeInvisible(labProblem)}</p>` : nothing}
-      ${parts}
+      <div class="scenario-course">${parts}</div>
     </section>`;
   }
 
