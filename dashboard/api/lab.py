@@ -118,7 +118,10 @@ async def heal_link(request: ApiRequest, body: lab.LinkTarget) -> Done[Message]:
 
 @router.get("/lab/messages", summary="Get the recent messages between the lab's servers")
 async def get_messages(request: ApiRequest, id: str = "") -> RecentMessages:
-    """Lists the latest writes and elections, with the diagram of the one with this `id`, or of the newest."""
+    """Lists the latest writes and elections, with the diagram of the one with this `id`, or of the newest.
+
+    A time in milliseconds as `id` selects the fault or election at that time.
+    """
     return await query_bridge(request, calls.LAB_MESSAGES, ReadMessages(id))
 
 

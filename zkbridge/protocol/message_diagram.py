@@ -116,7 +116,7 @@ class ReadMessages(Request, frozen=True):
     """``lab.messages``: list the recent activities, and draw one."""
 
     id: str = ""
-    """The activity to draw. The default is the newest."""
+    """The activity to draw, or the time of a fault or election in milliseconds. The default is the newest."""
 
 
 class Activity(Message, frozen=True):

@@ -124,3 +124,21 @@ def test_scenario_offers_to_restore_its_servers(operator: Page, demo: Demo) -> N
     scenario_row(operator, "Quorum and consensus").get_by_role("button", name="Restore 3 servers").click()
     expect(operator.button("Start: Quorum and consensus")).to_be_enabled()
     assert demo.lab.members == members
+
+
+@pytest.mark.thorough
+def test_overview_links_to_the_scenarios_and_to_the_messages_of_a_servers_event(operator: Page, demo: Demo) -> None:
+    operator.open().find(".summary a", "Scenarios").click()
+    expect(operator.button("Start: Znode types")).to_be_enabled()
+    leader = operator.request("GET", "/api/ensemble").json()["leader"]
+    operator.open()
+    assert operator.request("POST", f"/api/servers/{leader}/kill", {}).ok
+    expect(operator.find(".headline")).to_contain_text("killed")
+    operator.find(".summary a", "Messages").click()
+    expect(operator.find(".recent-messages h2")).to_contain_text(re.compile(f"server {leader} killed.* elected"))
+    with demo.zookeeper() as client:
+        client.delete(client.create("/newer"))
+    expect(operator.find(".recent-activities")).to_contain_text("delete")
+    expect(operator.find(".recent-activities [aria-pressed=true]")).to_contain_text(f"server {leader} killed")
+    assert operator.request("POST", "/api/lab/heal", {}).ok
+    expect(operator.open("/lab").button("Start: Znode types")).to_be_enabled()

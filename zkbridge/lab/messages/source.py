@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import re
 from collections import deque
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
@@ -27,6 +28,9 @@ MAX_PROCESS_CHANGES = 500
 # A client has its reply before the slowest follower has acknowledged the write, so a diagram waits for that.
 SETTLE_TIMEOUT_MS = 500
 SETTLE_POLL_SECONDS = 0.03
+
+# An event, such as a request to stop a server, can precede the first sign of it in the capture.
+MAX_EVENT_LEAD_MS = 5_000
 
 # All viewers share one capture for this long.
 CACHE_MS = 1_000
@@ -92,13 +96,25 @@ class MessageSource:
                 self._evidence, self._cached_at, self._diagrams = evidence, self._clock(), {}
                 self._periods = {period.activity.id: period for period in periods}
             activities = [period.activity for period in self._periods.values()]
-            selected = request.id or next(iter(self._periods), "")
+            selected = self._find_activity(request.id)
             if selected not in self._periods:
                 return RecentMessages(activities, "", MessageDiagram(notice=self._evidence.capture.problem))
             if selected not in self._diagrams:
                 period = self._periods[selected]
                 self._diagrams[selected] = await asyncio.to_thread(draw_activity, self._evidence, period)
             return RecentMessages(activities, selected, self._diagrams[selected])
+
+    def _find_activity(self, selection: str) -> str:
+        """Resolve `ReadMessages.id`. The result is not among the listed activities if there is no match."""
+        if not selection or selection in self._periods or not re.fullmatch(r"[0-9]{1,16}", selection):
+            return selection or next(iter(self._periods), "")
+        at = int(selection)
+        distances = {
+            activity.id: abs(activity.at - at)
+            for activity, until, zxid in self._periods.values()
+            if not zxid and activity.at - MAX_EVENT_LEAD_MS <= at <= until
+        }
+        return min(distances, key=distances.__getitem__, default="")
 
     async def _fetch(self, shows_path: Callable[[str], bool]) -> Evidence:
         voters = tuple(member.id for member in self._get_members() if member.voter and member.id.isdecimal())

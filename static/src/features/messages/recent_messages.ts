@@ -1,6 +1,6 @@
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, state } from "lit/decorators.js";
+import { customElement } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Activity, MessageDiagram } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
@@ -10,6 +10,7 @@ import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { problemNote } from "../../ui/form";
+import { QueryParam } from "../../ui/query_param";
 import "./message_diagram";
 import "./recent_messages.css";
 
@@ -25,11 +26,11 @@ interface Recent {
 /** The diagram of the lab's latest write or election, or of an earlier one that the user selects. */
 @customElement("zs-recent-messages")
 export class RecentMessagesPanel extends AppComponent {
-  /** The ID of the selected activity, or "" to follow the newest. */
-  @state() private selectedId = "";
+  /** The ID of the selected activity, or the time of a server's event, or "" to follow the newest. */
+  private readonly selection = new QueryParam<string>(this, "activity", "");
 
   private readonly task = new Task(this, {
-    args: () => [this.selectedId, this.view.playback === null] as const,
+    args: () => [this.selection.value, this.view.playback === null] as const,
     task: ([id, isLive], { signal }) => (isLive ? this.load(id, signal) : initialState),
   });
 
@@ -52,7 +53,9 @@ export class RecentMessagesPanel extends AppComponent {
     if (activity) return { activities, shown: { activity, diagram } };
     const shown = this.task.value?.shown;
     if (shown?.activity.id === id) return { activities, shown, notice: diagram.notice };
-    const reason = id ? "Newer activity has replaced these messages." : "The servers have exchanged no messages.";
+    const reason = id
+      ? "These messages are no longer kept, or the event caused none."
+      : "The servers have exchanged no messages.";
     return { activities, notice: diagram.notice || reason };
   }
 
@@ -76,7 +79,8 @@ export class RecentMessagesPanel extends AppComponent {
   }
 
   private renderChoice(id: string, label: unknown): TemplateResult {
-    return html`<button type="button" aria-pressed=${id === this.selectedId} @click=${() => (this.selectedId = id)}>
+    const selectedId = this.selection.value && this.task.value?.shown?.activity.id;
+    return html`<button type="button" aria-pressed=${id === selectedId} @click=${() => (this.selection.value = id)}>
       ${label}
     </button>`;
   }

@@ -9,6 +9,7 @@ import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
+import { renderLink } from "../../ui/links";
 import { ADD_NODE, renderDismissButton, renderKillLeaderButton } from "../actions";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./entries";
 import { getSentenceLength, renderSentence } from "./sentence";
@@ -28,7 +29,17 @@ export class SummaryPanel extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    return renderSummary(this.view);
+    return renderSummary(this.view, this.renderLabLinks());
+  }
+
+  /** Links to the scenarios, and to the messages that the servers exchanged during the displayed event. */
+  private renderLabLinks(): unknown {
+    const { view } = this;
+    if (view.playback || view.presentationMode) return nothing;
+    const link = (label: string, params = {}) => renderLink(this, { page: "lab", params }, label, "text-link");
+    const marker = getSummaryPosition(view)?.entry.markers?.find(({ target_kind: kind }) => kind === "server");
+    return html`${marker && link("Messages", { tab: "messages", activity: marker.at.toFixed(0) })}
+      <p class="summary-scenarios"><span>New to ZooKeeper? Try the</span> ${link("Scenarios")}</p>`;
   }
 
   protected override updated(): void {
@@ -37,7 +48,7 @@ export class SummaryPanel extends AppComponent {
   }
 }
 
-export function renderSummary(view: ViewState): TemplateResult {
+export function renderSummary(view: ViewState, links: unknown = nothing): TemplateResult {
   const position = getSummaryPosition(view);
   const length = getSentenceLength(position?.entry.parts ?? []);
   const header = position
@@ -45,7 +56,7 @@ export function renderSummary(view: ViewState): TemplateResult {
     : html`<b>${view.status ? "So far" : "…"}</b>`;
   return html`<div class="summary">
     <div class="summary-text">
-      <div class="summary-header">${header}</div>
+      <div class="summary-header">${header}${links}</div>
       <p class="headline" data-length=${classifyLength(length)}>
         ${position ? renderSentence(view, position.entry.parts) : getEmptyMessage(view)}
       </p>
