@@ -1,6 +1,7 @@
 import { INCIDENT_PARAM } from "../features/health";
 import { loadRecoveryDialog } from "../features/jobs";
 import { ExpireDialog } from "../features/sessions";
+import { setZxidNotation } from "../format/numbers";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
 import { hasApplicationList } from "../live/overview";
@@ -325,6 +326,7 @@ function renderOnTopicChanges({ store, toasts }: Services, navigation: Navigatio
   // Only a change of the cluster's state is urgent. Other changes to the status are minor.
   let previousState: string | undefined;
   store.subscribe("status", (status) => {
+    if (status) setZxidNotation(status.lab ? "epoch:counter" : "hexadecimal");
     if (status?.state === previousState) return renderLater();
     previousState = status?.state;
     if (status?.state === "live" || status?.state === "on-demand") toasts.dismissTransient();

@@ -47,10 +47,19 @@ export function formatBytes(bytes: number): string {
   return `${rounded} ${units[unitIndex]}`;
 }
 
-/** Formats a zxid as ZooKeeper logs it: '0x500001a2f'. Malformed input is escaped and truncated. */
+type ZxidNotation = "hexadecimal" | "epoch:counter";
+let zxidNotation: ZxidNotation = "hexadecimal";
+
+/** The lab uses `epoch:counter` on every page, because its scenarios and message diagrams teach that notation. */
+export function setZxidNotation(notation: ZxidNotation): void {
+  zxidNotation = notation;
+}
+
+/** Formats a zxid as ZooKeeper logs it, '0x20000000e', or as '2:14'. Malformed input is escaped and truncated. */
 export function formatZxid(zxid: string): string {
   if (!/^0x[0-9a-f]{1,16}$/i.test(zxid)) return escapeInvisible(zxid).slice(0, 24);
-  return `0x${BigInt(zxid).toString(16)}`;
+  const value = BigInt(zxid);
+  return zxidNotation === "hexadecimal" ? `0x${value.toString(16)}` : `${value >> 32n}:${value & 0xffffffffn}`;
 }
 
 /** Returns, for example, "35/s" or "3.4/s". */

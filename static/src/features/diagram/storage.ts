@@ -2,6 +2,7 @@
 // fencing token, a number that grows with each new leader, so that the storage can refuse a former leader's writes.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
+import { formatZxid } from "../../format/numbers";
 import type { FencedWrite } from "../../live/protocol";
 import { icon } from "../../ui/icons";
 import "./storage.css";
@@ -25,7 +26,7 @@ function renderWrite({ node, sequence_number: sequenceNumber, token, verdict = "
   const outcome = verdict === "refused" ? html`${icon("i-x")} rejected` : html`${icon("i-check")} accepted`;
   return html`<p class="storage-write" data-verdict=${verdict}>
     <span>${escapeInvisible(node)}’s token</span>
-    <b class="token" data-tooltip="The czxid of candidate ${sequenceNumber}: ${token}">${sequenceNumber}</b>
+    <b class="token" data-tooltip="The czxid of candidate ${sequenceNumber}: ${formatZxid(token)}">${sequenceNumber}</b>
     ${verdict ? html`<b class="verdict">${outcome}</b>` : nothing}
   </p>`;
 }

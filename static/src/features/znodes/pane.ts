@@ -3,6 +3,7 @@ import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
 import type { SearchMatch } from "../../format/content";
 import { escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
+import { formatZxid } from "../../format/numbers";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
 import { formatPointInTime, formatTimestamp } from "../../format/times";
@@ -298,7 +299,7 @@ function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
     ({ field, value, description }) =>
       html`<div>
         <dt>${field}</dt>
-        <dd>${renderEscaped(formatTimeField(znode, field) ?? value)}</dd>
+        <dd>${renderEscaped(field.endsWith("zxid") ? formatZxid(value) : (formatTimeField(znode, field) ?? value))}</dd>
         ${description ? html`<dd class="znode-stat-description">${renderEscaped(description)}</dd>` : nothing}
       </div>`,
   );
