@@ -139,7 +139,9 @@ class Page:
         return self
 
     def wait_until_live(self) -> None:
-        self.wait_for_status("LIVE")
+        """Wait for the connection indicator, or for a scenario's step, which has none."""
+        indicator = self.find(".connection .state-label").filter(has_text=re.compile("^LIVE"))
+        expect(indicator.or_(self.find("#app[data-connection-state=LIVE][data-past=false] .player"))).to_have_count(1)
 
     def wait_for_status(self, status: str) -> None:
         """Wait until the connection indicator starts with ``status``."""
