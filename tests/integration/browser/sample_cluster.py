@@ -167,10 +167,10 @@ class SampleCluster(ManagedService):
         self.put("/hbase/master", hbase_server_record(b"hmaster-1"), owner="hmaster-1")
         self.put("/hbase/backup-masters/hmaster-2,16000,1797639612040", hbase_server_record(b"hmaster-2"), "hmaster-2")
         self.put("/hbase/hbaseid")
-        self.put("/hbase/meta-region-server", hbase_server_record(b"region-1"))
+        self.put("/hbase/meta-region-server", hbase_server_record(b"region-1", port=16020))
         for name in ("region-1", "region-2", "region-3"):
-            self.put(f"/hbase/rs/{name},16,1", owner=name)
-        namenode = protobuf(b"datalake", b"nn1", b"namenode-1", 80, 81)
+            self.put(f"/hbase/rs/{name},16020,1", owner=name)
+        namenode = protobuf(b"datalake", b"nn1", b"namenode-1", 8020, 8019)
         self.put("/hadoop-ha/datalake/ActiveBreadCrumb", namenode)
         self.put("/hadoop-ha/datalake/ActiveStandbyElectorLock", namenode, owner="namenode-1")
 

@@ -34,17 +34,28 @@ def to_json(**document: object) -> bytes:
     return json.dumps(document).encode()
 
 
+def _varint(value: int) -> bytes:
+    return bytes([value]) if value < 0x80 else bytes([value & 0x7F | 0x80]) + _varint(value >> 7)
+
+
 def protobuf(*fields: bytes | int) -> bytes:
     """Encode a protobuf message whose fields are numbered from 1."""
     encoded = b""
     for number, field in enumerate(fields, 1):
-        text = field if isinstance(field, bytes) else b""
-        encoded += bytes([number << 3 | 2, len(text)]) + text if text else bytes([number << 3, int(field)])
+        if isinstance(field, bytes):
+            encoded += _varint(number << 3 | 2) + _varint(len(field)) + field
+        else:
+            encoded += _varint(number << 3) + _varint(field)
     return encoded
 
 
-def hbase_master(host: bytes, state: int = 3) -> bytes:
-    return b"\xff\0\0\0\x14master:16000ABCDEFGHPBUF" + protobuf(protobuf(host, 16, 1), 0, state)
+def hbase_master(host: bytes, state: int = 3, port: int = 16000) -> bytes:
+    """Encode a Master or a MetaRegionServer. Its ServerName has a host, a port and a start code (HBase.proto)."""
+    return b"\xff\0\0\0\x14master:16000ABCDEFGHPBUF" + protobuf(protobuf(host, port, 1), 0, state)
+
+
+def hbase_meta(host: bytes, state: int = 3) -> bytes:
+    return hbase_master(host, state, 16020)
 
 
 # This name is so long that its protobuf length prefix is a printable character, which could be mistaken for text.
@@ -152,15 +163,15 @@ CASES = [
         "/hbase",
         {
             "/hbase/master": (A, hbase_master(LONG_HOSTNAME.encode())),
-            "/hbase/meta-region-server": (0, hbase_master(b"rs1")),
-            "/hbase/backup-masters/hm2,16,1797639612040": (B, hbase_master(b"hm2")),
-            "/hbase/rs/rs1,16,1": (C, b""),
+            "/hbase/meta-region-server": (0, hbase_meta(b"rs1")),
+            "/hbase/backup-masters/hm2,16000,1797639612040": (B, hbase_master(b"hm2")),
+            "/hbase/rs/rs1,16020,1": (C, b""),
             "/hbase/hbaseid": (0, b""),
         },
-        (f"*{LONG_HOSTNAME}:16", "hm2:16 backup master", "rs1:16 region server, has hbase:meta"),
-        f"{LONG_HOSTNAME}:16 is the active master, hm2:16 is on standby. 1 region server.",
-        {"/hbase/master": (B, hbase_master(b"hm2")), "/hbase/backup-masters/hm2,16,1797639612040": (-1, b"")},
-        "hm2:16 is the active master. 1 region server.",
+        (f"*{LONG_HOSTNAME}:16000", "hm2:16000 backup master", "rs1:16020 region server, has hbase:meta"),
+        f"{LONG_HOSTNAME}:16000 is the active master, hm2:16000 is on standby. 1 region server.",
+        {"/hbase/master": (B, hbase_master(b"hm2")), "/hbase/backup-masters/hm2,16000,1797639612040": (-1, b"")},
+        "hm2:16000 is the active master. 1 region server.",
     ),
     Case(
         "HDFS",

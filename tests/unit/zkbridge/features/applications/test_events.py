@@ -243,7 +243,7 @@ def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
 MISSING_MEMBERS = {
     "Kafka": (B, "broker 2"),
     "SolrCloud": (C, "solr-3"),
-    "HBase": (C, "rs1:16"),
+    "HBase": (C, "rs1:16020"),
     "Pinot": (C, "Server_1"),
 }
 

@@ -15,7 +15,7 @@ from tests.unit.zkbridge.features.applications.cases import (
     C,
     Case,
     Layout,
-    hbase_master,
+    hbase_meta,
     latch,
     protobuf,
     to_json,
@@ -214,7 +214,7 @@ def test_retries_share_a_deadline_but_a_later_transition_has_its_own() -> None:
     cluster = start_cluster(case)
 
     def move_meta(state: int, wait_ms: int) -> str:
-        return apply(cluster, case, {"meta-region-server": (0, hbase_master(b"rs1", state))}, wait_ms).state
+        return apply(cluster, case, {"meta-region-server": (0, hbase_meta(b"rs1", state))}, wait_ms).state
 
     assert [move_meta(state, 24_000) for state in (1, 2, 3, 2)] == ["changing", "changing", "detected", "critical"]
     assert [move_meta(state, RETRY_MS) for state in (3, 2)] == ["detected", "changing"]

@@ -6,7 +6,7 @@ import pytest
 
 from tests import ROOT
 from tests.support.simulated_cluster import SimulatedCluster
-from tests.unit.zkbridge.features.applications.cases import CASES, A, B, C, Layout, hbase_master, protobuf, to_json
+from tests.unit.zkbridge.features.applications.cases import CASES, A, B, C, Layout, hbase_meta, protobuf, to_json
 from tests.unit.zkbridge.features.applications.support import start_cluster
 from zkbridge.features.applications.detector import ELECTION_MS
 from zkbridge.protocol.groups import Group
@@ -97,13 +97,13 @@ FAULTS: dict[str, tuple[str, str, bytes, str]] = {
     "old start code": (
         "HBase",
         "meta-region-server",
-        hbase_master(b"rs1").replace(b"\x18\x01", b"\x18\x02"),
+        hbase_meta(b"rs1").replace(b"\x18\x01", b"\x18\x02"),
         "critical",
     ),
-    "meta failed to open": ("HBase", "meta-region-server", hbase_master(b"rs1", 9), "critical"),
-    "meta is opening": ("HBase", "meta-region-server", hbase_master(b"rs1", 2), "changing"),
-    "queue of a dead server": ("HBase", "replication/rs/rs2,16,1/peer", b"", "warning"),
-    "queue of a live server": ("HBase", "replication/rs/rs1,16,1/peer", b"", "detected"),
+    "meta failed to open": ("HBase", "meta-region-server", hbase_meta(b"rs1", 9), "critical"),
+    "meta is opening": ("HBase", "meta-region-server", hbase_meta(b"rs1", 2), "changing"),
+    "queue of a dead server": ("HBase", "replication/rs/rs2,16020,1/peer", b"", "warning"),
+    "queue of a live server": ("HBase", "replication/rs/rs1,16020,1/peer", b"", "detected"),
 }
 
 
