@@ -21,7 +21,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -nam
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo dev release docs docs-images screenshots pin schemas check coverage fuzz soak bench test-plans
+.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans
 .PHONY: test test-integration test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
 .PHONY: test-application-faults test-compatibility test-newest-python test-firefox
@@ -70,6 +70,7 @@ help:
 	@echo "  make screenshots        Capture every UI state in build/screenshots/"
 	@echo "  make schemas            Regenerate the schemas, types and references that are derived from the source"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
+	@echo "  make audit              Look up known vulnerabilities of the pinned Python and npm packages"
 	@echo "  make release            Build a wheel and a source distribution in dist/; both include the front end"
 	@echo
 	@echo "To monitor an existing cluster: .venv/bin/zooscope serve"
@@ -220,6 +221,11 @@ test-release: .venv/.zooscope-test .venv/.java $(RELEASE_NEEDS:%=.venv/.%) .venv
 fuzz: .venv/.zooscope-test .venv/.java
 	FUZZ_SECONDS=$(or $(SECONDS),600) FUZZ_SEED=$(SEED) .venv/bin/python -m pytest -m "" tests/integration/dashboard/test_fuzz.py
 
+# Runs both audits, even if the first one fails.
+audit: .venv/.pip-audit .venv/.node
+	@.venv/pip-audit/bin/pip-audit --strict --disable-pip --no-deps --requirement .constraints.txt; status=$$?; \
+		(cd static && npm audit) && exit $$status
+
 soak: .venv/.zooscope-test .venv/.java
 	.venv/bin/python -m tests.long.soak
 
@@ -282,6 +288,12 @@ NEEDS = venv java
 
 .venv/.release-tools: .venv/pyvenv.cfg .constraints.txt
 	@.ci/install "the Python packages for a release" $(INSTALL) build twine
+	@touch $@
+
+# It has its own environment, so that its dependencies stay out of .constraints.txt.
+.venv/.pip-audit: .venv/pyvenv.cfg
+	@.venv/bin/python -m venv .venv/pip-audit
+	@.ci/install "pip-audit" .venv/pip-audit/bin/python -m pip install pip-audit==2.10.1
 	@touch $@
 
 .venv/.selenium: .venv/pyvenv.cfg .constraints.txt
