@@ -15,6 +15,7 @@ import type { Charts, Quorum, Server, ServerDetail, Servers, Sessions } from "..
 import { sessionsTopic } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
+import { icon } from "../../ui/icons";
 import { type LinkTarget, renderLink } from "../../ui/links";
 import { TopicController } from "../../ui/topic_controller";
 import { areStatesCurrent } from "../applications";
@@ -228,7 +229,7 @@ function getSparkline(charts: ChartData | null, kind: MetricKind, now: number): 
 }
 
 const MAX_SERVER_ICONS = 9;
-/** An icon shows "?" instead of a longer ID. IDs are long if the real one is unknown and the address stands in. */
+/** A symbol replaces a longer ID. IDs are long if the real one is unknown and the address stands in. */
 const MAX_ICON_LABEL_LENGTH = 3;
 
 /** Returns the overview tile that shows how many servers are up, with an icon for each server. */
@@ -244,7 +245,7 @@ function getQuorumTile({ ensemble, connection, now }: ViewState): Tile {
       return html`<span
         class="is-${connection.stale ? "unknown" : getServerState(server)}"
         data-tooltip="server ${id}: ${connection.stale ? "unknown" : formatRole(server, ROLE_LABELS)}"
-        >${id.length > MAX_ICON_LABEL_LENGTH ? "?" : id}</span
+        >${id.length > MAX_ICON_LABEL_LENGTH ? icon("i-servers") : id}</span
       >`;
     });
   const chart = html`<span class="tile-servers" aria-hidden="true">${icons}</span>`;
