@@ -6,6 +6,7 @@ import {
   formatOrdinal,
   formatZxid,
   pluralize,
+  setZxidNotation,
 } from "../../src/format/numbers";
 
 test("formats ordinals", () => {
@@ -53,4 +54,11 @@ test("a zxid keeps all its digits, and other text is left unchanged", () => {
     "0xffffffffffffffff",
     "<b>",
   ]);
+});
+
+test("the lab's notation splits a zxid into its epoch and counter", () => {
+  setZxidNotation("epoch:counter");
+  const texts = ["0x20000000e", "0x0", "0x1ffffffff"].map(formatZxid);
+  setZxidNotation("hexadecimal");
+  expect(texts).toEqual(["2:14", "0:0", "1:4294967295"]);
 });

@@ -130,8 +130,9 @@ def test_scenario_offers_to_restore_its_servers(operator: Page, demo: Demo) -> N
 def test_overview_links_to_the_scenarios_and_to_the_messages_of_a_servers_event(operator: Page, demo: Demo) -> None:
     operator.open().find(".summary a", "Scenarios").click()
     expect(operator.button("Start: Znode types")).to_be_enabled()
-    leader = operator.request("GET", "/api/ensemble").json()["leader"]
-    operator.open()
+    expect(operator.open().find(".slot-diagram")).to_contain_text(re.compile(r"zxid \d+:\d+"))
+    servers = operator.request("GET", "/api/servers").value["servers"]
+    (leader,) = (server["status"]["id"] for server in servers if server["status"]["role"] == "leading")
     assert operator.request("POST", f"/api/servers/{leader}/kill", {}).ok
     expect(operator.find(".headline")).to_contain_text("killed")
     operator.find(".summary a", "Messages").click()
