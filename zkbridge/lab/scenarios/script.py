@@ -156,8 +156,9 @@ class Script:
     def conclude(self, text: str, *, has_passed: bool) -> None:
         """Record the last step."""
         picture = self._key_picture if has_passed and self._key_picture else self._last_picture
-        rows = [[check.description, check.expected, check.actual] for check in self.checks if not check.passed]
-        if rows and self.stops_at_failed_check:
+        failed = [check for check in self.checks if not check.passed]
+        if failed and self.stops_at_failed_check:
+            rows = [[check.description, check.expected, check.actual or "none"] for check in failed]
             text = "The lab did not behave as this scenario expects, so the run has ended."
             picture = self.driver.draw_table("The check that failed", ["Check", "Expected", "Observed"], rows)
         self.steps.append(Step(len(self.steps) + 1, "conclusion" if has_passed else "failure", text, picture))
