@@ -131,7 +131,7 @@ def test_overview_links_to_the_scenarios_and_to_the_messages_of_a_servers_event(
     operator.open().find(".summary a", "Scenarios").click()
     expect(operator.button("Start: Znode types")).to_be_enabled()
     expect(operator.open().find(".slot-diagram")).to_contain_text(re.compile(r"zxid \d+:\d+"))
-    servers = operator.request("GET", "/api/servers").value["servers"]
+    servers = operator.request("GET", "/api/ensemble/servers").value["servers"]
     (leader,) = (server["status"]["id"] for server in servers if server["status"]["role"] == "leading")
     assert operator.request("POST", f"/api/servers/{leader}/kill", {}).ok
     expect(operator.find(".headline")).to_contain_text("killed")

@@ -29,8 +29,8 @@ MAX_PROCESS_CHANGES = 500
 SETTLE_TIMEOUT_MS = 500
 SETTLE_POLL_SECONDS = 0.03
 
-# An event, such as a request to stop a server, can precede the first sign of it in the capture.
-MAX_EVENT_LEAD_MS = 5_000
+# An event's time can precede its messages, like a request to stop a server, or follow them, like a polled role.
+MAX_EVENT_OFFSET_MS = 5_000
 
 # All viewers share one capture for this long.
 CACHE_MS = 1_000
@@ -112,7 +112,7 @@ class MessageSource:
         distances = {
             activity.id: abs(activity.at - at)
             for activity, until, zxid in self._periods.values()
-            if not zxid and activity.at - MAX_EVENT_LEAD_MS <= at <= until
+            if not zxid and activity.at - MAX_EVENT_OFFSET_MS <= at <= until + MAX_EVENT_OFFSET_MS
         }
         return min(distances, key=distances.__getitem__, default="")
 

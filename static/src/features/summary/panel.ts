@@ -37,7 +37,9 @@ export class SummaryPanel extends AppComponent {
     const { view } = this;
     if (view.playback || view.presentationMode) return nothing;
     const link = (label: string, params = {}) => renderLink(this, { page: "lab", params }, label, "text-link");
-    const marker = getSummaryPosition(view)?.entry.markers?.find(({ target_kind: kind }) => kind === "server");
+    const marker = getSummaryPosition(view)?.entry.markers?.find(
+      ({ target_kind: kind, event }) => kind === "server" && event,
+    );
     return html`${marker && link("Messages", { tab: "messages", activity: marker.at.toFixed(0) })}
       <p class="summary-scenarios"><span>New to ZooKeeper? Try the</span> ${link("Scenarios")}</p>`;
   }
