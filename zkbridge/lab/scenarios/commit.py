@@ -98,7 +98,7 @@ async def play(script: Script) -> None:
 SCENARIO = Scenario(
     "commit",
     "How a write is committed",
-    "A client writes a znode and reads it back. Which messages do the servers exchange?",
+    "One server, the quorum leader, orders all writes, and the others follow it. Which messages does a write need?",
     play,
     questions=(
         Question(

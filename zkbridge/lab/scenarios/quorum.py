@@ -134,7 +134,7 @@ SCENARIO = Scenario(
     "quorum",
     "Quorum and consensus",
     "Servers are killed one at a time in ensembles of three and four. How many failures can each tolerate "
-    "before it cannot reach consensus on a write?",
+    "and still agree on a write? That agreement is called consensus.",
     play,
     questions=(
         Question(
@@ -145,8 +145,8 @@ SCENARIO = Scenario(
         Question(
             "What happens to a write while 2 of 4 servers are down?",
             (SUCCEEDS, NOT_ACKNOWLEDGED, "It succeeds, but only on the quorum leader"),
-            "Consensus needs more than half of the servers. If half were enough, a network partition could cause "
-            "split brain.",
+            "Consensus, the servers' agreement on a write, needs more than half of them. If half were enough, a "
+            "network partition could cause split brain.",
             introduction="A second server will be killed.",
         ),
     ),

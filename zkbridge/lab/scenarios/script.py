@@ -103,7 +103,7 @@ class Script:
         self.steps.append(Step(len(self.steps) + 1, "statement", text, picture))
 
     def define(self, text: str) -> None:
-        """Explain new terms below the step that was just recorded. Put each term between asterisks."""
+        """Explain new terms, marked like *this*, below the step that was just recorded. An answer has no room."""
         self.steps[-1] = replace(self.steps[-1], definitions=text)
 
     def ask(self, **names: object) -> None:

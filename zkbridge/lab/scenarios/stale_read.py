@@ -67,9 +67,9 @@ SCENARIO = Scenario(
             introduction="sync() asks a client's server to catch up.",
         ),
     ),
-    conclusion="This is a stale read: writes are linearizable, but reads can lag. Calling sync() first almost always "
-    "helps, but is no strict guarantee: it asks no majority, so a deposed quorum leader can still answer it "
-    "(ZOOKEEPER-1675).",
+    conclusion="This is a stale read: all servers apply writes in one order, but a server can lag. Calling sync() "
+    "first almost always helps, but is no strict guarantee: it asks no majority, so a deposed quorum leader can still "
+    "answer it (ZOOKEEPER-1675).",
     sizes=(3, 5, 7),
     needs_network_faults=True,
 )

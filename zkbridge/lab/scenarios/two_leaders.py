@@ -120,7 +120,9 @@ async def _play_election(script: Script, before: Ensemble) -> None:
             "restarted, and follows it too.",
             await draw_messages(driver, handshake.sent_at, client, shows=(*HANDSHAKE, "log")),
         )
-        script.define("*DIFF* sends a follower the writes that it lacks, and *SNAP* the whole tree.")
+        script.define(
+            "*DIFF* sends a follower the writes that it lacks, and *SNAP* the whole tree. *TRUNC* makes it drop writes."
+        )
         script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
 
 
