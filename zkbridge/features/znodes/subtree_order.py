@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import islice
 
-from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import join, parent_of
+from zkbridge.mirror.tree import Difference, Tree
+from zkbridge.model.znode import join, name_of, parent_of
 
 SORT_RUN_SIZE = 20_000  # The number of names to sort before yielding to the event loop.
 
@@ -21,8 +21,33 @@ SORT_RUN_SIZE = 20_000  # The number of names to sort before yielding to the eve
 CACHE_THRESHOLD_CHILDREN = 2_000
 MAX_CACHED_PARENTS = 8
 
-# The names of a znode's children, as several separately sorted lists that are merged lazily.
-SortedRuns = list[list[str]]
+# A cached order is discarded after this many children have been created or deleted.
+MAX_CACHED_CHANGES = 20_000
+
+
+class _SortedNames:
+    """The names of a znode's children, as separately sorted runs. The names of deleted children remain.
+
+    A leak keeps growing while it is read, so new names are added without sorting the others again. The runs are
+    tuples, which the garbage collector does not scan.
+    """
+
+    def __init__(self, names: Iterable[str]) -> None:
+        self.change_count = 0
+        self.created: set[str] = set()
+        self._unsorted = iter(tuple(names))
+        self._runs: list[tuple[str, ...]] = []
+
+    def sort(self) -> Generator[None, None, list[tuple[str, ...]]]:
+        """Return the runs, yielding after each one that had to be sorted."""
+        while run := sorted(islice(self._unsorted, SORT_RUN_SIZE)):
+            self._runs.append(tuple(run))
+            yield None
+        if self.created:
+            new = [name for name in self.created if not any(_contains(names, name) for names in self._runs)]
+            self._runs[-1] = tuple(sorted([*self._runs[-1], *new]))
+            self.created.clear()
+        return list(self._runs)
 
 
 class SubtreeOrder:
@@ -34,7 +59,8 @@ class SubtreeOrder:
 
     def __init__(self, tree: Tree) -> None:
         self._tree = tree
-        self._sorted_cache: OrderedDict[str, tuple[tuple[int, int], SortedRuns]] = OrderedDict()
+        self._sorted_cache: OrderedDict[str, _SortedNames] = OrderedDict()
+        tree.observers.append(self._on_differences)
 
     def parents_first(self, root: str, after: str = "", depth: int | None = None) -> Iterator[str | None]:
         """Yield ``root`` and ``depth`` levels of descendants in pre-order, resuming after the path ``after``."""
@@ -42,12 +68,10 @@ class SubtreeOrder:
         if not after and root in self._tree:
             yield root
         for parent, name in steps_between(root, after):
-            runs = yield from self._sort_children(parent)
-            stack.append((parent, _ascending_after(runs, name)))
+            stack.append((parent, (yield from self._list_children(parent, name))))
         if depth is None or len(stack) < depth:
             last = after or root
-            runs = yield from self._sort_children(last)
-            stack.append((last, _ascending(runs)))
+            stack.append((last, (yield from self._list_children(last))))
         while stack:
             parent, siblings = stack[-1]
             name = next(siblings, "")
@@ -57,18 +81,15 @@ class SubtreeOrder:
             path = join(parent, name)
             yield path
             if self._tree.children(path) and (depth is None or len(stack) < depth):
-                runs = yield from self._sort_children(path)
-                stack.append((path, _ascending(runs)))
+                stack.append((path, (yield from self._list_children(path))))
 
     def children_first(self, root: str, after: str = "") -> Iterator[str | None]:
         """Yield the paths of `parents_first` in reverse order."""
         stack: list[tuple[str, Iterator[str]]] = []
         for parent, name in steps_between(root, after):
-            runs = yield from self._sort_children(parent)
-            stack.append((parent, _descending_before(runs, name)))
+            stack.append((parent, (yield from self._list_children(parent, name, reverse=True))))
         if not after:
-            runs = yield from self._sort_children(root)
-            stack.append((root, _descending(runs)))
+            stack.append((root, (yield from self._list_children(root, reverse=True))))
         while stack:
             parent, siblings = stack[-1]
             name = next(siblings, "")
@@ -79,31 +100,38 @@ class SubtreeOrder:
                 continue
             path = join(parent, name)
             if self._tree.children(path):
-                runs = yield from self._sort_children(path)
-                stack.append((path, _descending(runs)))
+                stack.append((path, (yield from self._list_children(path, reverse=True))))
             else:
                 yield path
 
-    def _sort_children(self, parent: str) -> Generator[None, None, SortedRuns]:
-        """Sort the child names of ``parent`` into runs, yielding after each run."""
+    def _list_children(
+        self, parent: str, after: str = "", *, reverse: bool = False
+    ) -> Generator[None, None, Iterator[str]]:
+        """Return the child names that follow the name ``after`` in this direction, or all if that is empty."""
         children = self._tree.children(parent)
         if len(children) <= CACHE_THRESHOLD_CHILDREN:
-            return [sorted(children)]
-        znode = self._tree.get(parent)
-        cache_version = (len(children), znode.pzxid if znode is not None else 0)
-        cached_version, cached_runs = self._sorted_cache.get(parent, (None, []))
-        if cached_version == cache_version:
-            self._sorted_cache.move_to_end(parent)
-            return cached_runs
-        unsorted = iter(list(children))
-        runs: SortedRuns = []
-        while run := list(islice(unsorted, SORT_RUN_SIZE)):
-            runs.append(sorted(run))
-            yield None
-        self._sorted_cache[parent] = cache_version, runs
+            return _iterate_after(sorted(children), after, reverse)
+        names = self._sorted_cache.pop(parent, None) or _SortedNames(children)
+        self._sorted_cache[parent] = names
         while len(self._sorted_cache) > MAX_CACHED_PARENTS:
             self._sorted_cache.popitem(last=False)
-        return runs
+        runs = yield from names.sort()
+        merged = merge(*(_iterate_after(run, after, reverse) for run in runs), reverse=reverse)
+        return filter(self._tree.children(parent).__contains__, merged)
+
+    def _on_differences(self, differences: Sequence[Difference] | None) -> None:
+        cache = self._sorted_cache
+        if differences is None:
+            cache.clear()
+        for difference in differences if differences and cache else ():
+            if (difference.old is None or difference.new is None) and difference.path != "/":
+                parent = parent_of(difference.path)
+                if names := cache.get(parent):
+                    names.change_count += 1
+                    if names.change_count > MAX_CACHED_CHANGES:
+                        del cache[parent]
+                    elif difference.old is None:
+                        names.created.add(name_of(difference.path))
 
 
 def steps_between(root: str, after: str) -> list[tuple[str, str]]:
@@ -116,17 +144,14 @@ def steps_between(root: str, after: str) -> list[tuple[str, str]]:
     return steps[::-1]
 
 
-def _ascending(runs: SortedRuns) -> Iterator[str]:
-    return iter(runs[0]) if len(runs) == 1 else merge(*runs)
+def _iterate_after(run: Sequence[str], name: str, reverse: bool) -> Iterator[str]:
+    if not name:
+        return reversed(run) if reverse else iter(run)
+    # A slice would take time in proportion to the whole run, for each page.
+    indexes = reversed(range(bisect_left(run, name))) if reverse else range(bisect_right(run, name), len(run))
+    return map(run.__getitem__, indexes)
 
 
-def _descending(runs: SortedRuns) -> Iterator[str]:
-    return reversed(runs[0]) if len(runs) == 1 else merge(*map(reversed, runs), reverse=True)
-
-
-def _ascending_after(runs: SortedRuns, name: str) -> Iterator[str]:
-    return merge(*(islice(run, bisect_right(run, name), None) for run in runs))
-
-
-def _descending_before(runs: SortedRuns, name: str) -> Iterator[str]:
-    return merge(*(reversed(run[: bisect_left(run, name)]) for run in runs), reverse=True)
+def _contains(run: Sequence[str], name: str) -> bool:
+    index = bisect_left(run, name)
+    return index < len(run) and run[index] == name

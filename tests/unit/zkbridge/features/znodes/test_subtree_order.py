@@ -89,7 +89,26 @@ def test_children_of_a_large_parent_are_sorted_in_chunks_and_cached(monkeypatch:
     assert None not in list(order.parents_first("/a", "/a/50")), "the next page must reuse the sorted names"
     tree.apply({"/a": Znode(czxid=1, pzxid=9), "/a/500": Znode(czxid=9)})
     items = list(order.parents_first("/a", "/a/50"))
-    assert None in items and drop_none(items)[0] == "/a/500"
+    assert items[0] == "/a/500" and None not in items, "a new child must not cause the others to be sorted again"
+
+
+@given(st.lists(st.tuples(st.sets(names), st.sets(names), names), max_size=8), st.integers(1, 4), st.integers(0, 20))
+def test_cached_order_follows_changes_between_pages(
+    steps: list[tuple[set[str], set[str], str]], run_size: int, max_changes: int
+) -> None:
+    tree = build_tree({"/a", "/b", "/z"})
+    order = SubtreeOrder(tree)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(subtree_order, "CACHE_THRESHOLD_CHILDREN", 1)
+        patch.setattr(subtree_order, "SORT_RUN_SIZE", run_size)
+        patch.setattr(subtree_order, "MAX_CACHED_CHANGES", max_changes)
+        for deleted, created, after in steps:
+            next(order.children_first("/"))  # This can stop in the middle of sorting.
+            tree.apply({f"/{name}": None for name in deleted})
+            tree.apply({f"/{name}": Znode(czxid=2) for name in created})
+            expected = sorted_paths(tree, "/")
+            assert drop_none(order.parents_first("/", f"/{after}")) == [path for path in expected if path > f"/{after}"]
+            assert drop_none(order.children_first("/")) == expected[::-1]
 
 
 def test_znode_created_ahead_of_the_cursor_is_visited() -> None:
