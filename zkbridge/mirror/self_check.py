@@ -170,7 +170,7 @@ class SelfCheck:
         """Yield every path once, grouped by parent. The tree may change during the iteration."""
         yield "/"
         for parent in self._tree.parents():
-            for name in list(self._tree.names(parent)):
+            for name in tuple(self._tree.names(parent)):  # The garbage collector would scan a list repeatedly.
                 yield join(parent, name)
 
     def _is_mismatch(self, difference: Difference) -> bool:

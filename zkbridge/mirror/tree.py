@@ -13,7 +13,7 @@ from typing import Protocol
 import msgspec
 
 from zkbridge.mirror.memory import DIRECTORY_BYTES, estimate_name_bytes
-from zkbridge.model.znode import STAT, PackedZnode, Znode, join, name_of, pack, parent_of, unpack
+from zkbridge.model.znode import STAT, PackedZnode, Znode, join, length_of, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.znodes import Change
@@ -89,6 +89,11 @@ class Tree:
     def get(self, path: str) -> Znode | None:
         packed = self._find(path)
         return None if packed is None else unpack(packed, is_unreadable=path in self._unreadable)
+
+    def get_data_length(self, path: str) -> int | None:
+        """Return the full length of a znode's data in bytes, or None if it does not exist. This unpacks nothing."""
+        packed = self._find(path)
+        return None if packed is None else length_of(packed)
 
     def names(self, path: str) -> Collection[str]:
         """Return the child names in arbitrary order."""
@@ -228,7 +233,8 @@ class Tree:
     def _find(self, path: str) -> PackedZnode | None:
         if path == "/":
             return self._root
-        return self._directories.get(parent_of(path), _NO_CHILDREN).get(name_of(path))
+        parent, _, name = path.rpartition("/")
+        return self._directories.get(parent or "/", _NO_CHILDREN).get(name)
 
     def _put(self, path: str, znode: Znode, differences: list[Difference]) -> None:
         old = self.get(path)

@@ -26,7 +26,7 @@ OWN_SESSION_NAME = "Zooscope"
 
 def format_hex(number: int) -> str:
     """Format a 64-bit number as '0x…', using two's complement for negative numbers."""
-    return f"0x{number & 0xFFFFFFFFFFFFFFFF:x}"
+    return hex(number & 0xFFFFFFFFFFFFFFFF)
 
 
 def parse_hex(text: str) -> int:

@@ -29,6 +29,7 @@ PackedZnode = bytes
 STAT = struct.Struct("!qqqqiiiqiiq")
 # The last fields of a packed znode, without the pzxid.
 LENGTH_AND_CHILD_COUNT = struct.Struct("!ii8x")
+OWNER_AND_LENGTH = struct.Struct("!qi12x")
 # The offsets of some of STAT's fields, counted from the end of a packed znode.
 _CVERSION_FROM_END = 32
 _LENGTH_FROM_END = 16
@@ -133,7 +134,7 @@ def unpack(packed: PackedZnode, *, is_unreadable: bool = False) -> Znode:
         cversion,
         aversion,
         owner,
-        max(length, 0),
+        length if length > 0 else 0,  # This runs for every znode, and `max` is slower.
         children,
         packed[: -STAT.size],
         is_unreadable,
@@ -154,7 +155,7 @@ def mzxid_of(packed: PackedZnode) -> int:
 def length_of(packed: PackedZnode) -> int:
     """Return the full length of the data in bytes."""
     length: int = _INT.unpack_from(packed, len(packed) - _LENGTH_FROM_END)[0]
-    return max(length, 0)
+    return length if length > 0 else 0
 
 
 def find_large_or_overflowed(znodes: Iterable[PackedZnode], min_length: int) -> list[int]:

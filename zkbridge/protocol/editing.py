@@ -241,7 +241,7 @@ class ReadSubtreePage(Request, frozen=True):
     """In on-demand mode, list more than 100,000 children of one znode instead of failing with ``many-children``."""
 
 
-class SubtreeEntry(Message, frozen=True):
+class SubtreeEntry(Message, frozen=True, gc=False):
     """A znode in a `SubtreePage`.
 
     ``data`` is absent if it was not requested, is null, or is unreadable. ``acl`` is absent if it was not requested or

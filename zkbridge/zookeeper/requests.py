@@ -402,7 +402,7 @@ class DeleteRequest(msgspec.Struct, frozen=True):
     type: ClassVar[int] = serialization.Delete.type
 
     def serialize(self) -> bytes:
-        return bytes(serialization.Delete(self.path, self.version).serialize())
+        return encode_string(self.path) + _INT.pack(self.version)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -566,7 +566,7 @@ class Multi(msgspec.Struct, frozen=True):
     type: ClassVar[int] = serialization.Transaction.type
 
     def serialize(self) -> bytes:
-        return bytes(serialization.Transaction(self.ops).serialize())
+        return b"".join([_MULTI_HEADER.pack(op.type, False, -1) + op.serialize() for op in self.ops]) + _MULTI_END
 
     def deserialize(self, body: bytes, offset: int) -> list[int]:
         codes: list[int] = []

@@ -23,7 +23,17 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import MAX_PATH_CHARACTERS
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex
-from zkbridge.model.znode import Znode, join, kind_of, next_sequence_number, unpack
+from zkbridge.model.znode import (
+    OWNER_AND_LENGTH,
+    STAT,
+    PackedZnode,
+    Znode,
+    join,
+    kind_of,
+    next_sequence_number,
+    pack,
+    unpack,
+)
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.editing import (
@@ -68,11 +78,12 @@ MAX_ACL_READ_ATTEMPTS = 5  # A znode is reread if its ACL changes between the da
 CatchUp = Callable[..., Awaitable[None]]
 
 
-class PageItem(msgspec.Struct):
-    """A znode selected for a page. ``acl`` is None until it has been read."""
+class PageItem(msgspec.Struct, gc=False):
+    """A znode selected for a page. ``acl`` is None until it has been read. ``mirrored`` is the mirror's state."""
 
     path: str
     znode: Znode
+    mirrored: Znode | None = None
     acl: list[AclEntry] | None = None
     deleted: bool = False
 
@@ -113,12 +124,8 @@ class PageReader:
 
     async def _select_small(self, paths: Sequence[str]) -> Sequence[str]:
         """Return the paths whose data is expected to be small."""
-        get = self._tree.get
-        return [
-            path
-            for path in paths
-            if (znode := get(path)) is not None and znode.data_length <= MAX_MULTI_READ_DATA_BYTES
-        ]
+        lengths = zip(paths, map(self._tree.get_data_length, paths), strict=True)
+        return [path for path, length in lengths if length is not None and length <= MAX_MULTI_READ_DATA_BYTES]
 
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
         """Read the ACLs if they were requested, and return how many of the items fit into the page."""
@@ -209,29 +216,30 @@ class PageReader:
         return max(0, znode.num_children - self._tree.count_children(path))
 
     def _build_entry(self, item: PageItem, request: ReadSubtreePage) -> SubtreeEntry:
-        mirrored = self._tree.get(item.path)
+        mirrored = item.mirrored
         znode = item.znode
         # Servers report an ephemeralOwner of 0 for container and TTL znodes. The mirror may have the real value.
         owner = mirrored.owner if mirrored is not None and mirrored.czxid == znode.czxid else znode.owner
-        unreadable = znode.is_unreadable or self._hidden.redacts(item.path)
+        kind = kind_of(owner)
+        unreadable = znode.is_unreadable or (bool(self._hidden.redacted) and self._hidden.redacts(item.path))
         assert item.acl is not None or znode.is_unreadable or not request.acl, (
             "the ACL must have been read, because a missing ACL would be mistaken for the open ACL"
         )
         return SubtreeEntry(
             item.path,
-            kind_of(owner),
+            kind,
             znode.version,
             znode.aversion,
             format_hex(znode.czxid),
             format_hex(znode.mzxid),
             znode.data_length,
             znode.num_children,
-            format_hex(owner) if kind_of(owner) == "ephemeral" else "",
-            owner & TTL_MASK if kind_of(owner) == "ttl" else 0,
+            format_hex(owner) if kind == "ephemeral" else "",
+            owner & TTL_MASK if kind == "ttl" else 0,
             znode.data if request.data and not (unreadable or znode.is_null) else None,
             item.acl,
             unreadable,
-            self._count_unlisted_children(item.path, znode),
+            self._count_unlisted_children(item.path, znode) if znode.is_unreadable else 0,
             next_sequence_number(znode.cversion, znode.num_children),
             pzxid=format_hex(znode.pzxid),
             mtime=znode.mtime,
@@ -276,15 +284,15 @@ class SubtreeReadCommands(PageReader):
         if znode is None:
             return SubtreeCount(root, exists=False, zxid=zxid, stale_since=stale_since)
         totals = SubtreeTotals()
-        totals.add(znode, depth=0)
+        totals.add(pack(znode), depth=0)
         pending = [(root, 1)]
         visited_count = 0
         while pending:
             parent, depth = pending.pop()
-            for name, packed in list(tree.children(parent).items()):
-                totals.add(unpack(packed), depth)
-                path = join(parent, name)
-                if tree.children(path):
+            prefix = join(parent, "")
+            for name, packed in dict(tree.children(parent)).items():
+                totals.add(packed, depth)
+                if tree.children(path := prefix + name):
                     pending.append((path, depth + 1))
                 visited_count += 1
                 if visited_count % YIELD_EVERY_ZNODES == 0:
@@ -324,7 +332,8 @@ class SubtreeReadCommands(PageReader):
         entries = []
         for path, (znode, acl, is_truncated) in completed.items():
             has_acl = request.acl and not znode.is_unreadable
-            entry = self._build_entry(PageItem(path, znode, list(acl or UNKNOWN_ACL) if has_acl else None), request)
+            item = PageItem(path, znode, znodes[path], list(acl or UNKNOWN_ACL) if has_acl else None)
+            entry = self._build_entry(item, request)
             if is_truncated:
                 entry = msgspec.structs.replace(entry, data=None, unreadable=True, missing_reason="not-cached")
             entries.append(entry)
@@ -368,7 +377,7 @@ class SubtreeReadCommands(PageReader):
             size_bytes += ZNODE_OVERHEAD_BYTES + len(path) + (znode.data_length if request.data or request.stat else 0)
             if items and (size_bytes > request.bytes or len(items) >= request.znodes):
                 return items, True
-            items.append(PageItem(path, znode))
+            items.append(PageItem(path, znode, mirrored=znode))
         return items, False
 
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
@@ -382,10 +391,11 @@ class SubtreeReadCommands(PageReader):
     def _has_stale_children(self, item: PageItem) -> bool:
         """Return whether the children of a readable znode differ from those in the mirror."""
         znode = item.znode
-        mirrored = self._tree.get(item.path)
-        if item.deleted or znode.is_unreadable or mirrored is None:
+        child_count = self._tree.count_children(item.path)
+        if item.deleted or znode.is_unreadable or not (znode.num_children or child_count):
             return False
-        return znode.pzxid != mirrored.pzxid or znode.num_children != self._tree.count_children(item.path)
+        mirrored = self._tree.get(item.path)
+        return mirrored is not None and (znode.pzxid != mirrored.pzxid or znode.num_children != child_count)
 
 
 class SubtreeTotals(msgspec.Struct):
@@ -395,13 +405,17 @@ class SubtreeTotals(msgspec.Struct):
     deepest: int = 0
     sessions: dict[int, int] = {}
 
-    def add(self, znode: Znode, depth: int) -> None:
+    def add(self, packed: PackedZnode, depth: int) -> None:
+        owner, length = OWNER_AND_LENGTH.unpack_from(packed, -OWNER_AND_LENGTH.size)
         self.znodes += 1
-        self.bytes += znode.data_length
-        self.largest = max(self.largest, znode.data_length)
-        self.deepest = max(self.deepest, depth)
-        if znode.kind == "ephemeral":
-            self.sessions[znode.owner] = self.sessions.get(znode.owner, 0) + 1
+        if length > 0:
+            self.bytes += length
+        if length > self.largest:
+            self.largest = length
+        if depth > self.deepest:
+            self.deepest = depth
+        if owner and kind_of(owner) == "ephemeral":
+            self.sessions[owner] = self.sessions.get(owner, 0) + 1
 
     def to_count(
         self, root: str, unreadable: int, unlisted: int, zxid: str, stale_since: Ms | None = None
@@ -450,8 +464,8 @@ def split_by_path_length(paths: Sequence[str]) -> Iterator[slice]:
 
 def _to_revision(result: bytes | int) -> RevisionResult:
     if isinstance(result, bytes):
-        znode = unpack(result)
-        return Revision(znode.czxid, znode.version, znode.aversion, znode.mtime, znode.pzxid)
+        czxid, _, _, mtime, version, _, aversion, _, _, _, pzxid = STAT.unpack_from(result, -STAT.size)
+        return Revision(czxid, version, aversion, mtime, pzxid)
     if result not in (errors.NO_NODE, errors.NO_AUTH):
         raise _read_failed(ZooKeeperError(result))
     return "unreadable" if result == errors.NO_AUTH else None

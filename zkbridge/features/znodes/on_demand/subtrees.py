@@ -86,10 +86,9 @@ class OnDemandSubtrees(PageReader):
         deadline = loop.time() + MAX_COUNT_SECONDS
         while not walk.is_done and walk.discovered_count <= reading.MANY_CHILDREN and loop.time() < deadline:
             for path, packed, is_unreadable in await walk.step():
-                znode = unpack(packed)
-                totals.add(znode, count_levels(root, path))
+                totals.add(packed, count_levels(root, path))
                 unreadable_count += is_unreadable
-                unlisted_count += znode.num_children if is_unreadable else 0
+                unlisted_count += unpack(packed).num_children if is_unreadable else 0
         result = totals.to_count(root, unreadable_count, unlisted_count, zxid)
         return result if walk.is_done else replace(result, znodes=walk.discovered_count, is_lower_bound=True)
 
