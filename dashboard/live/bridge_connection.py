@@ -34,7 +34,6 @@ from zkbridge.protocol.frames import (
     Hello,
     HubSubscribe,
     Presence,
-    Result,
     Snapshot,
     Unsubscribe,
 )
@@ -62,10 +61,19 @@ LOG_REPEAT_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-BridgeState = Literal["up", "unresponsive", "down"]
-BridgeFrame = Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result
 
-_decoder: msgspec.json.Decoder[BridgeFrame] = msgspec.json.Decoder(BridgeFrame)
+class _Result(msgspec.Struct, frozen=True, tag_field="type", tag="result"):
+    """A `zkbridge.protocol.frames.Result` whose value is decoded later, straight into the command's result type."""
+
+    id: int
+    value: msgspec.Raw = msgspec.Raw(b"{}")
+    problem: ErrorInfo | None = None
+
+
+BridgeState = Literal["up", "unresponsive", "down"]
+BridgeFrame = Hello | Heartbeat | Snapshot | Delta | ErrorFrame
+
+_decoder: msgspec.json.Decoder[BridgeFrame | _Result] = msgspec.json.Decoder(BridgeFrame | _Result)
 _encoder = msgspec.json.Encoder()
 
 
@@ -297,7 +305,7 @@ class _BridgeLink:
         self._retry_requested = asyncio.Event()
         self._socket: ClientConnection | None = None
         self._outgoing: asyncio.Queue[bytes] = asyncio.Queue()
-        self._calls: dict[int, asyncio.Future[Result]] = {}
+        self._calls: dict[int, asyncio.Future[_Result]] = {}
         self._last_call_id = 0
         self._logged_at: dict[str, float] = {}  # When each failure reason was last logged.
 
@@ -336,7 +344,7 @@ class _BridgeLink:
                 f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
             )
             raise CallError(ErrorInfo("too-large", message, "Send a smaller request."))
-        future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[_Result] = asyncio.get_running_loop().create_future()
         self._calls[call_id] = future
         timeout_seconds = command.timeout_seconds
         self._outgoing.put_nowait(frame)
@@ -352,7 +360,7 @@ class _BridgeLink:
             self._calls.pop(call_id, None)
         if result.problem is not None:
             raise CallError(result.problem)
-        return msgspec.convert(result.value or {}, command.result)
+        return msgspec.json.decode(result.value, type=command.result)
 
     async def _connect_once(self) -> None:
         """Connect once, and return when the connection has ended."""
@@ -374,7 +382,7 @@ class _BridgeLink:
                 writer.cancel()
                 for call_id in self._calls:
                     self._resolve_call(
-                        Result(call_id, problem=_unknown_outcome("The connection to the bridge was lost"))
+                        _Result(call_id, problem=_unknown_outcome("The connection to the bridge was lost"))
                     )
             self._update_state("down")  # Fail over first, because the closing handshake can be slow.
 
@@ -413,7 +421,7 @@ class _BridgeLink:
                 # The frame is forwarded to browsers, which must not learn which paths are hidden or redacted.
                 frame = msgspec.structs.replace(frame, hidden=[], redacted=[])
                 message = _encoder.encode(frame).decode()
-            if isinstance(frame, Result):
+            if isinstance(frame, _Result):
                 self._resolve_call(frame)
                 continue
             if isinstance(frame, Hello | Heartbeat):
@@ -424,7 +432,7 @@ class _BridgeLink:
                 is_on_probation = frame.at - up_since_ms < PROBATION_MS
                 self._update_state("up", _Rank(is_on_probation, up_since_ms))
 
-    def _resolve_call(self, result: Result) -> None:
+    def _resolve_call(self, result: _Result) -> None:
         call = self._calls.get(result.id)
         if call is not None and not call.done():
             call.set_result(result)
