@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Collection, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -121,7 +121,7 @@ class BridgeClient:
         depth: int | None = None,
         leaves_first: bool = False,
         in_place: bool = False,
-    ) -> AsyncIterator[tuple[list[ZnodeItem], SubtreePage]]:
+    ) -> AsyncGenerator[tuple[list[ZnodeItem], SubtreePage], None]:
         """Yield the pages of a subtree in order, excluding /zookeeper when ``path`` is the root.
 
         Args:
@@ -137,11 +137,7 @@ class BridgeClient:
         while True:
             if not leaves_first:
                 readable_branch = _advance_readable_branch(readable_branch, page)
-            # Prefetch the next page while the caller processes this one.
-            next_page = None
-            if page.next:
-                next_request = msgspec.structs.replace(request, after=page.next)
-                next_page = asyncio.create_task(self._read_page(next_request))
+            next_page = await self._prefetch(msgspec.structs.replace(request, after=page.next)) if page.next else None
             try:
                 entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
                 mask_digests = acl and not in_place and not await self._hub.can_export(path)
@@ -201,9 +197,31 @@ class BridgeClient:
             if not after:
                 return
 
-    async def _read_page(self, request: ReadSubtreePage) -> SubtreePage:
+    async def _prefetch(self, request: ReadSubtreePage) -> asyncio.Task[SubtreePage]:
+        """Start reading a page, and wait until the request is sent.
+
+        Processing a page occupies the event loop, so the bridge would otherwise get the request only afterward.
+        """
+        is_checked = asyncio.Event()
+
+        async def before_send() -> None:
+            is_checked.set()
+
+        task = asyncio.create_task(self._read_page(request, before_send))
+        task.add_done_callback(lambda _: is_checked.set())
+        try:
+            await is_checked.wait()
+            await asyncio.sleep(0)  # The connection writes in a task of its own.
+        except asyncio.CancelledError:
+            task.cancel()
+            raise
+        return task
+
+    async def _read_page(
+        self, request: ReadSubtreePage, before_send: Callable[[], Awaitable[None]] | None = None
+    ) -> SubtreePage:
         request = msgspec.structs.replace(request, allow_stale=self.allows_stale)
-        page = await self._read(calls.SUBTREE_PAGE, request)
+        page = await self._read(calls.SUBTREE_PAGE, request, before_send)
         self.stale_since = page.stale_since or self.stale_since
         self.is_on_demand = page.is_on_demand
         return page
@@ -223,11 +241,16 @@ class BridgeClient:
         self.has_written |= bool(result.done or result.lost)
         return result
 
-    async def _read(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
+    async def _read(
+        self,
+        command: Command[ParamsT, ResultT],
+        params: ParamsT,
+        before_send: Callable[[], Awaitable[None]] | None = None,
+    ) -> ResultT:
         deadline = asyncio.get_running_loop().time() + READ_RETRY_TIMEOUT_SECONDS
         while True:
             try:
-                return await self._hub.call(command, params)
+                return await self._hub.call(command, params, before_send=before_send)
             except CallError as error:
                 if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise

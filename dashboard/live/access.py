@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from posixpath import commonpath
 from typing import Any
 
@@ -72,12 +72,18 @@ class AuthorizedHub:
         self._client_ip = client_ip
         self._should_recheck = recheck
 
-    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
-        """Run a command. Raise `CallError` if it fails.
+    async def call(
+        self,
+        command: Command[ParamsT, ResultT],
+        params: ParamsT,
+        *,
+        before_send: Callable[[], Awaitable[None]] | None = None,
+    ) -> ResultT:
+        """Run a command. Raise `CallError` if it fails. ``before_send`` is awaited after the permission check.
 
         If the history has withheld values that this user may read, they are read again, and that is audited.
         """
-        result = await self._call(command, params)
+        result = await self._call(command, params, before_send)
         if _list_restricted(result) and await permissions.allows(self._user, HISTORY_RESTRICTED):
             result = await self._call(command, msgspec.structs.replace(params, include_restricted=True))
             if paths := _list_restricted(result):
@@ -96,9 +102,19 @@ class AuthorizedHub:
             message = "These values are not shown, because the access could not be written to the audit log."
             raise CallError(make_problem("database-unavailable", message, "Check the Zooscope database.")) from error
 
-    async def _call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
-        before_send = self.recheck if self._should_recheck else None
-        return await self._hub.call(command, params, self._user.get_username(), before_send=before_send)
+    async def _call(
+        self,
+        command: Command[ParamsT, ResultT],
+        params: ParamsT,
+        before_send: Callable[[], Awaitable[None]] | None = None,
+    ) -> ResultT:
+        async def check() -> None:
+            if self._should_recheck:
+                await self.recheck()
+            if before_send is not None:
+                await before_send()
+
+        return await self._hub.call(command, params, self._user.get_username(), before_send=check)
 
     async def get_snapshots(self, topics: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
         """Return the current values of ``topics``, omitting those that do not arrive in time."""

@@ -463,7 +463,7 @@ async def test_interrupted_export_is_audited_as_failed(operator: SignedInUser, h
     original_call = hub.respond
 
     async def hang_after_first_page(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
-        if params.get("after"):
+        if params.get("after") == hub.list_subtree("/a")[3]:  # The third page is requested before the second is used.
             reached.set()
             await asyncio.Event().wait()
         return await original_call(method, params, username)

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from dashboard.jobs.context import BridgeClient
 from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallError
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
@@ -29,3 +30,9 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
 
     tree.respond = flaky_call  # type: ignore[method-assign]
     assert (await PlannedJob(tree, Deletion, "/a").run()).state == "done"
+
+
+async def test_next_page_is_requested_before_the_caller_gets_the_current_one() -> None:
+    tree = FakeTree("/a/1", "/a/2", "/a/3", page_size=1)
+    request_counts = [len(tree.calls) async for _ in BridgeClient(tree).iterate_pages("/a")]
+    assert request_counts == [2, 3, 4, 4]

@@ -30,7 +30,7 @@ class LockingHub:
         self._locked = locked
         self._cursor = cursor
 
-    async def call(self, command: Any, request: ReadSubtreePage) -> Any:
+    async def call(self, command: Any, request: ReadSubtreePage, before_send: Any = None) -> Any:
         if request.after == self._cursor:
             self._zk.set_acls(self._locked, BOB_ONLY_ACL)
             await self._bridge.call("subtree.count", path="/app")  # The mirror notices the ACL.
