@@ -48,13 +48,15 @@ class Candidate:
         self._has_ephemeral = False
         self._has_unreadable = False
         self._spool = spool
-        self._offset = spool.seek(0, os.SEEK_END)
+        self._offset: int | None = None  # Most candidates have no descendants, and never use the spool.
         # The last znode and its ancestors. The others are in the spool, children first.
         self._branch: list[tuple[str, Revision]] = []
         self.add(root)
 
     def add(self, item: ZnodeItem) -> None:
         while self._branch and not is_below(item.path, self._branch[-1][0]):
+            if self._offset is None:
+                self._offset = self._spool.seek(0, os.SEEK_END)
             self._spool.write(msgspec.json.encode(self._branch.pop()) + b"\n")
         self._branch.append((item.path, item.revision))
         self.size += 1
@@ -69,9 +71,10 @@ class Candidate:
 
     def iterate_steps(self, group: int = 0) -> Iterator[Step]:
         """Yield the steps that delete the subtree, children first."""
-        self._spool.seek(self._offset)
-        for _ in range(self.size - len(self._branch)):
-            yield Step("delete", *_decode_line(self._spool.readline()), group=group)
+        if self._offset is not None:
+            self._spool.seek(self._offset)
+            for _ in range(self.size - len(self._branch)):
+                yield Step("delete", *_decode_line(self._spool.readline()), group=group)
         for path, revision in reversed(self._branch):
             yield Step("delete", path, revision, group=group)
 

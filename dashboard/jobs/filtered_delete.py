@@ -9,6 +9,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
+from contextlib import aclosing
 from typing import IO, Literal, NamedTuple
 
 import re2
@@ -30,6 +31,7 @@ from dashboard.jobs.subtree import (
 )
 from dashboard.live.bridge_connection import CallError
 from zkbridge.common.patterns import bad_query, compile_regex, glob_to_regex
+from zkbridge.protocol.editing import AclEntry
 
 STATUSES = ("delete", "keep", "skip")
 
@@ -88,6 +90,10 @@ class HistoryCheck:
     def __init__(self, client: BridgeClient, root: str, zxid: int) -> None:
         self._pages = client.iterate_past_pages(root, hex(zxid + 1))
         self._recorded: dict[str, ZnodeItem] = {}
+        # Each current ACL takes a request of its own, so they are read only as far as there are ACLs to compare.
+        self._acl_pages = client.iterate_pages(root, data=False)
+        self._acls: dict[str, list[AclEntry] | None] = {}
+        self._last_acl_key: str | None = None
         self._last_key = ""
         self._read_count = 0
         self._is_exhausted = False
@@ -109,8 +115,20 @@ class HistoryCheck:
             self._missing_root = item.path
             return
         match.restorable_data += recorded.mzxid == item.mzxid
-        acl = recorded.acl or []
-        match.restorable_acls += not has_hidden_digests(acl) and is_same_acl(acl, item.acl or [])
+        if recorded.acl and not has_hidden_digests(recorded.acl):
+            match.restorable_acls += is_same_acl(recorded.acl, await self._read_acl(item.path) or [])
+
+    async def aclose(self) -> None:
+        await self._acl_pages.aclose()
+
+    async def _read_acl(self, path: str) -> list[AclEntry] | None:
+        while self._last_acl_key is None or self._last_acl_key < sort_key(path):
+            if (result := await anext(self._acl_pages, None)) is None:
+                break
+            items, _ = result
+            self._acls = {item.path: item.acl for item in items}
+            self._last_acl_key = sort_key(items[-1].path) if items else self._last_acl_key
+        return self._acls.get(path)
 
     async def _read_page(self) -> None:
         try:
@@ -147,13 +165,14 @@ class FilteredDeletion(SubtreeOperation):
         history = HistoryCheck(self._context.client, self._root, int(subtree_count.zxid, 16))
         group = 0
         with open_spool() as spool:
-            async for match in self._select(self._iterate_matches(history, spool), now_ms):
-                for step in match.iterate_steps(group):
-                    await self._plan_delete(self._target, step)
-                group += 1
-                self._restorable["data"] += match.restorable_data
-                self._restorable["acls"] += match.restorable_acls
-                self._restorable["unchecked"] += match.unchecked
+            async with aclosing(history):
+                async for match in self._select(self._iterate_matches(history, spool), now_ms):
+                    for step in match.iterate_steps(group):
+                        await self._plan_delete(self._target, step)
+                    group += 1
+                    self._restorable["data"] += match.restorable_data
+                    self._restorable["acls"] += match.restorable_acls
+                    self._restorable["unchecked"] += match.unchecked
         self._report.fields |= {"as_of": now_ms, "restorable": self._restorable}
         self._summary.notes = format_skipped(self._skip_counts)
         if self._unlisted_count or not self._is_unlisted_count_known:
@@ -219,7 +238,7 @@ class FilteredDeletion(SubtreeOperation):
             if newest and parent_of(newest[0][-1].path) != parent_of(match.path):
                 await finish_parent()
             # Break ties by name, because znodes that were created in one transaction share a czxid.
-            entry = (match.czxid, _natural_key(name_of(match.path)), match.path, match)
+            entry = (match.czxid, _natural_key(name_of(match.path)) if rules.keep_newest else "", match.path, match)
             if len(newest) < rules.keep_newest:
                 heapq.heappush(newest, entry)
                 self._report.counts["keep"] += 1
@@ -233,9 +252,8 @@ class FilteredDeletion(SubtreeOperation):
     async def _iterate_matches(self, history: HistoryCheck, spool: IO[bytes]) -> AsyncIterator[Match]:
         """Yield the znodes that have the right depth and name, each with its descendants."""
         match = None
-        # `iterate_pages` requests ACLs by default. This makes the bridge read each znode from the ensemble, and thereby
-        # find out which znodes are unreadable.
-        async for items, _ in self._context.client.iterate_pages(self._root, data=False):
+        # With `stat`, the bridge reads each znode from the ensemble, and thereby finds out which are unreadable.
+        async for items, _ in self._context.client.iterate_pages(self._root, data=False, acl=False, stat=True):
             matching_paths = await asyncio.to_thread(self._filter.match_names, items)
             for item in items:
                 self._unlisted_count += item.unlisted

@@ -28,7 +28,7 @@ class WriteWarningCheck:
         self.messages: list[str] = []
 
     def add(self, path: str) -> None:
-        warning = find_write_warning(self._known, path)
+        warning = find_write_warning(self._known, path) if self._known else None
         message = warning.message if warning else CLICKHOUSE_WRITE_WARNING if _CLICKHOUSE_REPLICA.search(path) else ""
         if message and message not in self.messages and len(self.messages) < MAX_WARNINGS:
             self.messages.append(message)

@@ -14,7 +14,7 @@ from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compi
 from tests.support.results import nonzero_counts
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import SESSION, PlannedJob, failure_code
-from zkbridge.protocol.editing import Operation
+from zkbridge.protocol.editing import READ_ONLY_ACL, Operation
 from zkbridge.protocol.topics import InvalidTopicError
 
 
@@ -230,6 +230,29 @@ async def test_dry_run_counts_the_znodes_that_it_did_not_compare_with_the_histor
     tree.page_size = 4
     job = await perform_dry_run(tree)
     assert job.dry_run.report["restorable"] == {"data": 3, "acls": 3, "unchecked": 3}
+
+
+async def test_dry_run_without_recorded_acls_reads_no_acls() -> None:
+    """Each ACL takes a request of its own, which made a dry run ten times slower."""
+    tree = make_tree(*"abcdefghij")
+    await perform_dry_run(tree)
+    pages = [params for method, params, _ in tree.calls if method == "subtree.page"]
+    assert pages and all(page["stat"] and not page["acl"] for page in pages)
+
+
+async def test_acl_that_differs_from_the_recorded_one_is_not_restorable(monkeypatch: pytest.MonkeyPatch) -> None:
+    recorded = [page async for page in BridgeClient(make_tree(*"abcdefghij")).iterate_pages("/q")]
+
+    async def iterate_past_pages(client: BridgeClient, root: str, before: str) -> AsyncIterator[Any]:
+        for page in recorded:
+            yield page
+
+    monkeypatch.setattr(BridgeClient, "iterate_past_pages", iterate_past_pages)
+    tree = make_tree(*"abcdefghij")
+    tree.page_size = 3
+    tree.nodes["/q/b"].acl = tree.nodes["/q/i"].acl = list(READ_ONLY_ACL)
+    job = await perform_dry_run(tree)
+    assert job.dry_run.report["restorable"] == {"data": 10, "acls": 8, "unchecked": 0}
 
 
 async def test_matches_are_skipped_once_a_kept_znode_of_their_parent_is_gone() -> None:
