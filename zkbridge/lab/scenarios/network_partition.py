@@ -38,9 +38,8 @@ async def play(script: Script) -> None:
         driver.draw_nodes(with_servers=True),
     )
     script.define(
-        "The *ensemble* is the group of ZooKeeper servers. It has a leader of its own, the *quorum leader*, and works "
-        "while a *quorum*, more than half of the servers, is up. A *network partition* cuts a link while both ends "
-        "keep running."
+        "The *ensemble* is the group of ZooKeeper servers: a *quorum leader* and its *followers*. It works while a "
+        "*quorum*, more than half of the servers, is up. A *network partition* cuts a link, but stops no process."
     )
     await script.proceed(f"Slowing down {leader.name}'s link")
     await driver.call("link.slow", **{"from": leader.id, "to": "ensemble", "latency": LATENCY_MS})

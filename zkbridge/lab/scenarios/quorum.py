@@ -145,8 +145,8 @@ SCENARIO = Scenario(
         Question(
             "What happens to a write while 2 of 4 servers are down?",
             (SUCCEEDS, NOT_ACKNOWLEDGED, "It succeeds, but only on the quorum leader"),
-            "Consensus, the servers' agreement on a write, needs more than half of them. If half were enough, a "
-            "network partition could cause split brain.",
+            "Consensus (agreement on a write) needs more than half. With only half, a partition could cause "
+            "split brain.",
             introduction="A second server will be killed.",
         ),
     ),
