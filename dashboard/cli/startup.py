@@ -1,5 +1,6 @@
 """Load a command's configuration, and then Django if the command needs the database."""
 
+import atexit
 import contextlib
 import getpass
 import logging.config
@@ -105,7 +106,7 @@ def use_django(configuration: Configuration) -> Iterator[None]:
     import django
     from django.apps import apps
     from django.core.management import CommandError
-    from django.db import InterfaceError, OperationalError, ProgrammingError
+    from django.db import InterfaceError, OperationalError, ProgrammingError, connections
 
     from dashboard.core import database
 
@@ -115,6 +116,8 @@ def use_django(configuration: Configuration) -> Iterator[None]:
         os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
         with loading_modules():
             django.setup()
+        # The garbage collector no longer closes them, and SQLite would leave the changes in its write-ahead log.
+        atexit.register(connections.close_all)
     try:
         yield
     except (CommandError, database.UnusableDatabaseError) as error:

@@ -12,7 +12,7 @@ import pytest
 from dashboard.cli.startup import find_instance
 from dashboard.configuration import load
 from dashboard.core import state_dir
-from tests.support.cli import Client, Command, invoke
+from tests.support.cli import ZOOSCOPE, Client, Command, invoke
 from tests.support.stack import MANAGE
 from zkbridge.launcher.readiness import free_ports
 
@@ -38,6 +38,11 @@ def test_django_commands_prepare_the_database_that_runserver_uses(tmp_path: Path
         assert server.finish(signal.SIGTERM) == 0
     finally:
         server.destroy()
+
+
+def test_command_leaves_its_changes_in_the_database_file(tmp_path: Path) -> None:
+    subprocess.run([*ZOOSCOPE, "migrate"], env=Client(tmp_path, DATABASE_URL="").environment, check=True)
+    assert [path.name for path in tmp_path.glob("state/web/zooscope.sqlite3*")] == ["zooscope.sqlite3"]
 
 
 def test_abandoned_instances_are_not_reported_as_running(tmp_path: Path) -> None:
