@@ -356,7 +356,7 @@ def _delete(path: Path, keep_logs: bool) -> None:
 
 @contextlib.contextmanager
 def hold_lock(path: Path) -> Iterator[None]:
-    """Lock ``path``, so that supervisors that start at the same time do not remove each other's directories."""
+    """Hold an exclusive lock on ``path``, creating the file if needed. Block while another process holds it."""
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(file, fcntl.LOCK_EX)
