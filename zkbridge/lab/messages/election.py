@@ -32,7 +32,7 @@ def find_closes(replay: Replay) -> list[Packet]:
 
 
 def summarize_votes(replay: Replay, since: Ms) -> tuple[list[Packet], list[LaneNote]]:
-    """Return the votes that changed another vote or counted for the winner, and the notes of the first election."""
+    """Return the votes with which the first winner gained and counted its supporters, and that election's notes."""
     winner = next((note for note in replay.winners if note.at >= since), None)
     until = winner.at if winner else replay.until
     votes = [vote for vote in replay.election_packets if vote.candidate and not vote.is_settled]
@@ -50,9 +50,10 @@ def summarize_votes(replay: Replay, since: Ms) -> tuple[list[Packet], list[LaneN
         choices[vote.sender] = vote
         detail = _explain_change(previous, vote) if previous else f"zxid {format_zxid(vote.zxid)}"
         notes.append(LaneNote("vote", vote.sender, vote.sent_at, f"Votes for {vote.candidate}", detail))
-        causes = [other for _, other in received if (other.receiver, other.candidate) == (vote.sender, vote.candidate)]
-        if vote.candidate != vote.sender:
-            packets += causes[:1]
+        if winner and vote.candidate == winner.lane:
+            route = (winner.lane, vote.sender, winner.lane)
+            causes = [other for _, other in received if (other.sender, other.receiver, other.candidate) == route]
+            packets += [cause for cause in causes[:1] if (cause.delivered_at or 0) <= vote.sent_at]
     if winner is None:
         return packets, notes
     supporters = {winner.lane}

@@ -155,7 +155,7 @@ interface Leg {
 class LayoutBuilder {
   private readonly layout: Layout;
   private readonly rows: Row[];
-  private readonly events: { at: number; addToLayout: () => void }[] = [];
+  private readonly events: { at: number; addToLayout: () => void; isCall?: boolean }[] = [];
   /** No event is placed to the left of this, so that events on different lanes keep their order. */
   private floorX = GAP;
   private lastReplyX = 0;
@@ -179,11 +179,10 @@ class LayoutBuilder {
   }
 
   build(): Layout {
-    // Without servers, a pause only means that the presenter was talking.
-    const hasServers = this.rows.some((row) => row.lane?.kind === "server");
     let previousAt = Infinity;
-    for (const { at, addToLayout } of this.events.sort((a, b) => a.at - b.at)) {
-      if (hasServers && at - previousAt > LONG_WAIT_MS) {
+    for (const { at, addToLayout, isCall } of this.events.sort((a, b) => a.at - b.at)) {
+      // Before a client's call, it was the scenario or its presenter that paused, not ZooKeeper.
+      if (!isCall && at - previousAt > LONG_WAIT_MS) {
         const x = Math.max(this.getRightEdge() + WAIT_WIDTH / 2, (this.layout.waits.at(-1)?.x ?? 0) + 48);
         this.layout.waits.push({ x, durationMs: at - previousAt });
         this.advanceAll(x + WAIT_WIDTH / 2);
@@ -281,7 +280,7 @@ class LayoutBuilder {
       for (const space of spaces) space.noteX = Math.max(space.noteX, left + width - GAP);
       this.layout.notes.push({ note, lines, fontScale, width, x: left + width / 2, y: row.y });
       // What follows an election on other lanes is its consequence.
-      if (note.kind === "elected") this.floorX = left + width / 2;
+      if (note.kind === "elected") this.floorX = left;
       row.eventX = row.textX = row.usedX = left + width;
     };
     this.events.push({ at: note.at, addToLayout });
@@ -289,7 +288,8 @@ class LayoutBuilder {
 
   private addArrows(group: MessageArrow[]): void {
     const legs: Leg[] = [];
-    this.events.push({ at: group[0]!.sent_at, addToLayout: () => this.placeLegs(legs) });
+    const { sent_at, kind } = group[0]!;
+    this.events.push({ at: sent_at, addToLayout: () => this.placeLegs(legs), isCall: kind === "call" });
     for (const arrow of group) {
       const [from, to] = [this.indexOf(arrow.sender), this.indexOf(arrow.receiver)];
       if (from < 0 || to < 0) continue;

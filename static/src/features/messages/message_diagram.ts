@@ -114,7 +114,7 @@ class Plot {
   ) {
     const fit = (availableWidth - 1) / layout.width;
     this.scale = Math.max(MIN_SCALE, Math.min(fit, MAX_SCALE));
-    this.textScale = Math.min(this.scale, 1.08);
+    this.textScale = Math.min(this.scale, 1);
     this.width = Math.max(availableWidth - 1, layout.width * this.scale);
   }
 

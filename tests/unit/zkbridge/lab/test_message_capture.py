@@ -138,9 +138,9 @@ def test_slide_has_each_change_of_vote_and_marks_what_the_previous_one_showed() 
     packets = [Packet("FOLLOWERINFO", "2", "3", 1), vote("1", "2", 2, "1"), vote("2", "1", 3, "2")]
     packets += [vote("1", "2", 4, "1"), vote("2", "1", 6, "1"), Packet("LEADERINFO", "1", "2", 9, 2 << 32)]
     evidence = Evidence(Capture(packets), (), ("1", "2", "3"))
-    earlier, later = (draw_slide(evidence, 2, until, [], ("VOTE", "vote", "elected")) for until in (7, 100))
+    earlier, later = (draw_slide(evidence, 2, 100, [], ["VOTE", "vote", *more]) for more in ([], ["elected"]))
     diagram = mark_old(later, earlier)
-    assert [(arrow.sent_at, arrow.is_old) for arrow in diagram.arrows] == [(4, True), (6, False)]
+    assert [(arrow.sent_at, arrow.is_old) for arrow in diagram.arrows] == [(4, True), (6, True)]
     assert [(note.lane, int(note.at), note.text, note.is_old) for note in diagram.notes] == [
         ("1", 2, "Votes for 1", True),
         ("2", 3, "Votes for 2", True),
