@@ -121,7 +121,7 @@ class Demo(Site):
             self._start_nodes(),
             asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._superuser, "/", credentials.ROOT_ACL),
         )
-        status = await self.wait_for_status("live")
+        status = await self.wait_until_live()
         self.terminal.print_step("bridge", f"live, {status.znodes} znodes")
 
     async def _start_network(self, lab_network: network.Network) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import time
 
@@ -16,6 +17,9 @@ DEDUPLICATION_WINDOW_SECONDS = 60.0
 # After the bridge catches up, it must stay live for this long before the recovery is reported. The delay avoids a flood
 # of messages during a bulk load, when the bridge falls behind and catches up many times.
 RECOVERY_HOLD_SECONDS = 10.0
+
+# How long the link waits for the bridges, so that the first page or command does not find them missing.
+FIRST_STATUS_TIMEOUT_SECONDS = 5.0
 
 
 class Serve(Site):
@@ -39,6 +43,7 @@ class Serve(Site):
     async def start_dashboard(self, note: str) -> None:
         """Start the web process, and print how to open it. ``note`` is about the clusters, and can be empty."""
         await self.start_web()
+        await asyncio.gather(*map(_wait_for_first_contact, self.bridges))
         self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
         self.print_links()
         if note:
@@ -74,6 +79,15 @@ class Serve(Site):
                 report()
 
         await asyncio.gather(receive(), poll())
+
+
+async def _wait_for_first_contact(bridge: BridgeSpec) -> None:
+    """Wait briefly until a bridge has the tree, is loading it, or can say why not."""
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(FIRST_STATUS_TIMEOUT_SECONDS):
+            async for status in follow_status(bridge.cluster.socket):
+                if status.state != "connecting" or status.znodes_read or status.problem:
+                    return
 
 
 class Trace(Serve):

@@ -400,19 +400,17 @@ class Site(ABC):
         if not await readiness.poll_until(check, STEP_TIMEOUT_SECONDS):
             raise StartupError(self._format_failure(name, f"was not ready after {STEP_TIMEOUT_SECONDS:g} s"))
 
-    async def wait_for_status(self, *states: str) -> Status:
-        """Wait until the bridge of the first cluster is in one of ``states``."""
+    async def wait_until_live(self) -> Status:
+        """Wait until the bridge of the first cluster is live, and has checked the servers."""
         first = self.bridges[0]
         try:
             async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
                 async for status in follow_status(first.cluster.socket):
-                    if status.state in states:
+                    if status.state == "live" and status.health != "unknown":
                         return status
         except TimeoutError:
             pass
-        raise StartupError(
-            self._format_failure(first.program, f"was not {' or '.join(states)} after {STEP_TIMEOUT_SECONDS:g} s")
-        )
+        raise StartupError(self._format_failure(first.program, f"was not live after {STEP_TIMEOUT_SECONDS:g} s"))
 
     def _build_helper(
         self, name: str, command: list[str], respawn: bool = False, needed_secrets: Sequence[str] = (DATABASE_VARIABLE,)
