@@ -2,5 +2,5 @@ apiVersion: v2
 name: zooscope
 description: A live web dashboard for Apache ZooKeeper
 type: application
-version: 1.0.0-rc.2
-appVersion: 1.0.0rc2
+version: 1.0.0-rc.3
+appVersion: 1.0.0rc3
