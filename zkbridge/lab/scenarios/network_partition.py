@@ -46,12 +46,7 @@ async def play(script: Script) -> None:
     await asyncio.sleep(SLOW_LINK_SECONDS)
     slowed = driver.draw_nodes(with_servers=True)
     await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
-    has_same_session = driver.node(leader.id).session == leader.session
-    script.show(
-        f"With {LATENCY_MS} ms of extra latency each way, {leader.name} "
-        f"{'keeps' if has_same_session else 'loses'} its session.",
-        slowed,
-    )
+    script.show(f"With {LATENCY_MS} ms of extra latency each way, {leader.name} keeps its session.", slowed)
     script.check("Session after the added latency", leader.session, driver.node(leader.id).session)
     script.check("Elections", 0, len(driver.find_records("elected")))
 
@@ -74,10 +69,8 @@ async def play(script: Script) -> None:
     _, max_expiry_ms = get_expiry_window(driver, leader)
     remaining_ms = max_expiry_ms - (driver.now - partitioned_at)
     await asyncio.sleep(max(0.0, remaining_ms / 1000))
-    has_same_session = driver.node(leader.id).session == leader.session
     script.show(
-        f"The link heals after {format_duration(healed_at - partitioned_at)}, and {leader.name} has "
-        f"{'the same' if has_same_session else 'a new'} session.",
+        f"The link heals after {format_duration(healed_at - partitioned_at)}, and {leader.name} has the same session.",
         driver.draw_nodes(with_servers=True),
     )
     script.check("Session after the short partition", leader.session, driver.node(leader.id).session)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from zkbridge.lab.messages.diagram import HANDSHAKE
 from zkbridge.lab.scenarios.clients import LOST, OK, WRITE, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
@@ -35,27 +33,27 @@ async def play(script: Script) -> None:
 async def _play_three_servers(script: Script) -> None:
     leader, (first, second) = await script.driver.wait_for_roles()
     async with open_client(script.driver, leader) as client:
-        response = await _kill_and_write(script, client, [], "a", "With all 3 servers up", hides_majority=True)
+        response = await _kill_and_write(script, client, "", "a", "With all 3 servers up", hides_majority=True)
         script.check("Write with all servers up", OK, response)
         script.ask()
         await script.proceed(f"Killing server {first}")
-        response = await _kill_and_write(script, client, [first], "b", "With 1 of 3 servers down")
+        response = await _kill_and_write(script, client, first, "b", "With 1 of 3 servers down")
         script.check("Write with 1 of 3 servers down", OK, response, answer=SUCCEEDS)
         await script.proceed(f"Killing server {second}")
-        response = await _kill_and_write(script, client, [second], "c", "With 2 of 3 servers down")
+        response = await _kill_and_write(script, client, second, "c", "With 2 of 3 servers down")
         script.check("Write with 2 of 3 servers down", LOST, response)
 
 
 async def _play_four_servers(script: Script) -> None:
     driver = script.driver
-    leader, (first, second, _) = await _grow(script, 4)
+    leader, (first, second, _) = await _grow_to_four(script)
     async with open_client(driver, leader) as client:
         situation = "In an ensemble of 4 with 1 server down"
-        response = await _kill_and_write(script, client, [first], "d", situation, hides_majority=True)
+        response = await _kill_and_write(script, client, first, "d", situation, hides_majority=True)
         script.check("Write with 1 of 4 servers down", OK, response)
         script.ask()
         await script.proceed(f"Killing server {second}")
-        response = await _kill_and_write(script, client, [second], "e", "With 2 of 4 servers down")
+        response = await _kill_and_write(script, client, second, "e", "With 2 of 4 servers down")
         script.check("Write with 2 of 4 servers down", LOST, response, answer=NOT_ACKNOWLEDGED)
 
         script.report(f"Restarting server {second}")
@@ -75,49 +73,44 @@ async def _play_four_servers(script: Script) -> None:
         script.check("Value after the restart", "d or e", value, value in ("d", "e"))
 
 
-async def _grow(script: Script, size: int) -> tuple[str, list[str]]:
+async def _grow_to_four(script: Script) -> tuple[str, list[str]]:
     """Restart the killed servers and add one. Return the quorum leader, and the followers in the order to kill them.
 
     The newest servers come first, because the lab's nodes can connect only to the original three.
     """
     driver = script.driver
-    await script.proceed(f"Growing the ensemble to {size} servers")
+    await script.proceed("Growing the ensemble to 4 servers")
     for server in driver.ensemble().servers.values():
         if "start" in server.actions:
             await driver.call("server.start", id=server.id)
-    await _wait_until_all_serving(driver, size - 1)
+    await _wait_until_all_serving(driver, 3)
     await driver.call("server.add")
-    await _wait_until_all_serving(driver, size)
+    await _wait_until_all_serving(driver, 4)
     return await driver.wait_for_roles()
 
 
 async def _kill_and_write(
-    script: Script, client: Client, victims: list[str], value: str, situation: str, *, hides_majority: bool = False
+    script: Script, client: Client, victim: str, value: str, situation: str, *, hides_majority: bool = False
 ) -> str:
-    """Record a step in which the client writes just after ``victims`` have died, and return the response.
+    """Record a step in which the client writes just after ``victim``, if any, has died, and return the response.
 
     Set ``hides_majority`` if a question follows, which the size of the majority would answer.
     """
     driver = script.driver
     since = driver.now
-    await _kill(driver, victims)
+    if victim:
+        await driver.call("server.kill", id=victim, force=True)
+        await driver.wait_until(
+            f"server {victim} exits",
+            lambda: driver.find_records("exited", f"server-{victim}", since=since),
+            EXPIRY_TIMEOUT_SECONDS,
+        )
     response = await client.set(value)
     shows = set(WRITE) - {"majority"} if hides_majority else WRITE
     picture = await draw_messages(driver, since, client, shows=shows)
     outcome = "is committed" if response == OK else f"finds no majority, and the client reports {response}"
     script.show(f'{situation}, the write of "{value}" {outcome}.', picture)
     return response
-
-
-async def _kill(driver: LabDriver, victims: list[str]) -> None:
-    """Kill the servers, and return as soon as they have exited."""
-    killed_at = driver.now
-    await asyncio.gather(*(driver.call("server.kill", id=victim, force=True) for victim in victims))
-    await driver.wait_until(
-        "the servers exit",
-        lambda: all(driver.find_records("exited", f"server-{victim}", since=killed_at) for victim in victims),
-        EXPIRY_TIMEOUT_SECONDS,
-    )
 
 
 async def _wait_until_all_serving(driver: LabDriver, size: int) -> None:

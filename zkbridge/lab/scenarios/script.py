@@ -126,7 +126,7 @@ class Script:
             expected: The expected value.
             actual: The observed value.
             passed: Whether the check passed. By default, it passes if ``expected`` equals ``actual``.
-            answer: The correct option for the most recent question. The step reveals it only if the check passes.
+            answer: The correct option for the most recent question, which the step then reveals.
 
         Raises:
             ScenarioError: The check failed. The step is discarded, because its sentence may be untrue.
@@ -137,7 +137,7 @@ class Script:
             del self.steps[max(self._shown_count, len(self.steps) - 1) :]
             raise ScenarioError(self.describe_failed_checks())
         step = replace(self.steps[-1], checks=[*self.steps[-1].checks, check])
-        if answer is not None and check.passed:
+        if answer is not None:
             question = self._recorded_questions[-1]
             explanation = self._questions[question.number - 1].explanation
             question = replace(question, correct=question.options.index(str(answer)), explanation=explanation)

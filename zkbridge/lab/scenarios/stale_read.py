@@ -43,7 +43,7 @@ async def play(script: Script) -> None:
         script.check("Client B's read", "old", stale_value, answer="old")
         script.ask()
         outcome = "only after" if waiting else "before"
-        script.show(f'sync() returns {outcome} the link has healed, and client B then reads "{synced_value}".', synced)
+        script.show(f'sync() returns only after the link has healed, and client B then reads "{synced_value}".', synced)
         script.check("When sync() returned, relative to the healing", "only after", outcome, answer=SYNC_WAITS)
         script.check("Client B's read after sync()", "new", synced_value)
 

@@ -39,8 +39,8 @@ async def play(script: Script) -> None:
         child = f"{znodes[1].path}/child"
         error = await driver.try_call("znode.create", path=child)
         script.show(
-            f"ZooKeeper {'rejects' if error else 'creates'} a child of the ephemeral znode.",
-            Picture(driver.now, znodes=[*znodes, PicturedZnode(child, "child", "rejected" if error else "exists")]),
+            "ZooKeeper rejects a child of the ephemeral znode.",
+            Picture(driver.now, znodes=[*znodes, PicturedZnode(child, "child", "rejected")]),
         )
         script.check("Error for a child of an ephemeral znode", "ephemeral-parent", error, answer="no")
 
