@@ -34,7 +34,7 @@ async def play(script: Script) -> None:
         replace(driver.draw_nodes(), writes=[old_write]),
     )
     script.define(
-        "A *fencing token* is a number that is higher for each new leader. Here, it is the number of its znode."
+        "A *fencing token* is a number that is higher for each new leader. The picture shows the number of its znode."
     )
     script.ask(leader=leader.name, successor=before.successor.name)
     await script.proceed(f"Pausing {leader.name}")

@@ -117,7 +117,7 @@ async def _play_election(script: Script, before: Ensemble) -> None:
         after = await driver.wait_until("all servers are in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS)
         script.show(
             f"Server {after.leader} starts a new epoch, and brings each follower up to date. Server {server} is "
-            "restarted, and follows it too.",
+            "restarted, and rejoins.",
             await draw_messages(driver, handshake.sent_at, client, shows=(*HANDSHAKE, "log")),
         )
         script.define(
@@ -138,7 +138,7 @@ SCENARIO = Scenario(
     questions=(
         Question(
             "Which server wins the election?",
-            (UP_TO_DATE, "Server {highest}, which has the highest ID", "None, until server {server} returns"),
+            (UP_TO_DATE, "Server {highest}, which has a higher ID", "None, until server {server} returns"),
             "The later epoch wins, then the later zxid, and only then the higher ID. So no committed write is lost.",
         ),
         Question(
