@@ -13,6 +13,7 @@ from typing import Any
 
 from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
+from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
@@ -107,11 +108,20 @@ async def _restore_servers(driver: LabDriver, initial_state: LabState) -> None:
         servers = driver.ensemble().servers
         return set(initial_state.servers) <= servers.keys() and all(_is_serving(server) for server in servers.values())
 
-    try:
+    async def wait_for_servers() -> None:
+        # Roles are polled, so a server that was killed a moment ago still has its old one. A new session is proof.
+        killed = {record.process_id for record in driver.find_records("fault") if record.action == "server.kill"}
+        for server_id in driver.ensemble().servers:
+            if f"server-{server_id}" in killed:
+                async with open_watcher(driver, server_id):
+                    pass
         await driver.wait_until("all servers are up", are_all_serving, RESET_TIMEOUT_SECONDS)
+
+    try:
+        await wait_for_servers()
     except ScenarioError:
         await _restart_stuck_servers(driver)
-        await driver.wait_until("all servers are up", are_all_serving, RESET_TIMEOUT_SECONDS)
+        await wait_for_servers()
     await driver.wait_until("Zooscope reconnects", lambda: driver.status().state == "live", RESET_TIMEOUT_SECONDS)
     for server_id in sorted(_server_ids(driver) - set(initial_state.servers), reverse=True):
         # If the previously removed server was the leader, an election is in progress.

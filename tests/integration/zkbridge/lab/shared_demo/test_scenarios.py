@@ -46,6 +46,7 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.lab import PauseNode, Target
 from zkbridge.protocol.message_diagram import MessageDiagram
 from zkbridge.protocol.scenarios import FinishedRun, Picture, ScenarioRun
+from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = pytest.mark.ensemble
 
@@ -286,14 +287,15 @@ async def _kill_next(lab: LabClient, demo: Command, leader: str) -> None:
 
 
 @pytest.mark.thorough
-async def test_cancel_resets_the_lab(demo: Command, scenario_client: ScenarioClient) -> None:
+@pytest.mark.parametrize(("name", "activity"), [("herd-chain", "Starting a second"), ("two-leaders", "Killing server")])
+async def test_cancel_resets_the_lab(demo: Command, scenario_client: ScenarioClient, name: str, activity: str) -> None:
     before = await asyncio.to_thread(capture_state, demo)
     cancel_tasks: list[asyncio.Task[None]] = []
-    on_update = on_activity(
-        "Starting a second election", lambda _: cancel_tasks.append(asyncio.create_task(scenario_client.reset()))
-    )
-    final_run = await scenario_client.run_scenario("herd-chain", on_update)
-    assert final_run.state == "canceled"
+    on_update = on_activity(activity, lambda _: cancel_tasks.append(asyncio.create_task(scenario_client.reset())))
+    final_run = await scenario_client.run_scenario(name, on_update)
+    assert final_run.state == "canceled", final_run.message
+    addresses = [address.split(":") for address in description.read(demo.path).hosts.split(",")]
+    assert {await query_mode(host, int(port)) for host, port in addresses} == {"leader", "follower"}
     assert await asyncio.to_thread(capture_state, demo) == before
 
 
