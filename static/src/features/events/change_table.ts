@@ -126,7 +126,7 @@ function renderChangeRow(
 /** Renders a change's zxid. If `is_zxid_exact` is false, the zxid is only an upper bound. */
 function renderZxidCell({ zxid, is_zxid_exact: isZxidExact = true }: Change): TemplateResult {
   if (!zxid) return html`<td class="log-zxid"></td>`;
-  return html`<td class="log-zxid" data-tooltip=${isZxidExact ? zxid : `${zxid}, at most`}>
+  return html`<td class="log-zxid" data-tooltip=${formatZxid(zxid) + (isZxidExact ? "" : ", at most")}>
     ${isZxidExact ? "" : "≤ "}${formatZxid(zxid)}
   </td>`;
 }
