@@ -48,7 +48,8 @@ class Participant:
         self.page = page
         self.tab = page.tab
         self.tab.goto(link)
-        expect(self.title).to_have_text(re.compile(r"You are \w+, \w+ in line|You lead"))
+        # The first phone is "1st in line" only until it has listed the candidates, and then leads.
+        expect(self.title).to_have_text(re.compile(r"You are \w+, (?!1st)\w+ in line|You lead"))
         if self.is_leader():
             self.name = self.header.removeprefix("you are ")
         else:
