@@ -1,4 +1,4 @@
-"""Check that every slide with a message diagram is legible on a small projector."""
+"""Check that the slides' pictures are legible on a small projector."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.integration.browser.page import Page
-from tests.integration.browser.player import play_to_end
+from tests.integration.browser.player import play_to_end, wait_for_step
 from tests.support.lab_reset import LabReset
 from zkbridge.lab.scenarios import commit, isolated_leader, lost_update, quorum, stale_read, two_leaders
 
@@ -77,3 +77,21 @@ def test_message_diagrams_fit_and_grow_in_the_projector_view(operator: Page, ser
         assert play_to_end(operator, check_slide) == "conclusion"
         assert slides
         operator.button("Finish").click()
+
+
+@pytest.mark.parametrize("title", ["Two ways to watch", "A paused leader", "Kill the quorum leader"])
+def test_nodes_grow_in_the_projector_view(operator: Page, title: str) -> None:
+    """The nodes are alone, above the storage, and above the servers."""
+    operator.tab.set_viewport_size({"width": 1366, "height": 768})
+    operator.open("/lab").button(f"Start: {title}").click()
+    wait_for_step(operator, 1)
+    parts = operator.find(".node .symbol, .node-name")
+    expect(parts.first).to_be_visible()
+    heights = []
+    for is_projected in ("true", "false"):
+        heights.append(parts.evaluate_all("(parts) => parts.map((part) => part.clientHeight)"))
+        operator.tab.keyboard.press("p")
+        expect(operator.find("#app")).to_have_attribute("data-presentation", is_projected)
+    operator.button("Exit", exact=True).click()
+    expect(operator.button(f"Start: {title}")).to_be_enabled()
+    assert all(normal < projected for normal, projected in zip(*heights, strict=True)), heights
