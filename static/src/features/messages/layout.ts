@@ -56,9 +56,10 @@ export interface Layout {
   lanes: { lane: MessageLane; y: number; roles: (Span & Pick<RoleChange, "role">)[] }[];
   arrows: PlacedArrow[];
   notes: (Label & { note: LaneNote })[];
-  barriers: (Span & { y: number; text: string })[];
+  /** A barrier is faint from `idleFrom` on, where its sender has died. */
+  barriers: (Span & { y: number; text: string; idleFrom: number })[];
   heals: Label[];
-  waits: { x: number; durationMs: number }[];
+  waits: { x: number; durationMs: number; isBetweenVotes: boolean }[];
 }
 
 /** A horizontal line of the diagram: a lane, or the barrier that stands for cut links. */
@@ -155,7 +156,7 @@ interface Leg {
 class LayoutBuilder {
   private readonly layout: Layout;
   private readonly rows: Row[];
-  private readonly events: { at: number; addToLayout: () => void; isCall?: boolean }[] = [];
+  private readonly events: { at: number; addToLayout: () => void; kind?: string }[] = [];
   /** No event is placed to the left of this, so that events on different lanes keep their order. */
   private floorX = GAP;
   private lastReplyX = 0;
@@ -179,15 +180,15 @@ class LayoutBuilder {
   }
 
   build(): Layout {
-    let previousAt = Infinity;
-    for (const { at, addToLayout, isCall } of this.events.sort((a, b) => a.at - b.at)) {
+    for (const [index, { at, addToLayout, kind }] of this.events.sort((a, b) => a.at - b.at).entries()) {
+      const previous = this.events[index - 1];
       // Before a client's call, it was the scenario or its presenter that paused, not ZooKeeper.
-      if (!isCall && at - previousAt > LONG_WAIT_MS) {
+      if (previous && kind !== "call" && at - previous.at > LONG_WAIT_MS) {
         const x = Math.max(this.getRightEdge() + WAIT_WIDTH / 2, (this.layout.waits.at(-1)?.x ?? 0) + 48);
-        this.layout.waits.push({ x, durationMs: at - previousAt });
+        const isBetweenVotes = previous.kind === "vote" && kind === "vote";
+        this.layout.waits.push({ x, durationMs: at - previous.at, isBetweenVotes });
         this.advanceAll(x + WAIT_WIDTH / 2);
       }
-      previousAt = at;
       addToLayout();
     }
     return { ...this.layout, width: this.getRightEdge() + 2 * GAP };
@@ -234,7 +235,7 @@ class LayoutBuilder {
     }
     for (const cuts of periods.values()) {
       const { started_at, ended_at } = cuts[0]!;
-      const barrier = { from: 0, to: Infinity, y: row.y, text: describeCuts(cuts) };
+      const barrier = { from: 0, to: Infinity, idleFrom: Infinity, y: row.y, text: describeCuts(cuts) };
       const begin = () => {
         barrier.from = started_at
           ? Math.max(this.floorX, ...this.rows.map((other) => other.eventX), row.usedX)
@@ -252,9 +253,10 @@ class LayoutBuilder {
       if (started_at) this.events.push({ at: started_at, addToLayout: begin });
       else begin();
       if (ended_at) this.events.push({ at: ended_at, addToLayout: end });
-      // A cut no longer matters once its sender has died, and the barrier would seem to stop the others' messages.
+      // Once its sender has died, a cut stops nothing, and a full barrier would seem to stop the others' messages.
       const close = arrows.findLast((arrow) => arrow.kind === "close" && arrow.sender === cuts[0]!.sender);
-      if (close) this.events.push({ at: close.sent_at + 1, addToLayout: () => (barrier.to = row.usedX + 2 * GAP) });
+      const fade = () => (barrier.idleFrom = row.usedX + 2 * GAP);
+      if (close) this.events.push({ at: close.sent_at + 1, addToLayout: fade });
       this.layout.barriers.push(barrier);
     }
   }
@@ -283,13 +285,13 @@ class LayoutBuilder {
       if (note.kind === "elected") this.floorX = left;
       row.eventX = row.textX = row.usedX = left + width;
     };
-    this.events.push({ at: note.at, addToLayout });
+    this.events.push({ at: note.at, addToLayout, kind: note.kind });
   }
 
   private addArrows(group: MessageArrow[]): void {
     const legs: Leg[] = [];
     const { sent_at, kind } = group[0]!;
-    this.events.push({ at: sent_at, addToLayout: () => this.placeLegs(legs), isCall: kind === "call" });
+    this.events.push({ at: sent_at, addToLayout: () => this.placeLegs(legs), kind });
     for (const arrow of group) {
       const [from, to] = [this.indexOf(arrow.sender), this.indexOf(arrow.receiver)];
       if (from < 0 || to < 0) continue;

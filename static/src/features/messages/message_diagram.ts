@@ -121,7 +121,7 @@ class Plot {
   render(): TemplateResult {
     const { height, lanes, arrows, notes, barriers, heals, waits } = this.layout;
     return html`<svg width=${this.width} height=${height} font-size=${FONT_SIZE * this.textScale} aria-hidden="true">
-      ${this.isSlide ? nothing : this.renderPhases()} ${waits.map((wait) => this.renderWait(wait))}
+      ${this.isSlide ? this.renderBackoff() : this.renderPhases()} ${waits.map((wait) => this.renderWait(wait))}
       ${lanes.map((lane) => this.renderLane(lane))} ${barriers.map((barrier) => this.renderBarrier(barrier))}
       ${arrows.map((arrow) => this.renderArrow(arrow))}
       ${arrows.map(({ arrow, labels }) => labels.map((label) => this.renderLabel(label, "label", getTone(arrow), arrow.is_old)))}
@@ -155,6 +155,14 @@ class Plot {
       );
   }
 
+  /** Explains the first pause in the voting. A server ignores a worse vote, and repeats its own only after a timeout. */
+  private renderBackoff() {
+    const wait = this.layout.waits.find(({ isBetweenVotes }) => isBetweenVotes);
+    return (
+      wait && svg`<text class="messages-wait" x=${this.x(wait.x)} y="12">waiting for a vote to be sent again</text>`
+    );
+  }
+
   private renderWait({ x, durationMs }: Layout["waits"][number]) {
     const { height } = this.layout;
     return svg`<g class="messages-wait">
@@ -175,11 +183,13 @@ class Plot {
     );
   }
 
-  private renderBarrier({ from, to, y, text }: Layout["barriers"][number]) {
+  private renderBarrier({ from, to, idleFrom, y, text }: Layout["barriers"][number]) {
     const lineStart = this.x(from) + (textWidth(text, FONT_SIZE) + 12) * this.textScale;
+    const fullEnd = this.x(Math.min(idleFrom, to));
     return svg`<g class="messages-barrier">
-      <rect x=${this.x(from)} y=${y - 7} width=${this.x(to) - this.x(from)} height="14"></rect>
-      <path d="M${lineStart} ${y}H${this.x(to)}"></path>
+      <rect x=${this.x(from)} y=${y - 7} width=${fullEnd - this.x(from)} height="14"></rect>
+      <path d="M${lineStart} ${y}H${fullEnd}"></path>
+      <path d="M${fullEnd} ${y}H${this.x(to)}" opacity="0.35"></path>
       <text x=${this.x(from) + 3} y=${y}>${text}</text>
     </g>`;
   }

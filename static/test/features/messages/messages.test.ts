@@ -48,6 +48,24 @@ it("stops messages at a cut link until it is healed, and labels the wait", () =>
   expect(waits.map(({ durationMs }) => durationMs)).toEqual([2_001]);
 });
 
+it("draws a cut until it is healed even if its sender dies, and explains a pause between votes", async () => {
+  const diagram: MessageDiagram = {
+    ...DIAGRAM,
+    arrows: [
+      { ...send("connection closed", "1", "3", 10), kind: "close", fate: "blocked" },
+      { ...send("VOTE", "2", "3", 9_000), kind: "vote", delivered_at: 9_000 },
+    ],
+    notes: [{ kind: "vote", lane: "3", at: 4_000, text: "Votes for 3" }],
+    cuts: [{ sender: "1", receiver: "3" }],
+  };
+  const { arrows, barriers, waits } = layOut(diagram, "slide");
+  expect(barriers[0]!.to).toBe(Infinity);
+  expect(barriers[0]!.idleFrom).toBeLessThan(arrows[1]!.points[0]!.x);
+  expect(waits.map(({ isBetweenVotes }) => isBetweenVotes)).toEqual([false, true]);
+  const page = await mount(html`<zs-message-diagram .diagram=${diagram}></zs-message-diagram>`);
+  expect(page.texts("text.messages-wait")).toHaveLength(1);
+});
+
 it("keeps showing the selected activity after newer ones have displaced it", async () => {
   const activities = [{ id: "1:7", at: 10, description: "set /a" }];
   let recent: RecentMessages = { activities, selected: "1:7", diagram: DIAGRAM };
