@@ -151,7 +151,7 @@ class Script:
             return ""
         first = failed[0]
         suffix = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
-        return f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}."
+        return f"Check failed: {first.description}: expected {first.expected}, got {first.actual or 'none'}{suffix}."
 
     def conclude(self, text: str, *, has_passed: bool) -> None:
         """Record the last step."""
