@@ -1,5 +1,6 @@
 /** Gives every test a fake clock, so that no result depends on the speed of the machine. */
 import { beforeEach, vi } from "vitest";
+import { setZxidNotation } from "../../src/format/numbers";
 
 const START_TIME = new Date("2025-06-02T12:00:00Z");
 
@@ -13,6 +14,8 @@ AbortSignal.timeout = (delayMs) => {
 beforeEach(() => {
   // Test files share the window, and services read their initial state from its URL.
   history.replaceState(null, "", "/");
+  // They also share the modules, and an application that has seen a lab's status changes the notation.
+  setZxidNotation("hexadecimal");
   // This also discards the timers of the previous test.
   vi.useFakeTimers({
     now: START_TIME,
