@@ -147,8 +147,7 @@ def test_deleted_subtree_is_found_and_restored(admin: Page, client: KazooClient)
     admin.find(".search-deleted button", "/orders").first.click()
     admin.find(".history [data-kind=deleted]").get_by_role("button", name="Restore").click()
     dialog = admin.find("dialog[open]")
-    dialog.locator("summary", has_text="Options").click()
-    dialog.get_by_label("Include ACLs").uncheck()  # Watches do not reveal ACLs, so the history has none.
+    expect(dialog.get_by_label("Include ACLs")).not_to_be_checked()  # Watches do not reveal ACLs, so none are recorded.
     dialog.get_by_role("button", name="Restore 3 znodes").click()
     expect(dialog.get_by_role("button", name="Show in tree")).to_be_visible()
     assert {path: client.get(path)[0] for path in values} == values
