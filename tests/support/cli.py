@@ -150,6 +150,8 @@ class Command:
         wait_for(
             f"the output contains {text!r}", lambda: text in self.output or self.process.poll() is not None, timeout
         )
+        if text not in self.output:
+            self._reader.join(timeout)  # The command has exited, but its last output may still be unread.
         assert text in self.output, self.output
 
     def wait_until_ready(self) -> None:
