@@ -88,7 +88,7 @@ def test_status_shows_the_servers(cli: Client) -> None:
     assert status["cluster"]["quorum"]["has_quorum"]
     assert sorted(server["role"] for server in status["servers"]) == ["following", "following", "leading"]
     assert " leader " in cli.text("status") and cli.json("status --cluster two")["cluster"]["name"] == "two"
-    assert b"two (" in cli.run("status").stderr and b"one (" not in cli.run("status --cluster two").stderr
+    assert b"two (" in Client(cli.home).run("status").stderr and b"one (" not in cli.run("status --cluster two").stderr
     assert cli.text("status kafka", 2) == cli.text("status --cluster none", 2) == ""
     assert "zooscope-started" in [event["kind"] for event in cli.json("events --since 1h")]
 
