@@ -54,7 +54,7 @@ def test_failover_can_be_replayed_and_shared_by_link(operator: Page, viewer: Pag
     operator.find(".time-svg").focus()
     rewind_until(operator, lambda: " left" in operator.nodes()[leader]["label"])
     rewind_until(operator, lambda: " left" not in operator.nodes()[leader]["label"] and operator.leader() == leader)
-    expect(operator.button("Kill")).to_have_count(0)
+    expect(operator.button(re.compile(r"^Kill\b"))).to_have_count(0)  # Events that say "killed" are buttons too.
 
     viewer.tab.goto(operator.tab.url)
     expect(viewer.find(".connection .state-label")).to_have_text(status_label.inner_text())
