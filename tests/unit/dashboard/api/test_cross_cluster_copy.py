@@ -142,6 +142,8 @@ async def test_copying_a_subtree_into_itself_through_a_cluster_alias_is_aborted(
     """The source and the destination are configured as different clusters, but they are the same ensemble."""
     destination_hub.nodes = hub.nodes
     hub.page_size = 1
+    for number in range(8):  # The job reads ahead, and would finish a smaller source before it meets its own writes.
+        hub.add(f"/a/b/n{number}")
     monkeypatch.setattr("dashboard.jobs.applier.MAX_BATCH_OPERATIONS", 1)
     job = await apply_job(operator, "/api/jobs/copy", {**COPY, "to": "/a/d/x"})
     assert job["state"] == "failed" and job["problem"]["code"] == "wrong-version"
