@@ -31,7 +31,7 @@ def test_chart_values_can_be_read_with_the_mouse_with_the_keyboard_and_in_a_tabl
         expect(charts.locator(f".chart[data-kind={kind}] canvas")).to_have_count(1)
     latency = charts.locator(".chart[data-kind=latency]")
     # Accept any server in the label, because a server that has handled no requests has no latency value.
-    label_pattern = re.compile(r"Latency, ms, 5 s average: server \d [\d.]+ now")
+    label_pattern = re.compile(r"Latency, ms, 5 s average: .*server \d [\d.]+ now")
     expect(latency.locator(".chart-canvas")).to_have_attribute("aria-label", label_pattern)
     operator.expected_errors.add("willReadFrequently")
     operator.wait_until("a line is drawn", lambda: len(latency.locator("canvas").evaluate(COUNT_COLORS_SCRIPT)) > 2)
