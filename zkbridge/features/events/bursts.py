@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+from zkbridge.common.abbreviation import find_short_ancestor
 from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.applications.zooscope import ZOOSCOPE
-from zkbridge.features.events.log import EventLog
+from zkbridge.features.events.log import MAX_PATH_LENGTH, EventLog
 from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.events import Event, EventKind
@@ -160,14 +161,18 @@ class BurstTracker:
         for change in changes:
             if change.kind not in _KINDS or (change.inferred and not is_overload):
                 continue
-            if (burst := self._find_burst(change, _KINDS[change.kind])) is None:
+            # A tally outlives its znode, so a huge path counts toward the subtree of an ancestor.
+            is_huge = len(change.path) > MAX_PATH_LENGTH
+            path = find_short_ancestor(change.path) if is_huge else change.path
+            if (burst := self._find_burst(path, _KINDS[change.kind])) is None:
                 continue
-            key = burst.choose_key(_EPHEMERALS if change.owner else change.path)
+            key = burst.choose_key(_EPHEMERALS if change.owner else path)
             if (tally := burst.tallies.get(key)) is None:
-                tally = _Tally(self._log.generate_id(), change.path, change.at, change.at, change.owner, change.zxid)
+                tally = _Tally(self._log.generate_id(), path, change.at, change.at, change.owner, change.zxid)
                 burst.tallies[key] = tally
                 burst.has_new_tally = True
-            tally.include(change.path, change.owner, change.at)
+            tally.include(path, change.owner, change.at)
+            tally.is_single_znode &= not is_huge
             tally.count += change.writes
             tally.ephemeral_count += change.writes if change.owner else 0
             burst.is_dirty = True
@@ -192,9 +197,9 @@ class BurstTracker:
             if not bursts:
                 del self._bursts[key]
 
-    def _find_burst(self, change: Change, kind: EventKind) -> _Burst | None:
+    def _find_burst(self, path: Path, kind: EventKind) -> _Burst | None:
         """Find or start the burst for a change. Return None for ZooKeeper's own znodes."""
-        top_level = _truncate(change.path, 1)
+        top_level = _truncate(path, 1)
         bursts = self._bursts.get((kind, top_level))
         if bursts is None:
             if top_level == "/zookeeper":
@@ -204,7 +209,7 @@ class BurstTracker:
             bursts = self._bursts.setdefault((kind, top_level), {})
         if top_level in bursts:
             return bursts[top_level]
-        subtree = top_level if top_level in ("/", change.path) else _truncate(parent_of(change.path), 2)
+        subtree = top_level if top_level in ("/", path) else _truncate(parent_of(path), 2)
         if subtree in bursts:
             return bursts[subtree]
         if len(bursts) < MAX_SUBTREES:

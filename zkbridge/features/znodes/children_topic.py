@@ -15,7 +15,7 @@ from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.znode import PackedZnode, czxid_of, displayed_kind, join, length_of, name_of, parent_of
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.topics import MAX_PATH_BYTES, Topic
 from zkbridge.protocol.znodes import Change, Children, ChildRow, DeletedChild, get_sequence_number
 
 TOMBSTONE_TTL_MS = 10_000
@@ -32,6 +32,8 @@ class RecentlyDeleted:
 
     def add(self, parent: str, tombstone: DeletedChild) -> None:
         if len(self._queue) >= MAX_TOMBSTONES or len(self._by_parent.get(parent, ())) >= MAX_TOMBSTONES_PER_PARENT:
+            return
+        if len(parent) + len(tombstone.name) > MAX_PATH_BYTES:
             return
         self._by_parent.setdefault(parent, {})[tombstone.name] = tombstone
         self._queue.append((tombstone.at, parent, tombstone.name))
@@ -59,6 +61,7 @@ class RecentlyDeleted:
 
 ORDERS = ("name", "number", "newest", "size")
 MAX_CACHED_LISTS = 32
+MIN_INCREMENTAL_UPDATES = 1_000
 _UNNUMBERED = 1 << 32  # Sorts after every sequence number.
 
 SortKey = str | tuple[int, str]
@@ -97,13 +100,18 @@ class SortedChildren:
         self._name_filter = name_filter
         self._keys: list[Any] = []
         self._key_of: dict[str, SortKey] = {}
-        # The names of the children that have changed since the last update. This is None before the initial sort.
+        # The names of the children that have changed since the last update. This is None if a full sort is due.
         self._pending: set[str] | None = None
 
     def invalidate(self, name: str) -> None:
         """Mark a child as created, deleted or changed. The list is updated lazily."""
-        if self._pending is not None:
-            self._pending.add(name)
+        if self._pending is None:
+            return
+        self._pending.add(name)
+        # If more than about 5% of the children have changed, a full sort is faster than moving each changed child. This
+        # also bounds the memory of a list that nobody reads anymore.
+        if len(self._pending) > MIN_INCREMENTAL_UPDATES + len(self._keys) // 20 or len(name) > MAX_PATH_BYTES:
+            self._pending = None
 
     @property
     def total(self) -> int:
@@ -115,9 +123,7 @@ class SortedChildren:
         return [_name_from_key(key) for key in self._keys[offset : offset + limit]]
 
     def _apply_pending(self) -> None:
-        # If more than about 5% of the children have changed, a full sort is faster than moving each changed child.
-        max_incremental_updates = 1000 + len(self._keys) // 20
-        if self._pending is None or len(self._pending) > max_incremental_updates:
+        if self._pending is None:
             self._rebuild()
             return
         children = self._tree.children(self._path)

@@ -82,6 +82,12 @@ def test_overload_makes_the_count_of_an_ongoing_burst_a_lower_bound(cluster: Sim
     assert [burst.incomplete for burst in read_events(cluster.advance(1_000), *BURST_KINDS)] == [True]
 
 
+def test_change_of_a_huge_path_is_reported_under_its_ancestor(cluster: SimulatedCluster) -> None:
+    cluster.put(f"/app/queue/{'x' * 100_000}")
+    (burst,) = read_events(cluster.advance(1_000), *BURST_KINDS)
+    assert (burst.path, burst.recursive, burst.count) == ("/app/queue", True, 1)
+
+
 def test_lab_has_no_bursts() -> None:
     cluster = SimulatedCluster()
     cluster.put("/config")

@@ -14,6 +14,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.znodes import children_fixture
 from zkbridge.features.znodes.children_topic import (
     MAX_TOMBSTONES,
+    MIN_INCREMENTAL_UPDATES,
     ORDERS,
     TOMBSTONE_TTL_MS,
     RecentlyDeleted,
@@ -151,6 +152,18 @@ def test_incrementally_updated_list_equals_a_rebuilt_list(
         numbers = [get_sequence_number(name) for name in rebuilt.window(0, 100)]
         sequence_numbers = [number for number in numbers if number is not None]
         assert sequence_numbers == sorted(sequence_numbers)
+
+
+def test_list_that_nobody_reads_stops_collecting_changed_names() -> None:
+    tree = Tree()
+    tree.apply({"/": Znode()})
+    children = SortedChildren(tree, "/", "name", "")
+    assert children.total == 0
+    for number in range(2 * MIN_INCREMENTAL_UPDATES):
+        tree.apply({f"/{number}": Znode()})
+        children.invalidate(str(number))
+    assert not children._pending
+    assert children.total == 2 * MIN_INCREMENTAL_UPDATES
 
 
 def test_change_does_not_trigger_a_full_sort_of_a_large_list() -> None:
