@@ -11,6 +11,7 @@ from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, GroupKind, Member
 from zkbridge.protocol.sessions import SessionEndCause
+from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.runtime.signals import Signal
 
 # The number of names to keep. The names of live sessions are never evicted, so the limit can be exceeded.
@@ -100,7 +101,8 @@ class ClientNames:
             current = self._names.get(member.session)
             if current is not None and current.rank < rank:
                 continue
-            if member.session and member.label:
+            # A name outlives its znode, so it must not hold on to a huge path.
+            if member.session and member.label and len(member.path) <= MAX_PATH_BYTES:
                 name = _Name(rank, sanitize_name(member.label), group.path, member.path, shared_paths)
                 if current is not None and current.text != name.text:
                     self.version += 1

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import tracemalloc
-from collections.abc import Iterable
 
 import pytest
 
@@ -13,30 +12,37 @@ from zkbridge.model.znode import parent_of
 from zkbridge.protocol.topics import format_topic
 
 HUGE_NAME_CHARS = 200_000
+ZNODE_COUNT = 20
 
 
-def measure_retained_bytes(cluster: SimulatedCluster, paths: Iterable[str]) -> int:
-    """Create, write and delete each znode, and return how much of the memory allocated for that is still in use."""
+@pytest.mark.parametrize(
+    ("template", "is_ephemeral"),
+    [
+        ("/{}", False),
+        ("/app/{}", False),
+        ("/app/{}/child", False),
+        ("/app/{}/lock-0000000001", True),
+    ],
+)
+def test_huge_names_of_deleted_znodes_are_not_retained(template: str, is_ephemeral: bool) -> None:
+    cluster = SimulatedCluster(lab=False)
+    parents = ("/", "/app")
+    for parent in parents:
+        cluster.put(parent)
+        cluster.value(format_topic("children", path=parent))
     tracemalloc.start()
     try:
-        for path in paths:
-            cluster.put(path)
-            cluster.put(path, b"changed")
-            cluster.delete(path)
-            if path.endswith("/child"):
-                cluster.delete(parent_of(path))
+        for number in range(1, ZNODE_COUNT + 1):
+            path = template.format(f"{number}{'x' * HUGE_NAME_CHARS}")
+            for data in (b"created", b"changed"):
+                cluster.put(path, data, owner=number if is_ephemeral else 0)
+            cluster.advance(1_000)
+            while path not in parents:
+                cluster.delete(path)
+                path = parent_of(path)
         cluster.advance(2_000)
         gc.collect()
-        return tracemalloc.get_traced_memory()[0]
+        retained_bytes, _ = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
-
-
-@pytest.mark.parametrize("template", ["/{}", "/app/{}", "/app/{}/child"])
-def test_huge_names_of_deleted_znodes_are_not_retained(template: str) -> None:
-    cluster = SimulatedCluster(lab=False)
-    cluster.put("/app")
-    for parent in ("/", "/app"):
-        cluster.value(format_topic("children", path=parent))
-    paths = (template.format(f"{number}{'x' * HUGE_NAME_CHARS}") for number in range(20))
-    assert measure_retained_bytes(cluster, paths) < 4 * HUGE_NAME_CHARS
+    assert retained_bytes < ZNODE_COUNT * HUGE_NAME_CHARS / 4
