@@ -27,6 +27,7 @@ from zkbridge.zookeeper.session import Session, ZooKeeperError
 # The responses that a `Client` reports besides values. Errors have ZooKeeper's own names.
 OK = "ok"
 LOST = ERRORS[CONNECTION_LOSS][0]
+LOST_DEFINITION = f"A client reports *{LOST}* if its connection closes before the reply arrives."
 
 # What a slide about a write shows (see `zkbridge.lab.messages.diagram.draw_slide`).
 WRITE = ("call", "PROPOSAL", "ACK", "majority", "minority", "log")

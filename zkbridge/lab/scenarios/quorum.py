@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.lab.messages.diagram import HANDSHAKE
-from zkbridge.lab.scenarios.clients import LOST, OK, WRITE, Client, draw_messages, open_client
+from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, WRITE, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -41,6 +41,7 @@ async def _play_three_servers(script: Script) -> None:
         script.check("Write with 1 of 3 servers down", OK, response, answer=SUCCEEDS)
         await script.proceed(f"Killing server {second}")
         response = await _kill_and_write(script, client, second, "c", "With 2 of 3 servers down")
+        script.define(LOST_DEFINITION)
         script.check("Write with 2 of 3 servers down", LOST, response)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.lab.records import RecordKind
-from zkbridge.lab.scenarios.clients import LOST, OK, Client, open_client
+from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, Client, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS, get_candidates
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -45,6 +45,7 @@ async def _kill_and_restart(script: Script, server: str, client: Client) -> None
         f"With the only server down, all nodes lose their connections, and a write gets {response}.",
         driver.draw_nodes(with_servers=True),
     )
+    script.define(LOST_DEFINITION)
     script.check("Suspended nodes", len(before.nodes), len(_find_processes_that_logged(driver, "suspended")))
     script.check("Write during the outage", LOST, response)
     script.check("Servers up", 0, driver.ensemble().quorum.up)

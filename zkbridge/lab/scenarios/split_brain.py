@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from zkbridge.lab.messages.replay import format_zxid
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
     SHORT_TIMEOUT_SECONDS,
@@ -76,11 +77,11 @@ async def play(script: Script) -> None:
         "Nodes that believe they lead", " and ".join(sorted([leader.id, failover.leader])), " and ".join(believers)
     )
     script.check("Author of the accepted write", failover.leader, stored.actor)
-    script.check("New token, the czxid of its candidate znode", new_token, stored.token)
+    script.check("New token, the czxid of its candidate znode", _format_token(new_token), _format_token(stored.token))
     script.check(
         "New token compared with the old one",
-        f"higher than {old_token}",
-        stored.token,
+        f"higher than {_format_token(old_token)}",
+        _format_token(stored.token),
         int(stored.token, 16) > int(old_token, 16),
     )
     script.ask(old=leader.name, new=failover.leader)
@@ -101,8 +102,10 @@ async def play(script: Script) -> None:
         is_key=True,
     )
     script.check("Author of the rejected write", leader.name, rejection.actor, answer="The storage rejects it")
-    script.check("Token of the rejected write", old_token, rejection.token)
-    script.check("Highest token known to the storage", stored.token, rejection.highest_token)
+    script.check("Token of the rejected write", _format_token(old_token), _format_token(rejection.token))
+    script.check(
+        "Highest token known to the storage", _format_token(stored.token), _format_token(rejection.highest_token)
+    )
     script.report(f"Waiting for {leader.name}")
     await driver.wait_until(
         "it reports that it was fenced", lambda: driver.find_records("fenced", leader.id), SHORT_TIMEOUT_SECONDS
@@ -138,7 +141,11 @@ def _mark_resumed(picture: Picture, node_id: str) -> Picture:
 async def _read_token(script: Script, znode: str) -> str:
     """Return a candidate's fencing token, which is the czxid of its znode."""
     stat = (await script.driver.read(znode)).stat
-    return stat.czxid if stat is not None else "none"
+    return stat.czxid if stat is not None else "0x0"
+
+
+def _format_token(token: str) -> str:
+    return format_zxid(int(token, 16))
 
 
 SCENARIO = Scenario(
