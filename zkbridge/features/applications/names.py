@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable
 from itertools import islice
 from typing import NamedTuple, TypeVar, get_args
 
+from zkbridge.common.abbreviation import abbreviate_path
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -96,7 +97,8 @@ class ClientNames:
         """Update the names of these members. ``data_sources`` are the znodes that the group's labels come from."""
         rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
         # A name can come from the member's own znode or from a shared znode, but never from another member's znode.
-        shared_paths = tuple(set(data_sources).difference(member.path for member in group.members))
+        member_paths = (member.path for member in group.members)
+        shared_paths = tuple(map(abbreviate_path, set(data_sources).difference(member_paths)))
         for member in members:
             current = self._names.get(member.session)
             if current is not None and current.rank < rank:

@@ -92,7 +92,8 @@ def _format_burst(event: Event, verb: str) -> str:
     if not event.recursive:
         return f"{path} was {verb}{times}{owner}{span}"
     if event.kind in ("znodes-created", "znodes-deleted"):
-        return f"{at_least.capitalize()}{count:,} znodes were {verb} under {path}{owner}{span}"
+        znodes = "1 znode was" if count == 1 else f"{count:,} znodes were"
+        return f"{at_least.capitalize()}{znodes} {verb} under {path}{owner}{span}"
     return f"Znodes under {path} were {verb}{times}{span}"
 
 

@@ -111,7 +111,7 @@ class SortedChildren:
         # If more than about 5% of the children have changed, a full sort is faster than moving each changed child. This
         # also bounds the memory of a list that nobody reads anymore.
         if len(self._pending) > MIN_INCREMENTAL_UPDATES + len(self._keys) // 20 or len(name) > MAX_PATH_BYTES:
-            self._pending = None
+            self._keys, self._key_of, self._pending = [], {}, None
 
     @property
     def total(self) -> int:

@@ -14,6 +14,7 @@ from itertools import islice
 
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.znode import join, name_of, parent_of
+from zkbridge.protocol.topics import MAX_PATH_BYTES
 
 SORT_RUN_SIZE = 20_000  # The number of names to sort before yielding to the event loop.
 
@@ -128,7 +129,7 @@ class SubtreeOrder:
                 parent = parent_of(difference.path)
                 if names := cache.get(parent):
                     names.change_count += 1
-                    if names.change_count > MAX_CACHED_CHANGES:
+                    if names.change_count > MAX_CACHED_CHANGES or len(difference.path) > MAX_PATH_BYTES:
                         del cache[parent]
                     elif difference.old is None:
                         names.created.add(name_of(difference.path))
