@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import secrets
 import subprocess
 import tempfile
@@ -54,4 +55,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
+    logging.getLogger("kazoo").setLevel(logging.ERROR)  # It warns about the server that is killed on purpose.
     main()
