@@ -154,7 +154,8 @@ def test_interrupted_recovery_removes_its_partial_output(signal_number: int, tmp
 def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_path: Path) -> None:
     with RunningEnsemble(tmp_path / "ensemble", 3, **(SETTINGS | {"snapCount": "100000"})) as ensemble:
         data_dirs = [ensemble.home(server) / "data" for server in ensemble.processes]
-        leader_dir = ensemble.home(ensemble.leader()) / "data"
+        leader = ensemble.leader()
+        leader_dir = ensemble.home(leader) / "data"
         # Create so many ephemerals that the transaction which closes this session is too large for servers to read.
         with ensemble.client(SESSION_TIMEOUT_SECONDS) as client:
             client.create("/config", b"keep")
@@ -166,7 +167,8 @@ def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_p
                     transaction.create(f"/locks/{number:0196}", ephemeral=True)
                 transaction.commit()
         wait_for("the leader has logged the transaction", lambda: _has_oversized_record(leader_dir))
-        wait_for("the ensemble has lost its quorum", lambda: not ensemble.leader(), 90)
+        # The other servers can elect a leader between two polls. This one cannot read its log, so it never returns.
+        wait_for("the leader has stepped down", lambda: not ensemble.mode(leader), 90)
 
         # 1. Stop all servers, and check their directories.
         ensemble.stop()
