@@ -20,7 +20,8 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
 def list_subjects(user: SignedInUser) -> dict[str, str]:
     """Return the subject of each incident, by its ID."""
-    return {each["id"]: each["problem"]["subject"] for each in user.get("/api/incidents")["incidents"]}
+    incidents = user.get("/api/incidents").get("incidents", [])  # An empty list is omitted.
+    return {each["id"]: each["problem"]["subject"] for each in incidents}
 
 
 def list_chart_times(user: SignedInUser, report_url: str) -> set[int]:
