@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zkbridge.lab.messages.diagram import HANDSHAKE
+from zkbridge.lab.messages.diagram import HANDSHAKE, find_repeated_election
 from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, WRITE, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
@@ -62,6 +62,11 @@ async def _play_four_servers(script: Script) -> None:
         await driver.call("server.start", id=second)
         await client.catch_up()
         value = await client.get()
+        shows = ("call", "elected", *HANDSHAKE, "log")
+        picture = await draw_messages(driver, since, client, shows=shows)
+        # A follower that has to catch up can stall the winner, and force one election after another (ZOOKEEPER-4685).
+        if picture.messages and (repeated_at := find_repeated_election(picture.messages)):
+            picture = await draw_messages(driver, repeated_at, client, shows=shows)
         # The leader steps down within a tick of losing its majority. Rarely, that is before the write arrives.
         script.show(
             f'When server {second} returns, the unacknowledged "e" is committed after all: it was still in two logs, '
@@ -69,7 +74,7 @@ async def _play_four_servers(script: Script) -> None:
             if value == "e"
             else f'Server {leader} stepped down before it could log "e", which would otherwise be committed now: the '
             "most recent log wins the election, and the winner commits everything in it.",
-            await draw_messages(driver, since, client, shows=("call", "elected", *HANDSHAKE, "log")),
+            picture,
         )
         script.check("Value after the restart", "d or e", value, value in ("d", "e"))
 

@@ -11,9 +11,16 @@ from itertools import count
 import pytest
 
 from zkbridge.lab.messages.capture import MAX_BROADCAST_PACKETS, Capture, Packet, PacketRecorder, Tap
-from zkbridge.lab.messages.diagram import ActivityPeriod, ClientCall, draw_activity, draw_slide, mark_old
+from zkbridge.lab.messages.diagram import (
+    ActivityPeriod,
+    ClientCall,
+    draw_activity,
+    draw_slide,
+    find_repeated_election,
+    mark_old,
+)
 from zkbridge.lab.messages.replay import Evidence, ProcessChange
-from zkbridge.protocol.message_diagram import Activity, LinkCut
+from zkbridge.protocol.message_diagram import Activity, LaneRole, LinkCut, MessageDiagram, MessageLane, RoleChange
 from zkbridge.zookeeper.quorum_packets import AUTH_HEADER, AUTH_MAGIC, PacketType
 from zkbridge.zookeeper.snapshots import STORED_FIELDS
 
@@ -147,3 +154,13 @@ def test_slide_has_each_change_of_vote_and_marks_what_the_previous_one_showed() 
         ("2", 6, "Votes for 1", True),
         ("1", 6, "Elected: 2 of 3", False),
     ]
+
+
+def test_only_a_leader_that_was_elected_more_than_once_has_a_repeated_election() -> None:
+    def find(*roles: LaneRole) -> float | None:
+        lane = MessageLane("1", "server", [RoleChange(1_000 * index, role) for index, role in enumerate(roles)])
+        return find_repeated_election(MessageDiagram([MessageLane("Client", "client"), lane]))
+
+    assert find("down", "looking", "leader") is None
+    assert find("looking", "follower", "looking", "follower") is None
+    assert find("looking", "leader", "looking", "leader", "looking", "leader") == 4_001
