@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 def list_subjects(user: SignedInUser) -> dict[str, str]:
     """Return the subject of each incident, by its ID."""
     incidents = user.get("/api/incidents").get("incidents", [])  # An empty list is omitted.
-    return {each["id"]: each["problem"]["subject"] for each in incidents}
+    return {incident["id"]: incident["problem"]["subject"] for incident in incidents}
 
 
 def list_chart_times(user: SignedInUser, report_url: str) -> set[int]:
@@ -59,12 +59,12 @@ def test_adding_a_path_keeps_an_outage_and_removing_it_erases_nothing(make_ensem
         wait_for("the charts have rows", lambda: list_chart_times(user, report_url))
         ensemble.kill("1")
         wait_for("the outage is an incident", lambda: "ensemble" in list_subjects(user).values())
-        kept = {key: subject for key, subject in list_subjects(user).items() if subject != "/secret/large"}
+        retained = {key: subject for key, subject in list_subjects(user).items() if subject != "/secret/large"}
         chart_times = list_chart_times(user, report_url)
 
     with serve("/secret") as (command, user):
         command.wait_for_output("1 incident")
-        assert list_subjects(user).items() >= kept.items()
+        assert list_subjects(user).items() >= retained.items()
         assert chart_times and list_chart_times(user, report_url) >= chart_times
         assert b"/secret" not in b"".join(map(user.get_bytes, ("/api/incidents", "/api/events", "/api/health")))
         (erasure,) = user.get("/api/events?kind=records-erased")["events"]
@@ -72,6 +72,6 @@ def test_adding_a_path_keeps_an_outage_and_removing_it_erases_nothing(make_ensem
         recording_start = user.get("/api/recording?at=0")["begin"]
 
     with serve("") as (_, user):
-        assert list_subjects(user).items() >= kept.items()
+        assert list_subjects(user).items() >= retained.items()
         assert user.get("/api/events?kind=records-erased")["events"] == [erasure]
         assert user.get("/api/recording?at=0")["begin"] == recording_start

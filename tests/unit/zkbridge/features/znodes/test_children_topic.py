@@ -154,7 +154,7 @@ def test_incrementally_updated_list_equals_a_rebuilt_list(
         assert sequence_numbers == sorted(sequence_numbers)
 
 
-def test_list_that_nobody_reads_stops_collecting_changed_names() -> None:
+def test_unread_list_stops_collecting_changed_names() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
     children = SortedChildren(tree, "/", "name", "")
