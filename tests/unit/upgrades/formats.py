@@ -12,7 +12,7 @@ import msgspec
 from msgspec import inspect
 
 from zkbridge.bridge import Bridge, BridgeConfig
-from zkbridge.features.history import change_store, frame_store, messages, values
+from zkbridge.features.history import change_tables, frame_store, messages, values
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.features.notifications.feature import EditedRules
 from zkbridge.features.notifications.outbox import Alert
@@ -65,10 +65,10 @@ async def describe(file: FileFormat) -> Description:
         types |= {f"topic {key}": TOPIC_VALUES[key.partition("?")[0]] for key in RECORDED_TOPICS}
         types |= {"record notified-*": Alert, "rules": EditedRules, "marker": RecordedMarker}
         constants = {"marker order": frame_store.MARKER_KINDS_BY_SEVERITY, "buckets": frame_store.BUCKET_SIZES_MS}
-    elif file is change_store.CHANGES_FORMAT:
+    elif file is change_tables.CHANGES_FORMAT:
         types = {"row": messages.Row, "acl": list[AclEntry]}
         constants = {
-            "hash": re.findall("hash_path.*", change_store._DEFINITIONS),
+            "hash": re.findall("hash_path.*", change_tables._DEFINITIONS),
             "numbers": (messages.GAP_NUMBER, messages.MIN_RECONCILED_NUMBER),
             "inline bytes": values.MAX_INLINE_BYTES,
             "stream checkpoint": learner._CHECKPOINT.format,

@@ -21,8 +21,9 @@ from tests.support.cli import invoke
 from tests.support.stored_state import dump_cells
 from tests.unit.upgrades import support
 from tests.unit.zkbridge.storage.test_records import BridgeRun
-from zkbridge.features.history import change_store, migration
-from zkbridge.features.history.change_store import CHANGES_FORMAT, ChangeStore
+from zkbridge.features.history import change_tables, migration
+from zkbridge.features.history.change_store import ChangeStore
+from zkbridge.features.history.change_tables import CHANGES_FORMAT
 from zkbridge.features.history.migration import FORMATS, migrate_directory
 from zkbridge.features.history.values import VALUES_FORMAT
 from zkbridge.model.hidden import PathFilter
@@ -142,7 +143,7 @@ def test_values_survive_if_their_changes_are_moved_away(directory: Path) -> None
 
 def test_bridge_migrates_its_own_files(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     future = replace(CHANGES_FORMAT, migrations=(*CHANGES_FORMAT.migrations, lambda connection: None))
-    monkeypatch.setattr(change_store, "CHANGES_FORMAT", future)
+    monkeypatch.setattr(change_tables, "CHANGES_FORMAT", future)
     store = ChangeStore(directory, 1 << 30, 30)
     store.open(hidden=["/app"])  # The purge copies the file, which must keep its version.
     store.close()

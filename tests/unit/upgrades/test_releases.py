@@ -74,9 +74,9 @@ def test_changes_are_readable_and_recording_continues(archive: Path, tmp_path: P
     now_ms = int(support.unpack(archive, tmp_path)["stopped_at"])
     store = ChangeStore(tmp_path / "history/saved", 1 << 30, 30, lambda: now_ms / 1000)
     store.open()
-    store.append([Row(1 << 40, 0, now_ms, "data", "/app", "config", data=b"new" * 100)], now_ms)
-    store.run_maintenance()
-    values = [row.data for row in store.read(ReadChanges("/app/config")).rows if row.kind != "gap"]
+    store.writer.append([Row(1 << 40, 0, now_ms, "data", "/app", "config", data=b"new" * 100)], now_ms)
+    store.retention.run_maintenance()
+    values = [row.data for row in store.reader.read(ReadChanges("/app/config")).rows if row.kind != "gap"]
     store.close()
     assert values == [*support.SMALL_VALUES, support.LARGE_VALUE, b"new" * 100]
 

@@ -37,7 +37,7 @@ MAX_BATCH_ROWS = 10_000
 MAX_BATCH_BYTES = 4_000_000
 
 # The starting row number for each kind of inferred row. Rows with the same zxid are sorted by number, so this gives
-# them the same order as in `zkbridge.features.history.change_store`.
+# them the same order as in `zkbridge.features.history.reconciliation`.
 _FIRST_NUMBERS = {
     kind: order * MIN_RECONCILED_NUMBER for order, kind in enumerate(("deleted", "created", "data", "acl"), 1)
 }

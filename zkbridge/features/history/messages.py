@@ -250,7 +250,7 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     """Read a page of the subtree at ``path`` as it was just before the change at ``before``.
 
     ``after`` is the last path of the previous page. See
-    `zkbridge.features.history.change_store.ChangeStore.read_subtree`.
+    `zkbridge.features.history.change_reader.ChangeReader.read_subtree`.
     """
 
     path: Path

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import duckdb
 
-from zkbridge.features.history.change_store import CHANGES_FORMAT
+from zkbridge.features.history.change_tables import CHANGES_FORMAT
 from zkbridge.features.history.values import VALUES_FORMAT
 from zkbridge.storage.database import DATABASE_FORMAT
 from zkbridge.storage.directory import DATABASE_LOCK_FILE, StorageDirectory, StorageError

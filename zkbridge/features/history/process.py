@@ -74,7 +74,7 @@ def main() -> None:
     try:
         _open_store(store, setup)
         purge_set_aside(setup)
-        _respond(store.resume_info)
+        _respond(store.writer.resume_info)
         Worker(store, setup).run(requests)
     except StorageError as error:
         _exit_with(error)
@@ -122,7 +122,7 @@ class Worker:
             elif isinstance(request, messages.WriteRequest):
                 self._write(partial(_handle, self._store, request), self._request_lock)
                 _respond(Done())
-                if self._store.is_maintenance_due:
+                if self._store.retention.is_maintenance_due:
                     self._maintenance_wakeup.set()
             else:
                 with self._request_lock:
@@ -167,7 +167,8 @@ class Worker:
             if self._stopped.is_set():
                 return
             try:
-                self._write(self._store.run_maintenance, self._maintenance_lock)
+                # Look the part up under the lock, because setting the history aside replaces it.
+                self._write(lambda: self._store.retention.run_maintenance(), self._maintenance_lock)
             except Exception as error:
                 # Without maintenance, the files would outgrow the disk budget.
                 logger.exception("history maintenance failed")
@@ -210,39 +211,39 @@ def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
 def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
     match request:
         case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms):
-            store.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
+            store.writer.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
         case SnapshotChunk():
-            store.stage_snapshot(request)
+            store.reconciler.stage_snapshot(request)
         case Reconcile():
-            store.reconcile(request)
+            store.reconciler.reconcile(request)
         case AddCounters():
-            store.add_counters(request)
+            store.reconciler.add_counters(request)
         case FillMetadata():
-            store.fill_metadata(request)
+            store.reconciler.fill_metadata(request)
         case FillValues(rows):
-            store.fill_values(rows)
+            store.writer.fill_values(rows)
         case ReadRowsToBackfill():
-            return store.read_rows_to_backfill()
+            return store.writer.read_rows_to_backfill()
         case ReadChanges():
-            return store.read(request)
+            return store.reader.read(request)
         case ReadSubtree():
-            return store.read_subtree(request)
+            return store.reader.read_subtree(request)
         case ReadLatestStates():
-            return store.read_latest(request)
+            return store.reader.read_latest(request)
         case ReadDirectory():
-            return store.read_directory(request)
+            return store.reader.read_directory(request)
         case ReadLog():
-            return store.read_log(request)
+            return store.reader.read_log(request)
         case ReadDifferences():
-            return store.read_differences(request)
+            return store.reader.read_differences(request)
         case ReadWriteStats():
-            return store.read_write_stats(request)
+            return store.reader.read_write_stats(request)
         case ReadSessions():
-            return store.read_sessions(request)
+            return store.reader.read_sessions(request)
         case ReadTreeAndChanges():
-            return store.read_tree_and_changes(request)
+            return store.reader.read_tree_and_changes(request)
         case ReadAccess():
-            return store.read_access(request)
+            return store.reader.read_access(request)
         case Setup():
             raise ValueError("the store is already set up")
     return Done()

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import msgspec
 
-from zkbridge.features.history.change_store import CHANGES_FILE, ChangeStore
+from zkbridge.features.history.change_store import ChangeStore
+from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import Setup
 from zkbridge.features.history.values import VALUES_FILE
 from zkbridge.storage.directory import SET_ASIDE_FILE, StorageError, format_os_error

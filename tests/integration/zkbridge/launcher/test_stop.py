@@ -13,7 +13,8 @@ import pytest
 from tests.support.cli import Client, Command
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.fake_session import wait_until
-from zkbridge.features.history.change_store import CHANGES_FILE, ChangeStore
+from zkbridge.features.history.change_store import ChangeStore
+from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import ReadChanges
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.run_dir import read_start_time
@@ -30,9 +31,9 @@ def hold(name):
 if "zkbridge.features.history.process" in sys.orig_argv:
     pathlib.Path(__file__).with_name(f"{os.getpid()}.pid").touch()
     hold("hold-start")
-    from zkbridge.features.history.change_store import ChangeStore
-    append = ChangeStore.append
-    ChangeStore.append = lambda *arguments: hold("hold-append") or append(*arguments)
+    from zkbridge.features.history.change_writer import ChangeWriter
+    append = ChangeWriter.append
+    ChangeWriter.append = lambda *arguments: hold("hold-append") or append(*arguments)
 """
 
 # Starts a child as the bridge does, and prints its pid. The child never finishes.
@@ -100,7 +101,7 @@ def test_last_change_is_stored_when_stop_is_reported(serve: Serve, tmp_path: Pat
     (file,) = command.home.rglob(CHANGES_FILE)
     store = ChangeStore(file.parent, max_bytes=10**9, retention_days=1)
     store.open()
-    rows = store.read(ReadChanges("/last", include_data=True)).rows
+    rows = store.reader.read(ReadChanges("/last", include_data=True)).rows
     store.close()
     assert [(row.kind, row.data) for row in rows] == [("created", b"words")]
 

@@ -22,7 +22,8 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge import ipc
 from zkbridge.features.history import change_recorder
 from zkbridge.features.history.change_recorder import ChangeRecorder, RecordingState
-from zkbridge.features.history.change_store import CHANGES_FILE, ChangeStore
+from zkbridge.features.history.change_store import ChangeStore
+from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import GAP_NUMBER, ReadChanges, ReadSessions, ReadSubtree, Row, Setup
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
@@ -129,7 +130,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
 ) -> None:
     store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()
-    store.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
+    store.writer.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
     store.close()
     harness = Harness(tmp_path)
     await wait_until(lambda: harness.problems or harness.is_complete())
@@ -154,7 +155,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
 async def test_stream_that_starts_before_the_history_opens_erases_nothing(tmp_path: Path) -> None:
     store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()
-    store.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
+    store.writer.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
     store.close()
     harness = Harness(tmp_path)
     harness.is_streaming = True
@@ -216,7 +217,7 @@ async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
                 break
             except StorageError:  # The history process still holds the lock.
                 await asyncio.sleep(0.1)
-    rows = store.read(ReadChanges("/", recursive=True)).rows
+    rows = store.reader.read(ReadChanges("/", recursive=True)).rows
     store.close()
     assert [(row.name, row.data, row.author) for row in rows if row.kind != "gap"] == [
         ("", b"", ""),

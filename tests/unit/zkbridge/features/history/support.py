@@ -32,7 +32,7 @@ class _DirectRecorder:
 
     def __getattr__(self, method: str) -> Any:
         async def call(query: object) -> object:
-            return getattr(self._store, method)(query)
+            return getattr(self._store.reader, method)(query)
 
         return call
 

@@ -42,8 +42,8 @@ def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStor
     for item in range(50):
         queue.append(row(400 + 2 * item, "created", f"/queue/{item}", session=9))
         queue.append(row(401 + 2 * item, "deleted", f"/queue/{item}", session=9))
-    store.append([*heartbeats, *jobs, *queue], NOW)
-    result = store.read_write_stats(ReadWriteStats(paths=["/app"]))
+    store.writer.append([*heartbeats, *jobs, *queue], NOW)
+    result = store.reader.read_write_stats(ReadWriteStats(paths=["/app"]))
     subtrees = {subtree.path: subtree for subtree in result.subtrees}
     assert set(subtrees) == {"/app", "/app/beat", "/jobs", "/queue"}
     heartbeat = subtrees["/app/beat"]
@@ -53,14 +53,14 @@ def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStor
     assert (jobs_stats.created, jobs_stats.deleted) == (100, 0)
     assert (queue_stats.created, queue_stats.deleted) == (50, 50)
     assert result.total.writes == 400 and result.total.writers[0].session == 7
-    later = store.read_write_stats(ReadWriteStats(first_ms=NOW + 350))
+    later = store.reader.read_write_stats(ReadWriteStats(first_ms=NOW + 350))
     assert {subtree.path: subtree.writes for subtree in later.subtrees} == {"/jobs": 50, "/queue": 100}
 
 
 def test_write_stats_exclude_rows_from_before_the_history_began(store: ChangeStore) -> None:
     gap = Row(50, GAP_NUMBER, NOW + 50, "gap")
-    store.append([row(10, "created", "/old"), gap, row(60, "created", "/new")], NOW)
-    result = store.read_write_stats(ReadWriteStats())
+    store.writer.append([row(10, "created", "/old"), gap, row(60, "created", "/new")], NOW)
+    result = store.reader.read_write_stats(ReadWriteStats())
     assert (result.since_ms, result.total.created) == (NOW + 50, 1)
 
 
@@ -77,10 +77,12 @@ def test_growth_is_reported_in_bytes_for_any_range(store: ChangeStore) -> None:
         row(220, "created", "/short", data=b"1" * 9_000),
         row(221, "deleted", "/short"),
     ]
-    store.append(rows, NOW)
+    store.writer.append(rows, NOW)
 
     def read_growth(first_ms: int) -> dict[str, int]:
-        result = store.read_write_stats(ReadWriteStats(first_ms=first_ms, paths=["/old"], znode_overhead_bytes=76))
+        result = store.reader.read_write_stats(
+            ReadWriteStats(first_ms=first_ms, paths=["/old"], znode_overhead_bytes=76)
+        )
         subtrees = {subtree.path: subtree.growth_bytes for subtree in (result.total, *result.subtrees)}
         return {path: subtrees[path] for path in ("/", "/log", "/old")}
 
@@ -102,8 +104,8 @@ def test_session_query_reports_writes_and_expiry(store: ChangeStore) -> None:
         SessionEvent(7, 9, NOW + 9, True, expired=True, name="gaia", client="10.0.0.7:5"),
         SessionEvent(6, 5, NOW + 5, False, timeout_ms=4_000),
     ]
-    store.append(rows, NOW, session_events=events)
-    result = store.read_sessions(ReadSessions())
+    store.writer.append(rows, NOW, session_events=events)
+    result = store.reader.read_sessions(ReadSessions())
     assert [item.session for item in result.sessions] == [7, 8, 6]
     session = result.sessions[0]
     assert (session.writes, session.created, session.deleted) == (4, 1, 0), (
@@ -111,13 +113,13 @@ def test_session_query_reports_writes_and_expiry(store: ChangeStore) -> None:
     )
     assert (session.opened_ms, session.closed_ms, session.expired, session.client) == (NOW, NOW + 9, True, "10.0.0.7:5")
     assert (result.writes, result.unattributed_writes) == (6, 1)
-    assert store.read(ReadChanges("/", recursive=True)).clients == {7: "10.0.0.7:5"}
-    total = store.read_write_stats(ReadWriteStats()).total
+    assert store.reader.read(ReadChanges("/", recursive=True)).clients == {7: "10.0.0.7:5"}
+    total = store.reader.read_write_stats(ReadWriteStats()).total
     assert (total.writes, total.deleted, [item.writes for item in total.writers]) == (6, 1, [4, 1, 1])
-    assert [item.session for item in store.read_sessions(ReadSessions(path="/members")).sessions] == [7]
-    assert [item.session for item in store.read_sessions(ReadSessions(text="GAIA")).sessions] == [7]
-    assert [item.session for item in store.read_sessions(ReadSessions(session=6)).sessions] == [6]
-    assert [item.session for item in store.read_sessions(ReadSessions(first_ms=NOW + 10)).sessions] == [6]
+    assert [item.session for item in store.reader.read_sessions(ReadSessions(path="/members")).sessions] == [7]
+    assert [item.session for item in store.reader.read_sessions(ReadSessions(text="GAIA")).sessions] == [7]
+    assert [item.session for item in store.reader.read_sessions(ReadSessions(session=6)).sessions] == [6]
+    assert [item.session for item in store.reader.read_sessions(ReadSessions(first_ms=NOW + 10)).sessions] == [6]
 
 
 def test_diff_reports_net_changes_between_two_times(store: ChangeStore) -> None:
@@ -134,10 +136,10 @@ def test_diff_reports_net_changes_between_two_times(store: ChangeStore) -> None:
         row(16, "data", "/b", data=b"c"),
         row(21, "data", "/a", data=b"3"),
     ]
-    store.append(rows, NOW)
+    store.writer.append(rows, NOW)
 
     def read_diff(path: str, first_ms: int, last_ms: int, **fields: object) -> list[tuple[bytes | None, bytes | None]]:
-        result = store.read_differences(ReadDifferences(path, NOW + first_ms, NOW + last_ms, **fields))  # type: ignore[arg-type]
+        result = store.reader.read_differences(ReadDifferences(path, NOW + first_ms, NOW + last_ms, **fields))  # type: ignore[arg-type]
         return [(old and old.data, new and new.data) for old, new in result.pairs]  # type: ignore[misc]
 
     assert read_diff("/a", 10, 20) == [(b"1", b"2"), (None, b"n"), (b"o", None)]
@@ -149,7 +151,7 @@ def test_diff_reports_net_changes_between_two_times(store: ChangeStore) -> None:
 def test_diff_reports_only_gaps_that_contain_the_start_or_end_time(store: ChangeStore) -> None:
     start = Row(0, GAP_NUMBER, NOW, "gap")
     gap = Row(5, GAP_NUMBER, NOW + 50, "gap", since_ms=NOW + 5)
-    store.append([start, row(1, "created", "/a"), gap, row(60, "data", "/a")], NOW)
-    assert store.read_differences(ReadDifferences("/a", NOW + 2, NOW + 70)).gaps == []
-    result = store.read_differences(ReadDifferences("/a", NOW + 20, NOW + 70))
+    store.writer.append([start, row(1, "created", "/a"), gap, row(60, "data", "/a")], NOW)
+    assert store.reader.read_differences(ReadDifferences("/a", NOW + 2, NOW + 70)).gaps == []
+    result = store.reader.read_differences(ReadDifferences("/a", NOW + 20, NOW + 70))
     assert (result.gaps, result.since_ms) == ([(NOW + 5, NOW + 50)], NOW)

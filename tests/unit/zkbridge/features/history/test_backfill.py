@@ -12,8 +12,9 @@ import msgspec
 
 from tests.unit.zkbridge.features.history.support import NOW, open_store
 from zkbridge.features.history.backfill import fetch_values
-from zkbridge.features.history.change_store import BASELINE_RATIO, ChangeStore
+from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import ReadChanges, Reconcile, SnapshotChunk
+from zkbridge.features.history.reconciliation import BASELINE_RATIO
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, pack
@@ -41,18 +42,20 @@ class FakeServer:
             path: pack(msgspec.structs.replace(znode, data=znode.data[:PREVIEW_BYTES]))
             for path, znode in self.znodes.items()
         }
-        store.stage_snapshot(
+        store.reconciler.stage_snapshot(
             SnapshotChunk(previews, frozenset(unreadable), is_first=True, redacted=frozenset(redacted))
         )
-        store.reconcile(Reconcile(len(self.znodes), NOW))
+        store.reconciler.reconcile(Reconcile(len(self.znodes), NOW))
 
     async def backfill(self, store: ChangeStore) -> None:
-        while rows := store.read_rows_to_backfill().rows:
-            store.fill_values(await fetch_values(rows, Tree(), self, NO_FILTER))
+        while rows := store.writer.read_rows_to_backfill().rows:
+            store.writer.fill_values(await fetch_values(rows, Tree(), self, NO_FILTER))
 
 
 def read_reasons(store: ChangeStore) -> dict[str, str]:
-    return {row.name: row.missing for row in store.read(ReadChanges("/", recursive=True, include_data=False)).rows}
+    return {
+        row.name: row.missing for row in store.reader.read(ReadChanges("/", recursive=True, include_data=False)).rows
+    }
 
 
 async def test_baseline_stores_the_smallest_values_and_is_not_refetched_after_a_restart(tmp_path: Path) -> None:
@@ -62,7 +65,7 @@ async def test_baseline_stores_the_smallest_values_and_is_not_refetched_after_a_
         server.reconcile(store)
         await server.backfill(store)
         assert read_reasons(store) == {"huge": "over-budget", "large": "", "medium": "", "small": "", "tiny": ""}
-        assert [row.data for row in store.read(ReadChanges("/medium")).rows] == [server.znodes["/medium"].data]
+        assert [row.data for row in store.reader.read(ReadChanges("/medium")).rows] == [server.znodes["/medium"].data]
         store.close()
     assert sorted(server.fetched) == ["/large", "/medium", "/small"]
 

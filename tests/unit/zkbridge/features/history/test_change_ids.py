@@ -57,7 +57,7 @@ def make_bridge(tmp_path: Path) -> Iterator[Factory]:
     store = open_store(tmp_path)
 
     def make(*rows: Row) -> Bridge:
-        store.append(rows, NOW)
+        store.writer.append(rows, NOW)
         return Bridge(store)
 
     yield make

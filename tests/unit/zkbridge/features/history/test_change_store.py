@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from tests.unit.zkbridge.features.history.support import NOW, row
-from zkbridge.features.history import change_store
-from zkbridge.features.history.change_store import DAY_MS, ChangeStore
+from zkbridge.features.history import change_reader, change_tables, retention
+from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import (
     FillMetadata,
     PastSubtree,
@@ -27,6 +27,7 @@ from zkbridge.features.history.messages import (
     ZnodeMetadata,
 )
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, join, pack
+from zkbridge.storage.config import DAY_MS
 from zkbridge.storage.directory import StorageError
 
 
@@ -63,8 +64,8 @@ class RandomTree:
         return row(self.zxid, "data", path, data, version=version, readable=True)
 
     def reconcile(self, store: ChangeStore) -> None:
-        store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in self.tree.items()}))
-        store.reconcile(Reconcile(self.zxid, NOW + self.zxid))
+        store.reconciler.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in self.tree.items()}))
+        store.reconciler.reconcile(Reconcile(self.zxid, NOW + self.zxid))
 
 
 def replay(rows: list[Row]) -> dict[str, tuple[int, bytes | None]]:
@@ -85,7 +86,7 @@ def replay(rows: list[Row]) -> dict[str, tuple[int, bytes | None]]:
 def test_random_history_replays_to_the_current_tree_despite_gaps(
     store: ChangeStore, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_store, "SORT_THRESHOLD_ROWS", 25)
+    monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 25)
     model = RandomTree(seed)
     observed: list[Row] = []
     for _ in range(10):
@@ -93,67 +94,71 @@ def test_random_history_replays_to_the_current_tree_despite_gaps(
         if model.random.random() < 0.3:
             model.reconcile(store)  # Simulate a gap: the store sees only the resulting tree.
         else:
-            store.append(rows, NOW + model.zxid)
+            store.writer.append(rows, NOW + model.zxid)
             observed += rows
-        store.run_maintenance()
-    everything = store.read(ReadChanges("/", recursive=True, limit=10_000, include_gaps=True)).rows
+        store.retention.run_maintenance()
+    everything = store.reader.read(ReadChanges("/", recursive=True, limit=10_000, include_gaps=True)).rows
     stored = [change for change in everything if change in observed]
     assert stored == observed
     assert replay(everything) == {path: (znode.version, znode.data) for path, znode in model.tree.items()}
     for path in {join(change.parent, change.name) for change in observed}:
         own_rows = [change for change in everything if change.kind == "gap" or join(change.parent, change.name) == path]
-        assert store.read(ReadChanges(path, limit=10_000, include_gaps=True)).rows == own_rows
+        assert store.reader.read(ReadChanges(path, limit=10_000, include_gaps=True)).rows == own_rows
         subtree_rows = [
             change
             for change in everything
             if change.kind == "gap" or f"{join(change.parent, change.name)}/".startswith(path + "/")
         ]
-        assert store.read(ReadChanges(path, recursive=True, limit=10_000, include_gaps=True)).rows == subtree_rows
+        assert (
+            store.reader.read(ReadChanges(path, recursive=True, limit=10_000, include_gaps=True)).rows == subtree_rows
+        )
 
 
 def test_pagination_skips_no_rows(store: ChangeStore) -> None:
     rows = [row(1 + number // 4, "data", f"/a/{number % 3}", number=number % 4) for number in range(40)]
-    store.append(rows, NOW)
+    store.writer.append(rows, NOW)
     result: list[Row] = []
     cursor = None
-    while page := store.read(ReadChanges("/a", recursive=True, after=cursor, limit=7, include_gaps=True)).rows:
+    while page := store.reader.read(ReadChanges("/a", recursive=True, after=cursor, limit=7, include_gaps=True)).rows:
         result += page
         cursor = (page[-1].zxid, page[-1].number)
     assert result == rows
-    last = store.read(ReadChanges("/a", True, limit=7, latest=True, include_gaps=True)).rows
-    before = store.read(
+    last = store.reader.read(ReadChanges("/a", True, limit=7, latest=True, include_gaps=True)).rows
+    before = store.reader.read(
         ReadChanges("/a", True, before=(last[0].zxid, last[0].number), limit=7, latest=True, include_gaps=True)
     ).rows
     assert before + last == rows[-14:]
 
 
 def test_deletions_can_be_filtered_by_path_substring(store: ChangeStore) -> None:
-    store.append([row(1, "created", "/app/Orders"), row(2, "deleted", "/app/Orders"), row(3, "deleted", "/other")], NOW)
-    result = store.read(ReadChanges("/", recursive=True, kind="deleted", text="p/order")).rows
+    store.writer.append(
+        [row(1, "created", "/app/Orders"), row(2, "deleted", "/app/Orders"), row(3, "deleted", "/other")], NOW
+    )
+    result = store.reader.read(ReadChanges("/", recursive=True, kind="deleted", text="p/order")).rows
     assert [(change.zxid, change.kind) for change in result] == [(2, "deleted")]
 
 
 def test_append_replaces_rows_starting_at_the_given_zxid(store: ChangeStore) -> None:
-    store.append([row(1, "created", "/a"), row(5, "data", "/a", b"5", writes=4)], NOW)
+    store.writer.append([row(1, "created", "/a"), row(5, "data", "/a", b"5", writes=4)], NOW)
     exact = [row(zxid, "data", "/a", str(zxid).encode()) for zxid in range(2, 6)]
-    store.append(exact, NOW, overwrite_from_zxid=2)
-    assert store.read(ReadChanges("/a")).rows == [row(1, "created", "/a"), *exact]
+    store.writer.append(exact, NOW, overwrite_from_zxid=2)
+    assert store.reader.read(ReadChanges("/a")).rows == [row(1, "created", "/a"), *exact]
 
 
 def test_reconcile_detects_lost_read_access(store: ChangeStore) -> None:
-    store.append([row(5, "created", "/a", b"0", version=0, readable=True)], NOW)
-    store.stage_snapshot(SnapshotChunk({"/a": pack(Znode(5, 5))}, frozenset(["/a"])))
-    store.reconcile(Reconcile(9, NOW))
-    result = store.read(ReadChanges("/a"))
+    store.writer.append([row(5, "created", "/a", b"0", version=0, readable=True)], NOW)
+    store.reconciler.stage_snapshot(SnapshotChunk({"/a": pack(Znode(5, 5))}, frozenset(["/a"])))
+    store.reconciler.reconcile(Reconcile(9, NOW))
+    result = store.reader.read(ReadChanges("/a"))
     assert (result.rows[-1].kind, result.rows[-1].readable) == ("acl", False)
 
 
 def test_reconciled_deletion_has_the_time_range_of_the_gap(store: ChangeStore) -> None:
-    store.append([row(1, "created", "/a", b"0", version=0), row(2, "created", "/config", version=-1)], NOW + 10)
+    store.writer.append([row(1, "created", "/a", b"0", version=0), row(2, "created", "/config", version=-1)], NOW + 10)
     # The version of ZooKeeper's own configuration znode is -1, which must not be mistaken for a change.
-    store.stage_snapshot(SnapshotChunk({"/config": pack(Znode(2, 2, version=-1))}))
-    store.reconcile(Reconcile(9, NOW + 60_000))
-    result = store.read(ReadChanges("/", recursive=True, after=(2, 0))).rows
+    store.reconciler.stage_snapshot(SnapshotChunk({"/config": pack(Znode(2, 2, version=-1))}))
+    store.reconciler.reconcile(Reconcile(9, NOW + 60_000))
+    result = store.reader.read(ReadChanges("/", recursive=True, after=(2, 0))).rows
     assert [(change.kind, change.name, change.since_ms, change.time_ms) for change in result] == [
         ("deleted", "a", NOW + 10, NOW + 60_000)
     ]
@@ -161,11 +166,11 @@ def test_reconciled_deletion_has_the_time_range_of_the_gap(store: ChangeStore) -
 
 def test_reconcile_does_not_double_count_observed_writes(store: ChangeStore) -> None:
     """The snapshot has version 5 of /a. One observed change covers versions 5 and 6, so the two overlap."""
-    store.append([row(1, "created", "/a", b"0", version=0), row(2, "data", "/a", b"1", version=1)], NOW)
-    store.append([row(9, "data", "/a", b"6", version=6, writes=2), row(7, "created", "/b", b"", version=0)], 0)
-    store.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 7, version=5)), "/b": pack(Znode(7, 7))}))
-    store.reconcile(Reconcile(6, NOW + 6))
-    result = store.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
+    store.writer.append([row(1, "created", "/a", b"0", version=0), row(2, "data", "/a", b"1", version=1)], NOW)
+    store.writer.append([row(9, "data", "/a", b"6", version=6, writes=2), row(7, "created", "/b", b"", version=0)], 0)
+    store.reconciler.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 7, version=5)), "/b": pack(Znode(7, 7))}))
+    store.reconciler.reconcile(Reconcile(6, NOW + 6))
+    result = store.reader.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
     assert [(change.zxid, change.kind, change.version, change.writes, change.is_exact) for change in result] == [
         (1, "created", 0, 1, True),
         (2, "data", 1, 1, True),
@@ -177,29 +182,29 @@ def test_reconcile_does_not_double_count_observed_writes(store: ChangeStore) -> 
 
 
 def test_reconcile_detects_an_ensemble_restored_from_backup(store: ChangeStore) -> None:
-    store.append([row(5, "created", "/a", b"0", version=0), row(8, "data", "/a", b"1", version=1)], NOW)
+    store.writer.append([row(5, "created", "/a", b"0", version=0), row(8, "data", "/a", b"1", version=1)], NOW)
     old = Znode(5, 5, ctime=NOW, mtime=NOW, data_length=1, data=b"0")
-    store.stage_snapshot(SnapshotChunk({"/a": pack(old)}))
-    store.reconcile(Reconcile(9, NOW))
-    last = store.read(ReadChanges("/a")).rows[-1]
+    store.reconciler.stage_snapshot(SnapshotChunk({"/a": pack(old)}))
+    store.reconciler.reconcile(Reconcile(9, NOW))
+    last = store.reader.read(ReadChanges("/a")).rows[-1]
     assert (last.kind, last.version, last.data, last.is_exact) == ("data", 0, b"0", False)
-    store.append([], 0, overwrite_from_zxid=6)
-    assert [change.zxid for change in store.read(ReadChanges("/a")).rows] == [5]
+    store.writer.append([], 0, overwrite_from_zxid=6)
+    assert [change.zxid for change in store.reader.read(ReadChanges("/a")).rows] == [5]
 
 
 def test_expiring_old_rows_keeps_the_last_state_of_each_znode(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(change_store, "SORT_THRESHOLD_ROWS", 1)
+    monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 1)
     now = [NOW]
     store = ChangeStore(tmp_path, 1 << 30, 30, lambda: now[0] / 1000)
     store.open()
-    store.append(
+    store.writer.append(
         [row(1, "created", "/a", b"1"), row(2, "data", "/a", b"2"), row(3, "created", "/b"), row(4, "deleted", "/b")], 1
     )
-    store.run_maintenance()
+    store.retention.run_maintenance()
     now[0] += 31 * DAY_MS
-    store.append([Row(9, 0, now[0], "data", "/", "a", data=b"9"), Row(10, 0, now[0], "created", "/", "c")], 1)
-    store.run_maintenance()
-    result = store.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
+    store.writer.append([Row(9, 0, now[0], "data", "/", "a", data=b"9"), Row(10, 0, now[0], "created", "/", "c")], 1)
+    store.retention.run_maintenance()
+    result = store.reader.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
     kinds = [(1, "created"), (2, "data"), (4, "gap"), (9, "data"), (10, "created")]
     assert [(change.zxid, change.kind) for change in result] == kinds
     store.close()
@@ -213,16 +218,16 @@ def test_files_stay_within_the_disk_budget(tmp_path: Path) -> None:
     store.open()
     rng = random.Random(1)
     for batch in range(batch_count):
-        store.append(
+        store.writer.append(
             [
                 row(batch * batch_rows + index, "data", f"/{index % 50}", rng.randbytes(1_500))
                 for index in range(batch_rows)
             ],
             NOW,
         )
-        store.run_maintenance()
+        store.retention.run_maintenance()
         assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
-    result = store.read(ReadChanges("/7", limit=10_000, include_gaps=True)).rows
+    result = store.reader.read(ReadChanges("/7", limit=10_000, include_gaps=True)).rows
     assert result[-1].zxid == batch_count * batch_rows - 43
     assert batch_rows // 50 < sum(change.data is not None for change in result) < batch_count * batch_rows // 50
     store.close()
@@ -234,20 +239,20 @@ def test_open_rejects_a_locked_directory_and_a_corrupt_file(store: ChangeStore, 
         other.open()
     broken = tmp_path / "broken"
     broken.mkdir()
-    (broken / change_store.CHANGES_FILE).write_bytes(b"no database" * 1_000)
-    with pytest.raises(StorageError, match=change_store.CHANGES_FILE):
+    (broken / change_tables.CHANGES_FILE).write_bytes(b"no database" * 1_000)
+    with pytest.raises(StorageError, match=change_tables.CHANGES_FILE):
         ChangeStore(broken, 1 << 30, 30).open()
 
 
 def test_open_purges_newly_hidden_and_redacted_paths(tmp_path: Path) -> None:
     store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()
-    store.append(
+    store.writer.append(
         [row(1, "created", "/a/b", b"1"), row(2, "created", "/ab", b"2"), row(3, "created", "/c/d", b"3")], NOW
     )
     store.close()
     store.open(hidden=["/a"], redacted=["/c"])
-    result = store.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
+    result = store.reader.read(ReadChanges("/", recursive=True, include_gaps=True)).rows
     assert [(change.name, change.data, change.missing) for change in result] == [
         ("ab", b"2", ""),
         ("d", None, "was-redacted"),
@@ -260,7 +265,7 @@ def read_subtree(store: ChangeStore, path: str, zxid: int, number: int = 0, limi
     result: dict[str, bytes | None] = {}
     page = PastSubtree([], (zxid, number), True)
     while page.has_more:
-        page = store.read_subtree(ReadSubtree(path, (zxid, number), next(reversed(result), ""), limit))
+        page = store.reader.read_subtree(ReadSubtree(path, (zxid, number), next(reversed(result), ""), limit))
         result |= {znode.path: znode.data for znode in page.znodes}
     return result
 
@@ -268,13 +273,13 @@ def read_subtree(store: ChangeStore, path: str, zxid: int, number: int = 0, limi
 def test_read_subtree_matches_every_state_of_a_random_history(
     store: ChangeStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_store, "SORT_THRESHOLD_ROWS", 25)
-    monkeypatch.setattr(change_store, "MAX_DELETION_PAUSE_MS", -1)  # Do not treat deletions as a recursive delete.
+    monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 25)
+    monkeypatch.setattr(change_reader, "MAX_DELETION_PAUSE_MS", -1)  # Do not treat deletions as a recursive delete.
     model = RandomTree(1)
     states = [dict(model.tree)]
     for _ in range(60):
-        store.append([model.change()], NOW)
-        store.run_maintenance()
+        store.writer.append([model.change()], NOW)
+        store.retention.run_maintenance()
         states.append(dict(model.tree))
     for zxid in range(1, 61, 7):
         tree = {path: znode.data for path, znode in states[zxid - 1].items()}
@@ -284,12 +289,12 @@ def test_read_subtree_matches_every_state_of_a_random_history(
 
 def test_read_subtree_rewinds_to_before_a_recursive_delete(store: ChangeStore) -> None:
     paths = ["/a", "/a/b", "/a/b/c", "/a-b", "/a/b-c"]
-    store.append([row(zxid, "created", path, path.encode()) for zxid, path in enumerate(paths, 1)], NOW)
+    store.writer.append([row(zxid, "created", path, path.encode()) for zxid, path in enumerate(paths, 1)], NOW)
     # /a/b-c is deleted long before the recursive delete of /a. /a/b is written just before the recursive delete.
-    store.append(
+    store.writer.append(
         [row(10, "deleted", "/a/b-c"), row(20_000, "data", "/a/b", b"last"), row(20_001, "deleted", "/a/b/c")], NOW
     )
-    store.append(
+    store.writer.append(
         [row(20_002, "deleted", "/other"), row(20_003, "deleted", "/a/b"), row(20_003, "deleted", "/a", number=1)], NOW
     )
     expected = {"/a": b"/a", "/a/b": b"last", "/a/b/c": b"/a/b/c"}
@@ -303,21 +308,21 @@ def test_read_subtree_rewinds_to_before_a_recursive_delete(store: ChangeStore) -
 
 def test_past_acl_is_unknown_after_a_missed_change_or_recreation(store: ChangeStore) -> None:
     def acl() -> str:
-        (znode,) = store.read_subtree(ReadSubtree("/a", (99, 0))).znodes
+        (znode,) = store.reader.read_subtree(ReadSubtree("/a", (99, 0))).znodes
         return znode.acl
 
-    store.append(
+    store.writer.append(
         [row(1, "created", "/a", acl="first", znode_kind="container"), row(2, "acl", "/a", version=1, acl="second")],
         NOW,
     )
     assert acl() == "second"
-    store.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 1, aversion=1))}))
-    store.reconcile(Reconcile(3, NOW))
+    store.reconciler.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 1, aversion=1))}))
+    store.reconciler.reconcile(Reconcile(3, NOW))
     assert acl() == "second"
-    store.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 1, aversion=2))}))
-    store.reconcile(Reconcile(4, NOW))
+    store.reconciler.stage_snapshot(SnapshotChunk({"/a": pack(Znode(1, 1, aversion=2))}))
+    store.reconciler.reconcile(Reconcile(4, NOW))
     assert acl() == ""
-    store.append([row(5, "acl", "/a", acl="third"), row(6, "deleted", "/a"), row(7, "created", "/a")], NOW)
+    store.writer.append([row(5, "acl", "/a", acl="third"), row(6, "deleted", "/a"), row(7, "created", "/a")], NOW)
     assert acl() == ""
 
 
@@ -331,12 +336,12 @@ def test_resume_info_lists_existing_containers_and_ttl_znodes(store: ChangeStore
         row(6, "deleted", "/again"),
         row(7, "created", "/again", znode_kind="persistent"),
     ]
-    store.append(rows, NOW)
-    assert store.resume_info == ResumeInfo(end=(7, NOW)), (
+    store.writer.append(rows, NOW)
+    assert store.writer.resume_info == ResumeInfo(end=(7, NOW)), (
         "no resume position must be reported until one has been stored"
     )
-    store.append([], NOW, resume_state=b"7")
-    assert store.resume_info == ResumeInfo(b"7", {"/c": CONTAINER_OWNER, "/t": TTL_OWNER | 500}, end=(7, NOW))
+    store.writer.append([], NOW, resume_state=b"7")
+    assert store.writer.resume_info == ResumeInfo(b"7", {"/c": CONTAINER_OWNER, "/t": TTL_OWNER | 500}, end=(7, NOW))
 
 
 def test_fill_metadata_sets_only_unknown_acls_and_kinds(store: ChangeStore) -> None:
@@ -345,21 +350,23 @@ def test_fill_metadata_sets_only_unknown_acls_and_kinds(store: ChangeStore) -> N
     ) -> ZnodeMetadata:
         return ZnodeMetadata(acl, aversion, kind, ttl)  # type: ignore[arg-type]
 
-    store.append(
+    store.writer.append(
         [row(1, "created", "/gone"), row(2, "deleted", "/gone"), row(3, "created", "/observed", acl="recorded")], NOW
     )
-    store.stage_snapshot(SnapshotChunk({f"/{name}": pack(Znode(4, 4)) for name in ("plain", "mine", "ttl")}))
-    store.stage_snapshot(SnapshotChunk({"/set": pack(Znode(4, 4, aversion=2)), "/observed": pack(Znode(3, 3))}))
-    store.reconcile(Reconcile(5, NOW))
-    store.append([row(7, "created", "/later")], NOW)
+    store.reconciler.stage_snapshot(SnapshotChunk({f"/{name}": pack(Znode(4, 4)) for name in ("plain", "mine", "ttl")}))
+    store.reconciler.stage_snapshot(
+        SnapshotChunk({"/set": pack(Znode(4, 4, aversion=2)), "/observed": pack(Znode(3, 3))})
+    )
+    store.reconciler.reconcile(Reconcile(5, NOW))
+    store.writer.append([row(7, "created", "/later")], NOW)
     metadata = {
         "/mine": make_metadata(),
         "/ttl": make_metadata("[]", 0, "ttl", 500),
         "/set": make_metadata("[]", 2),
         "/observed": make_metadata("[]"),
     }
-    store.fill_metadata(FillMetadata(6, NOW, metadata))
-    past = store.read_subtree(ReadSubtree("/", (9, 0))).znodes
+    store.reconciler.fill_metadata(FillMetadata(6, NOW, metadata))
+    past = store.reader.read_subtree(ReadSubtree("/", (9, 0))).znodes
     assert {znode.path: (znode.acl, znode.kind, znode.ttl_ms) for znode in past} == {
         "/observed": ("recorded", "", 0),
         "/later": ("", "", 0),
@@ -368,14 +375,14 @@ def test_fill_metadata_sets_only_unknown_acls_and_kinds(store: ChangeStore) -> N
         "/set": ("[]", "persistent", 0),
         "/ttl": ("[]", "ttl", 500),
     }
-    assert store.read_subtree(ReadSubtree("/gone", (2, 0))).znodes[0].acl == ""
+    assert store.reader.read_subtree(ReadSubtree("/gone", (2, 0))).znodes[0].acl == ""
 
 
 def test_builtin_znodes_with_zero_timestamps_are_not_listed_as_changes(store: ChangeStore) -> None:
     znodes = {"/": Znode(), "/zookeeper": Znode(), "/app": Znode(1, 1, 0, NOW, NOW)}
-    store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
-    store.reconcile(Reconcile(1, NOW + 1))
-    assert [(change.name, change.time_ms) for change in store.read(ReadChanges("/", recursive=True)).rows] == [
+    store.reconciler.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
+    store.reconciler.reconcile(Reconcile(1, NOW + 1))
+    assert [(change.name, change.time_ms) for change in store.reader.read(ReadChanges("/", recursive=True)).rows] == [
         ("app", NOW)
     ]
 
@@ -383,6 +390,6 @@ def test_builtin_znodes_with_zero_timestamps_are_not_listed_as_changes(store: Ch
 def test_past_subtree_keeps_the_sequence_counter_after_children_are_deleted(store: ChangeStore) -> None:
     child = "/q/e-0000000049"
     rows = [row(1, "created", "/q"), row(2, "created", child), row(3, "deleted", child)]
-    store.append([*rows, row(4, "created", "/q/config"), row(9, "created", "/q/e-0000000050")], NOW)
-    znodes = store.read_subtree(ReadSubtree("/q", (5, 0))).znodes
+    store.writer.append([*rows, row(4, "created", "/q/config"), row(9, "created", "/q/e-0000000050")], NOW)
+    znodes = store.reader.read_subtree(ReadSubtree("/q", (5, 0))).znodes
     assert {znode.path: znode.sequence_counter for znode in znodes} == {"/q": 50, "/q/config": 0}

@@ -13,10 +13,10 @@ import duckdb
 import pytest
 
 from tests.unit.zkbridge.features.history.support import NOW, open_store, row
-from zkbridge.features.history import change_store as store_module
-from zkbridge.features.history import messages, process
-from zkbridge.features.history.change_store import DAY_MS, PAGE_DATA_BYTES, ChangeStore
+from zkbridge.features.history import messages, process, retention
+from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import (
+    PAGE_DATA_BYTES,
     Append,
     ChangePage,
     Done,
@@ -32,6 +32,7 @@ from zkbridge.features.history.messages import (
 )
 from zkbridge.features.history.values import ValueStore
 from zkbridge.model.znode import unpack
+from zkbridge.storage.config import DAY_MS
 from zkbridge.storage.directory import StorageError
 
 VALUE_BYTES = 900_000
@@ -54,50 +55,58 @@ def store(tmp_path: Path) -> Iterator[ChangeStore]:
 
 @pytest.mark.parametrize("count", [12, pytest.param(350, marks=pytest.mark.thorough)])
 def test_every_query_loads_a_bounded_amount_of_data(store: ChangeStore, count: int) -> None:
-    store.append([row(1, "created", "/a", b"")], NOW)
+    store.writer.append([row(1, "created", "/a", b"")], NOW)
     for zxid in range(2, count + 2):
         value = make_value(zxid)
-        store.append([row(zxid, "data", "/a", value), row(zxid, "created", f"/a/{zxid}", value, number=1)], NOW)
-        store.run_maintenance()
+        store.writer.append([row(zxid, "data", "/a", value), row(zxid, "created", f"/a/{zxid}", value, number=1)], NOW)
+        store.retention.run_maintenance()
     last_zxid = count + 1
     end_ms = NOW + last_zxid
     page_length = PAGE_DATA_BYTES // VALUE_BYTES + 1
 
-    latest = store.read(ReadChanges("/a", limit=1_000, latest=True)).rows
+    latest = store.reader.read(ReadChanges("/a", limit=1_000, latest=True)).rows
     assert [change.zxid for change in latest] == list(range(last_zxid - page_length + 1, last_zxid + 1))
     assert all(change.data == make_value(change.zxid) for change in latest)
-    assert len(store.read(ReadChanges("/", recursive=True, limit=1_000, include_data=False)).rows) == 2 * count + 1
-    assert len(store.read_log(ReadLog("/", end_ms, 1_000)).log) == 2 * count + 1
+    assert (
+        len(store.reader.read(ReadChanges("/", recursive=True, limit=1_000, include_data=False)).rows) == 2 * count + 1
+    )
+    assert len(store.reader.read_log(ReadLog("/", end_ms, 1_000)).log) == 2 * count + 1
 
-    subtree = store.read_subtree(ReadSubtree("/a", (last_zxid + 1, 0)))
+    subtree = store.reader.read_subtree(ReadSubtree("/a", (last_zxid + 1, 0)))
     assert subtree.has_more and len(subtree.znodes) == page_length
     assert all(znode.data == make_value(znode.zxid) for znode in subtree.znodes)
-    diff = store.read_differences(ReadDifferences("/", NOW + 2, end_ms))
+    diff = store.reader.read_differences(ReadDifferences("/", NOW + 2, end_ms))
     assert diff.has_more and len(diff.pairs) == page_length - 1
     assert [znode and znode.data for znode in diff.pairs[0]] == [make_value(2), make_value(last_zxid)]
 
-    directory = store.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, include_data=True))
+    directory = store.reader.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, include_data=True))
     assert unpack(directory.znodes[0].packed).data == make_value(last_zxid)
     assert {unpack(znode.packed).data_length for znode in directory.znodes} == {VALUE_BYTES}
-    span = store.read_tree_and_changes(ReadTreeAndChanges(NOW + 2, end_ms, 1_000, 1_000, VALUE_BYTES, 2 * VALUE_BYTES))
+    span = store.reader.read_tree_and_changes(
+        ReadTreeAndChanges(NOW + 2, end_ms, 1_000, 1_000, VALUE_BYTES, 2 * VALUE_BYTES)
+    )
     assert [len(change.data) for change in (*span.tree, *span.rows) if change.data] == [VALUE_BYTES] * 2
-    assert store.read_write_stats(ReadWriteStats(znode_overhead_bytes=1)).total.growth_bytes > count * VALUE_BYTES
+    assert (
+        store.reader.read_write_stats(ReadWriteStats(znode_overhead_bytes=1)).total.growth_bytes > count * VALUE_BYTES
+    )
 
 
 def test_retention_expires_values_in_the_order_they_were_replaced(tmp_path: Path) -> None:
     budget_bytes = 20_000_000
     store = open_store(tmp_path, budget_bytes)
-    store.append([row(1, "created", "/current", make_value(1)), row(2, "created", "/deleted", make_value(2))], NOW)
+    store.writer.append(
+        [row(1, "created", "/current", make_value(1)), row(2, "created", "/deleted", make_value(2))], NOW
+    )
     for zxid in range(3, 33):
-        store.append(
+        store.writer.append(
             [row(zxid, "deleted", "/deleted") if zxid == 30 else row(zxid, "data", "/a", make_value(zxid))], NOW
         )
-        store.run_maintenance()
+        store.retention.run_maintenance()
         assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
-    assert store.read(ReadChanges("/current")).rows[0].data == make_value(1)
-    assert store.read(ReadChanges("/deleted")).rows[0].data == make_value(2)
-    assert store.read(ReadChanges("/a", limit=1, latest=True)).rows[0].data == make_value(32)
-    (oldest,) = store.read(ReadChanges("/a", limit=1)).rows
+    assert store.reader.read(ReadChanges("/current")).rows[0].data == make_value(1)
+    assert store.reader.read(ReadChanges("/deleted")).rows[0].data == make_value(2)
+    assert store.reader.read(ReadChanges("/a", limit=1, latest=True)).rows[0].data == make_value(32)
+    (oldest,) = store.reader.read(ReadChanges("/a", limit=1)).rows
     assert (oldest.zxid, oldest.data, oldest.missing, oldest.size) == (3, None, "expired", VALUE_BYTES)
     store.close()
 
@@ -108,11 +117,11 @@ def test_free_blocks_in_the_database_file_count_toward_the_size_limit(
     budget_bytes = 12_000_000
     store = open_store(tmp_path, budget_bytes)
     generator = random.Random(1)
-    store.append([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
+    store.writer.append([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
     # Simulate the expiry of these rows. The database reports that no blocks are in use, but its file keeps its size.
-    monkeypatch.setattr(store_module, "_SELECT_USED_BYTES", "SELECT 0")
-    store.append([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
-    store.run_maintenance()
+    monkeypatch.setattr(retention, "_SELECT_USED_BYTES", "SELECT 0")
+    store.writer.append([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
+    store.retention.run_maintenance()
     assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
     store.close()
 
@@ -120,11 +129,13 @@ def test_free_blocks_in_the_database_file_count_toward_the_size_limit(
 def test_expired_and_redacted_values_are_erased_from_disk(tmp_path: Path) -> None:
     expired, redacted, current = (make_value(seed, 1_000) for seed in range(3))
     store = open_store(tmp_path)
-    store.append([row(1, "data", "/a", expired), row(2, "data", "/a", current), row(3, "data", "/b", redacted)], NOW)
+    store.writer.append(
+        [row(1, "data", "/a", expired), row(2, "data", "/a", current), row(3, "data", "/b", redacted)], NOW
+    )
     store.close()
     store = ChangeStore(tmp_path, 700_000_000, 30, lambda: (NOW + 31 * DAY_MS) / 1000)
     store.open(redacted=["/b"])
-    store.run_maintenance()
+    store.retention.run_maintenance()
     store.close()
     contents = read_files(tmp_path)
     assert [value in contents for value in (expired, redacted, current)] == [False, False, True]
@@ -141,20 +152,20 @@ def test_sweep_does_not_delete_values_that_are_added_while_it_runs(tmp_path: Pat
 
 
 def test_checkpoints_do_not_race_with_writes(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(store_module, "SORT_THRESHOLD_ROWS", 0)
+    monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 0)
 
     def write() -> None:
         for zxid in range(1, 41):
-            store.append([row(zxid, "data", "/a", b"value")], NOW + zxid)
+            store.writer.append([row(zxid, "data", "/a", b"value")], NOW + zxid)
 
     writer = threading.Thread(target=write)
     writer.start()
     try:
         while writer.is_alive():
-            store.run_maintenance()
+            store.retention.run_maintenance()
     finally:
         writer.join()
-    assert len(store.read(ReadChanges("/a")).rows) == 40
+    assert len(store.reader.read(ReadChanges("/a")).rows) == 40
 
 
 def run_worker(
@@ -180,8 +191,8 @@ def fail_with_out_of_memory(*args: object) -> Any:
 
 
 def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(store, "read_log", fail_with_out_of_memory)
-    monkeypatch.setattr(store, "read_sessions", lambda request: 1 / 0)
+    monkeypatch.setattr(store.reader, "read_log", fail_with_out_of_memory)
+    monkeypatch.setattr(store.reader, "read_sessions", lambda request: 1 / 0)
     change = row(1, "created", "/a", b"value")
     responses = run_worker(
         store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Append([change], NOW), ReadChanges("/a")
@@ -193,8 +204,8 @@ def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeyp
 
 
 def test_failed_write_is_retried_once(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = iter([fail_with_out_of_memory, store.append, fail_with_out_of_memory, fail_with_out_of_memory])
-    monkeypatch.setattr(store, "append", lambda *args: next(attempts)(*args))
+    attempts = iter([fail_with_out_of_memory, store.writer.append, fail_with_out_of_memory, fail_with_out_of_memory])
+    monkeypatch.setattr(store.writer, "append", lambda *args: next(attempts)(*args))
     with pytest.raises(StorageError):
         run_worker(store, monkeypatch, *(Append([row(zxid, "data", "/a")], NOW) for zxid in (1, 2)))
-    assert [change.zxid for change in store.read(ReadChanges("/a")).rows] == [1]
+    assert [change.zxid for change in store.reader.read(ReadChanges("/a")).rows] == [1]

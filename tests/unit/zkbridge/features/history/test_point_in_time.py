@@ -15,7 +15,7 @@ from zkbridge.protocol.base import CommandError
 @pytest.fixture
 def past(tmp_path: Path) -> Iterator[PastTopics]:
     past = PastTopics(tmp_path)
-    past.store.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
+    past.store.writer.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
     yield past
     past.store.close()
 
@@ -23,11 +23,11 @@ def past(tmp_path: Path) -> Iterator[PastTopics]:
 async def test_past_values_are_shown_only_if_currently_readable(past: PastTopics) -> None:
     names = ("open", "unreadable", "secret", "closed", "hidden")
     rows = [row(10 + index, "created", f"/{name}", b"old", readable=True) for index, name in enumerate(names)]
-    past.store.append(
+    past.store.writer.append(
         [*rows, row(20, "created", "/long", missing="over-budget", size=9), row(30, "deleted", "/open")], 1
     )
-    past.store.append([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
-    past.store.append([row(33, "acl", "/unreadable", readable=False)], 1)
+    past.store.writer.append([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
+    past.store.writer.append([row(33, "acl", "/unreadable", readable=False)], 1)
     result = {name: await past.read_topic("znode", 25, path=f"/{name}") for name in (*names, "long")}
     assert {name for name, value in result.items() if value.data} == {"open"}
     assert {name for name, value in result.items() if value.missing_reason == "acl-denied"} == {"unreadable", "closed"}
@@ -53,7 +53,7 @@ async def test_times_before_the_history_and_invalid_topics_are_rejected(past: Pa
 
 
 async def test_change_ids_are_stable_across_points_in_time(past: PastTopics) -> None:
-    past.store.append([row(at, "data", "/a", version=at) for at in range(10, 40)], 1)
+    past.store.writer.append([row(at, "data", "/a", version=at) for at in range(10, 40)], 1)
     earlier, later = [await past.read_topic("changes", at, limit=5) for at in (20, 22)]
     assert [change.at for change in earlier.changes.values()] == [16, 17, 18, 19, 20]
     common_ids = earlier.changes.keys() & later.changes.keys()

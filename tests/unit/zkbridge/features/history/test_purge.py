@@ -35,12 +35,12 @@ def test_hiding_or_redacting_a_path_purges_its_recorded_data(
         row(3, "created", "/secretary", UNRESTRICTED.encode(), session=7, author=LABEL),
         row(4, "data", "/secretary", b"", session=8, author="ann"),
     ]
-    store.append(rows, 0, session_events=[SessionEvent(7, 5, 0, closed=True, name=LABEL)])
+    store.writer.append(rows, 0, session_events=[SessionEvent(7, 5, 0, closed=True, name=LABEL)])
     store.close()
     raw_files = {name: content for name, content in read_files(tmp_path).items() if not name.startswith("rows of")}
     assert find_markers(markers, raw_files).keys() == markers, "compression must not hide a marker from the search"
 
     store.open(**{rule: ["/secret"]})
     assert find_markers(markers, read_files(tmp_path)).keys() == expected_markers
-    assert [change.author for change in store.read(ReadChanges("/secretary")).rows] == ["", "ann"]
+    assert [change.author for change in store.reader.read(ReadChanges("/secretary")).rows] == ["", "ann"]
     store.close()

@@ -49,14 +49,14 @@ class Exporter(PastTopics):
 
     def __init__(self, directory: Path) -> None:
         super().__init__(directory)
-        self.store.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
+        self.store.writer.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
         self.acls: dict[str, list[AclEntry]] = {}
         self.deleted: set[str] = set()
         self.acl_versions: dict[str, int] = {}
         store = self.store
 
         def stat(path: str) -> bytes:
-            rows = store.read_tree_and_changes(
+            rows = store.reader.read_tree_and_changes(
                 ReadTreeAndChanges(
                     first_ms=6, last_ms=10**9, max_znodes=100, max_changes=100, max_value_bytes=0, max_total_bytes=0
                 )
@@ -66,7 +66,7 @@ class Exporter(PastTopics):
 
         class FakeRecorder:
             async def read_tree_and_changes(_, request: ReadTreeAndChanges) -> TreeAndChanges:  # noqa: N805
-                return store.read_tree_and_changes(request)
+                return store.reader.read_tree_and_changes(request)
 
             def is_own_session(_, session: int) -> bool:  # noqa: N805
                 return False
@@ -139,7 +139,7 @@ def generate_changes(seed: int) -> list[Row]:
 async def test_exported_frames_match_past_topics(tmp_path: Path, seed: int) -> None:
     exporter = Exporter(tmp_path)
     rows = generate_changes(seed)
-    exporter.store.append(rows, 60_000)
+    exporter.store.writer.append(rows, 60_000)
     result = await exporter.export(20_500, 55_000)
     assert not result.scope.excluded_roots
     frames = msgspec.json.decode(gzip.decompress(result.body))["frames"]
@@ -184,7 +184,7 @@ async def test_export_omits_znodes_that_are_not_world_readable(tmp_path: Path) -
         )
         for index in range(2)
     ]
-    exporter.store.append(
+    exporter.store.writer.append(
         [*rows, *(row(50 + index, "deleted", path) for index, path in enumerate(("/open/unknown", "/then")))], 60
     )
     result = await exporter.export(25, 60)
@@ -217,7 +217,7 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
         row(70, "acl", "/protected-later", version=1, acl=private, session=7),
         row(71, "deleted", "/protected-later", session=7),
     ]
-    exporter.store.append(rows, 80)
+    exporter.store.writer.append(rows, 80)
     tree = await exporter.export(25, 60)
     assert list_paths_with_data(tree) == {"/", "/observed"}
     assert [change.path for change in tree.log if change.data] == ["/observed"]
@@ -242,8 +242,8 @@ async def test_watch_mode_exports_subtree_only_if_acl_is_unchanged_since_baselin
     exporter = Exporter(tmp_path)
     for number, aversion in enumerate(recorded_aversions, 1):
         znodes = {"/": Znode(), "/app": Znode(aversion=aversion), "/app/config": Znode(data=b"public", data_length=6)}
-        exporter.store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
-        exporter.store.reconcile(Reconcile(zxid=number, time_ms=100 * number))
+        exporter.store.reconciler.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
+        exporter.store.reconciler.reconcile(Reconcile(zxid=number, time_ms=100 * number))
     exporter.acl_versions = {"/app": current_aversion}
     tree = await exporter.export(since_ms, 400)
     assert list_paths_with_data(tree) == ({"/", "/app", "/app/config"} if is_exported else {"/"})
@@ -255,8 +255,8 @@ async def test_backward_clock_step_does_not_replace_the_baseline_acl_versions(tm
     # The ACL changes between two snapshots, and the clock moves back from 200 to 100.
     for zxid, time_ms, aversion in ((1, 200, 1), (2, 100, 2)):
         znodes = {"/": Znode(), "/app": Znode(aversion=aversion), "/app/config": Znode(data=b"secret", data_length=6)}
-        exporter.store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
-        exporter.store.reconcile(Reconcile(zxid=zxid, time_ms=time_ms))
+        exporter.store.reconciler.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
+        exporter.store.reconciler.reconcile(Reconcile(zxid=zxid, time_ms=time_ms))
     exporter.acl_versions = {"/app": 2}
     tree = await exporter.export(300, 400)
     assert list_paths_with_data(tree) == {"/"}

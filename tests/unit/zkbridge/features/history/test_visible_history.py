@@ -12,13 +12,14 @@ import pytest
 from tests.unit.zkbridge.features.history.support import NOW, open_store, read_directly, row
 from zkbridge.features.applications.detector import OrderedGroupDetector
 from zkbridge.features.history import messages
-from zkbridge.features.history.change_store import DAY_MS, ChangeStore
+from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import Row
 from zkbridge.features.history.point_in_time import PointInTimeCommands, build_partial_tree
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.history import ReadDiff, ReadHistory, ReadPastSubtree, ReadTopic
+from zkbridge.storage.config import DAY_MS
 
 UNREADABLE = Znode(is_unreadable=True)
 
@@ -48,7 +49,7 @@ class History:
     """The history commands on ``rows``, while the tree has ``vault`` at /vault."""
 
     def __init__(self, store: ChangeStore, rows: list[Row], vault: Znode | None) -> None:
-        store.append(rows, NOW + 50)
+        store.writer.append(rows, NOW + 50)
         self.visible = read_directly(store, build_partial_tree({"/vault": vault} if vault else {"/": Znode()}))
         access = ValueAccess(self.visible, NO_FILTER, self._recheck)
         self.commands = HistoryCommands(self.visible, access)
@@ -107,10 +108,10 @@ async def test_relaxed_acl_reveals_only_what_is_left_in_full_pages(store: Change
 
 async def test_restart_does_not_record_concealed_znodes_as_deleted(store: ChangeStore) -> None:
     history = History(store, CREATED, UNREADABLE)
-    store.append(CONCEALED[:1], 0)  # The learner is faster than the reconciliation.
+    store.writer.append(CONCEALED[:1], 0)  # The learner is faster than the reconciliation.
     znodes = {"/": pack(Znode(1, 1)), "/vault": pack(Znode())}
-    store.stage_snapshot(messages.SnapshotChunk(znodes, frozenset(["/vault"])))
-    store.reconcile(messages.Reconcile(15, NOW + 60))
+    store.reconciler.stage_snapshot(messages.SnapshotChunk(znodes, frozenset(["/vault"])))
+    store.reconciler.reconcile(messages.Reconcile(15, NOW + 60))
     assert await history.read_values(99, is_admin=True) == {"/vault": b"top", "/vault/key": b"earlier"}
 
 
@@ -121,8 +122,8 @@ async def test_unobserved_descendants_end_with_their_ancestor_even_after_retenti
     history = History(store, [*PROTECTED, *later], Znode(czxid=22))
     assert await history.read_values(21, is_admin=True) == {"/vault": b"top", "/vault/key": b"earlier"}
     assert await history.read_values(99) == {"/vault": b"new"}
-    monkeypatch.setattr(store, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
-    store.run_maintenance()
+    monkeypatch.setattr(store.retention, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
+    store.retention.run_maintenance()
     assert await history.read_values(99) == {"/vault": b"new"}
 
 
@@ -136,9 +137,9 @@ async def test_unobserved_descendants_end_with_their_ancestor_even_after_retenti
     ids=["another private ACL", "readability not recorded", "relaxed for a while"],
 )
 async def test_retention_reveals_nothing(store: ChangeStore, monkeypatch: pytest.MonkeyPatch, later: list[Row]) -> None:
-    store.append([*PROTECTED, row(11, "created", "/vault/new", b"never", readable=True), *later], NOW + 19)
-    monkeypatch.setattr(store, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
-    store.run_maintenance()
+    store.writer.append([*PROTECTED, row(11, "created", "/vault/new", b"never", readable=True), *later], NOW + 19)
+    monkeypatch.setattr(store.retention, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
+    store.retention.run_maintenance()
     history = History(store, DELETED, None)
     assert set((await history.read_values(20)).values()) == {"acl-denied"}
     page = await history.commands.read(ReadHistory("/vault", recursive=True, include_restricted=True))

@@ -71,10 +71,12 @@ def last_known(tree: Tree, tmp_path: Path) -> Iterator[LastKnownState]:
     store.open()
     paths = ("/recorded", "/rewritten", "/recreated", "/new-acl", "/redacted", "/unreadable")
     rows = [row(zxid, "created", path, data=VALUE, acl=OPEN) for zxid, path in enumerate(paths, 1)]
-    store.append([*rows, row(7, "acl", "/recorded", version=1, acl=msgspec.json.encode(READ_ONLY_ACL).decode())], NOW)
+    store.writer.append(
+        [*rows, row(7, "acl", "/recorded", version=1, acl=msgspec.json.encode(READ_ONLY_ACL).decode())], NOW
+    )
 
     async def read_recorded(paths: Collection[str], value_paths: Collection[str]) -> dict[str, RecordedState]:
-        return store.read_latest(ReadLatestStates(list(paths), frozenset(value_paths))).states
+        return store.reader.read_latest(ReadLatestStates(list(paths), frozenset(value_paths))).states
 
     state = LastKnownState(tree, HIDDEN, lambda: STALE_SINCE, read_recorded)
     yield state

@@ -1,0 +1,454 @@
+"""Answer queries about the change history."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import msgspec
+
+from zkbridge.features.history import aggregates, past_access
+from zkbridge.features.history.change_tables import (
+    IN_SUBTREE,
+    IS_GAP,
+    IS_PATH,
+    ROW_COLUMNS,
+    ChangeTables,
+    bind_path,
+    query_int,
+    translate_errors,
+)
+from zkbridge.features.history.messages import (
+    PAGE_DATA_BYTES,
+    AccessList,
+    ChangePage,
+    Differences,
+    LatestStates,
+    PastDirectory,
+    PastLog,
+    PastSubtree,
+    PastZnode,
+    Position,
+    ReadAccess,
+    ReadChanges,
+    ReadDifferences,
+    ReadDirectory,
+    ReadLatestStates,
+    ReadLog,
+    ReadSessions,
+    ReadSubtree,
+    ReadTreeAndChanges,
+    ReadWriteStats,
+    Row,
+    SessionList,
+    TreeAndChanges,
+    WriteStats,
+)
+from zkbridge.features.history.tree_at import PastTreeReader
+from zkbridge.features.history.values import MAX_INLINE_BYTES
+from zkbridge.model.znode import join
+from zkbridge.protocol.znodes import MissingValue
+
+# Consecutive deletions are treated as one recursive delete unless the pause between them is longer than this.
+MAX_DELETION_PAUSE_MS = 10_000
+
+LOAD_BATCH_ZNODES = 50
+
+# To find the latest N rows, a query first tries the latest N * EXPECTED_ZXIDS_PER_ROW transactions. It scans the whole
+# history only if those contain too few rows.
+EXPECTED_ZXIDS_PER_ROW = 10
+
+# Lists the znodes that existed at a position in the history, each with the sort key of its last write. In the paths,
+# '/' is replaced with U+0001 so that each subtree sorts directly after its root. No real path contains that character.
+_CREATE_PAST_SUBTREE = """
+CREATE OR REPLACE TEMP TABLE past_subtree AS
+SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, kind) FROM (
+    SELECT parent, name, parent_hash, max(sort_key) FILTER (kind <> 'acl') AS sort_key,
+        arg_max(kind, sort_key) FILTER (kind <> 'acl') AS kind,
+        coalesce(arg_max(znode_kind, sort_key) FILTER (kind = 'created'), '') AS znode_kind,
+        coalesce(arg_max(session, sort_key) FILTER (kind = 'created'), 0) AS owner,
+        coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl')), '') AS acl,
+        coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created'), 0) AS ttl_ms
+    FROM (SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {earlier}) GROUP BY parent, name, parent_hash
+) WHERE kind <> 'deleted' ORDER BY path
+"""
+
+# Computes a lower bound for the next sequence number under each of the given parents. The bound is derived from the
+# names of all recorded children, including deleted ones.
+_SELECT_SEQUENCE_COUNTERS = """
+SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
+WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
+    AND zxid <= ? AND kind = 'created'
+    AND regexp_matches(name, '[0-9]{10}$')
+GROUP BY parent
+"""
+
+# Lists the znodes that changed between two zxids, with the state of each znode at both zxids.
+_CREATE_DIFF = """
+CREATE OR REPLACE TEMP TABLE diff AS
+SELECT replace(path(parent, name), '/', chr(1)) AS path, parent_hash, {states} FROM (
+    SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {where} AND kind <> 'gap' AND zxid <= {last:d}
+        AND path_hash IN (SELECT path_hash FROM changes WHERE {where} AND kind <> 'gap'
+            AND zxid > {first:d} AND zxid <= {last:d})
+) GROUP BY parent, name, parent_hash
+HAVING old_kind <> 'deleted' OR new_kind <> 'deleted' ORDER BY path
+"""
+
+_DIFF_STATE_COLUMNS = """
+max(sort_key) FILTER (kind <> 'acl' AND zxid <= {zxid:d}) AS {side}_sort_key,
+coalesce(arg_max(kind, sort_key) FILTER (kind <> 'acl' AND zxid <= {zxid:d}), 'deleted') AS {side}_kind,
+coalesce(arg_max(znode_kind, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), '') AS {side}_znode_kind,
+coalesce(arg_max(session, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_owner,
+coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl') AND zxid <= {zxid:d}), '') AS {side}_acl,
+coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_ttl_ms
+"""
+
+# Selects the sort key of the last change before the final series of consecutive deletions.
+_SELECT_BEFORE_DELETIONS = """
+SELECT coalesce(max(sort_key), -1) FROM (
+    SELECT kind, sort_key(zxid, number) AS sort_key, lead(time_ms) OVER (ORDER BY zxid, number) - time_ms AS pause
+    FROM changes WHERE {until}
+) WHERE kind <> 'deleted' OR pause > {pause:d}
+"""
+
+# Matches the rows that `ReadChanges.excluded` omits. `in_range` matches all rows of one range.
+_IS_EXCLUDED = """
+{in_range} AND sort_key(zxid, number) NOT IN (
+    SELECT unnest([
+        if(arg_min(kind, key) FILTER (kind <> 'data') = 'deleted', min(key) FILTER (kind <> 'data'), -1),
+        if({is_lifted} AND arg_max(kind, key) <> 'deleted', max(key), -1)
+    ]) FROM (SELECT *, sort_key(zxid, number) AS key FROM changes WHERE {in_range} AND kind <> 'acl')
+    GROUP BY parent, name
+)
+"""
+
+
+class ChangeReader:
+    """Read changes, past subtrees and diffs.
+
+    `read_tree_and_changes`, `read_write_stats` and `read_sessions` use their own cursors, so another thread may call
+    them.
+    """
+
+    def __init__(self, tables: ChangeTables, past_trees: PastTreeReader) -> None:
+        self._database = tables.database
+        self._values = tables.values
+        self._past_trees = past_trees
+        # Maps the path and position that the table `past_subtree` was requested for to the position that it shows.
+        self._cached_subtree: dict[tuple[str, Position], Position] = {}
+        # The path and the two times that the table `diff` was built for.
+        self._cached_diff: tuple[str, int, int] | None = None
+
+    def read(self, request: ReadChanges) -> ChangePage:
+        """Read a page of the rows that match the request."""
+        # Exclude rows with the timestamp 0, because they are not changes. They describe either a znode that ZooKeeper
+        # creates itself, or a znode whose Stat is unreadable.
+        range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
+        in_range = "time_ms >= $first"
+        if request.complete_only:
+            in_range += " AND zxid <= (SELECT zxid FROM watermark)"
+        for bound, operator in ((request.after, ">"), (request.before, "<")):
+            if bound is not None:
+                zxid, number = bound
+                # The redundant condition on zxid lets DuckDB skip whole blocks.
+                in_range += f" AND zxid {operator}= {zxid:d}"
+                in_range += f" AND sort_key(zxid, number) {operator} sort_key({zxid:d}, {number:d})"
+        if not request.recursive:
+            where = IS_PATH
+            filter_values = bind_path(request.path)
+        elif request.path == "/":
+            where = "kind <> 'gap'"
+            filter_values = {}
+        else:
+            where = IN_SUBTREE
+            filter_values = bind_path(request.path)
+        if request.kind:
+            where = f"kind = $kind AND {where}"
+            filter_values = filter_values | {"kind": request.kind}
+        if request.text:
+            where = f"{where} AND contains(lower(path(parent, name)), lower($text))"
+            filter_values = filter_values | {"text": request.text}
+        if request.session:
+            where = f"session = {request.session:d} AND {where}"
+        for index, excluded in enumerate(request.excluded):
+            in_excluded_range = (
+                f"name <> '' AND starts_with(path(parent, name), $prefix{index}) "
+                f"AND sort_key(zxid, number) BETWEEN sort_key{excluded.start} AND sort_key{excluded.end}"
+            )
+            where += f" AND NOT ({_IS_EXCLUDED.format(in_range=in_excluded_range, is_lifted=excluded.is_lifted)})"
+            filter_values = filter_values | {f"prefix{index}": join(excluded.path, "")}
+        order = "zxid DESC, number DESC, time_ms DESC" if request.latest else "zxid, number, time_ms"
+        rows = []
+        gap = f"{IS_GAP} AND {in_range} AND since_ms <= $last"
+        where += f" AND {in_range} AND time_ms <= $last"
+        with translate_errors():
+            if request.recursive:
+                # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
+                min_zxid, max_zxid = self._find_zxid_range(request, where, range_values | filter_values)
+                where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
+            filters = [(where, range_values | filter_values)]
+            if request.include_gaps:
+                filters.append((gap, range_values))
+            for condition, parameters in filters:
+                query = f"""SELECT {", ".join(ROW_COLUMNS)} FROM changes
+                    WHERE {condition} ORDER BY {order} LIMIT {request.limit:d}"""
+                rows += [Row(*row) for row in self._database.execute(query, parameters).fetchall()]
+            rows.sort(key=lambda row: (row.zxid, row.number, row.time_ms))
+            rows = rows[-request.limit :] if request.latest else rows[: request.limit]
+            rows = self._load_page(rows, request)
+            query = """SELECT session, max(client) FROM session_events
+                WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
+            clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
+            return ChangePage(rows, dict(clients))
+
+    def _load_page(self, rows: list[Row], request: ReadChanges) -> list[Row]:
+        """Load the rows' values until their total size reaches `PAGE_DATA_BYTES`, and drop the remaining rows."""
+        if not request.include_data:
+            return [msgspec.structs.replace(row, data=None) for row in rows]
+        page: list[Row] = []
+        page_bytes = 0
+        for row in reversed(rows) if request.latest else rows:
+            page.append(self._load_value(row))
+            page_bytes += len(page[-1].data or b"")
+            if page_bytes >= PAGE_DATA_BYTES:
+                break
+        return page[::-1] if request.latest else page
+
+    def _load_value(self, row: Row) -> Row:
+        """Replace the digest in a row with its value."""
+        if row.data is None or row.size <= MAX_INLINE_BYTES:
+            return row
+        value = self._values.resolve(row.data, row.size)
+        return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
+
+    def _find_zxid_range(self, request: ReadChanges, where: str, values: dict[str, Any]) -> tuple[int, int]:
+        """Return the lowest and the highest zxid on the requested page."""
+        from_zxid = 0
+        if request.latest and request.path == "/":  # Try the most recent transactions before scanning everything.
+            newest_query = f"SELECT max(zxid) FROM changes WHERE time_ms <= {request.last_ms:d}"
+            newest_zxid = request.before[0] if request.before is not None else query_int(self._database, newest_query)
+            from_zxid = max(0, newest_zxid - EXPECTED_ZXIDS_PER_ROW * request.limit)
+        order = "DESC" if request.latest else ""
+        while True:
+            matches = f"SELECT zxid FROM changes WHERE {where} AND zxid >= {from_zxid:d} ORDER BY zxid {order}"
+            range_query = f"SELECT count(*), min(zxid), max(zxid) FROM ({matches} LIMIT {request.limit:d})"
+            ((count, min_zxid, max_zxid),) = self._database.execute(range_query, values).fetchall()
+            if count == request.limit or not from_zxid:
+                return min_zxid or 0, max_zxid or 0
+            from_zxid = 0
+
+    def read_subtree(self, request: ReadSubtree) -> PastSubtree:
+        """Read a page of the znodes that existed just before a change.
+
+        A recursive delete removes the leaves first, so the subtree is empty just before its root is deleted. If the
+        requested change deleted the root, the subtree is therefore read as it was before the whole recursive delete.
+        Deletions belong to one recursive delete if there is no other change to the subtree between them, and no pause
+        longer than `MAX_DELETION_PAUSE_MS`.
+        """
+        path = request.path
+        before = request.before
+        with translate_errors():
+            if not request.after or (path, before) not in self._cached_subtree:
+                where = "kind <> 'gap'"
+                values: dict[str, Any] = {}
+                if path != "/":
+                    where = IN_SUBTREE
+                    values = bind_path(path)
+                    before = self._rewind_past_deletions(path, before)
+                zxid, number = before
+                earlier = f"{where} AND zxid <= {zxid:d} AND sort_key(zxid, number) < sort_key({zxid:d}, {number:d})"
+                self._database.execute(_CREATE_PAST_SUBTREE.format(earlier=earlier), values)
+                self._cached_subtree = {(path, request.before): before}
+            before = self._cached_subtree[path, request.before]
+            on_page = "path > ?"
+            if request.depth is not None:
+                max_segments = path.rstrip("/").count("/") + request.depth
+                on_page += f" AND len(string_split(rtrim(path, chr(1)), chr(1))) - 1 <= {max_segments:d}"
+            query = f"FROM past_subtree WHERE {on_page} ORDER BY path LIMIT {request.limit + 1:d}"
+            records = self._database.execute(query, [request.after.replace("/", "\1")]).fetchall()
+            has_more = len(records) > request.limit
+            records = records[: request.limit]
+            znodes: list[PastZnode] = []
+            page_bytes = 0
+            for znode in self._load_znodes(records):
+                znodes.append(znode)
+                page_bytes += len(znode.data or b"")
+                if page_bytes >= PAGE_DATA_BYTES:
+                    break
+            paths = [znode.path for znode in znodes]
+            counters = dict(self._database.execute(_SELECT_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
+            znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
+            return PastSubtree(znodes, before, has_more or len(znodes) < len(records))
+
+    def read_latest(self, request: ReadLatestStates) -> LatestStates:
+        """Read the last recorded state of znodes."""
+        with translate_errors():
+            return self._past_trees.read_latest(request)
+
+    def read_directory(self, request: ReadDirectory) -> PastDirectory:
+        """Read a znode and a page of its children at a point in time."""
+        with translate_errors():
+            return self._past_trees.read_directory(request)
+
+    def read_log(self, request: ReadLog) -> PastLog:
+        """Read the latest changes as of a point in time."""
+        page_request = ReadChanges(
+            request.path,
+            recursive=True,
+            last_ms=request.at_ms,
+            limit=request.limit,
+            latest=True,
+            include_gaps=True,
+            include_data=False,
+        )
+        rows = self.read(page_request).rows
+        with translate_errors():
+            return PastLog(self._past_trees.build_log(rows), *self._past_trees.count_changes(request.at_ms))
+
+    def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
+        """Read the whole tree at a point in time, and the changes after it.
+
+        If the values exceed the request's size limits, the largest values are omitted.
+        """
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            result = PastTreeReader(database, self._values, ROW_COLUMNS).read_tree_and_changes(request)
+            rows = [*result.tree, *result.rows]
+            total_bytes = 0
+            for index, row in sorted(enumerate(rows), key=lambda entry: entry[1].size):
+                if row.data is None:
+                    continue
+                total_bytes += row.size
+                if row.size <= request.max_value_bytes and total_bytes <= request.max_total_bytes:
+                    rows[index] = self._load_value(row)
+                else:
+                    rows[index] = msgspec.structs.replace(row, data=None, missing="not-in-file")
+            return msgspec.structs.replace(result, tree=rows[: len(result.tree)], rows=rows[len(result.tree) :])
+
+    def _load_znodes(self, states: Sequence[tuple[Any, ...]]) -> Iterator[PastZnode]:
+        """Yield a znode for each row of the table ``past_subtree``, loading one value at a time."""
+        for start in range(0, len(states), LOAD_BATCH_ZNODES):
+            batch = states[start : start + LOAD_BATCH_ZNODES]
+            # For a small number of rows, DuckDB is much faster with a list of literals than with a join.
+            parent_hashes = ", ".join({f"{parent_hash:d}" for _, parent_hash, *_ in batch})
+            zxids = ", ".join({f"{position >> 32:d}" for _, _, position, *_ in batch})
+            query = f"""SELECT sort_key(zxid, number), version, data, size, missing FROM changes
+                WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
+            writes = {position: write for position, *write in self._database.execute(query).fetchall()}
+            for path, _, position, kind, owner, acl, ttl in batch:
+                # Retention may have removed the row or its value since the table was built.
+                missing: MissingValue
+                version, data, size, missing = writes.get(position, (-1, None, -1, "expired"))
+                value = self._values.resolve(data, size)
+                if value is None and data is not None:
+                    missing = "expired"
+                yield PastZnode(
+                    path=path.replace("\1", "/"),
+                    kind=kind,
+                    owner=owner,
+                    acl=acl,
+                    ttl_ms=ttl,
+                    zxid=position >> 32,
+                    version=version,
+                    data=value,
+                    missing=missing,
+                )
+
+    def read_differences(self, request: ReadDifferences) -> Differences:
+        """Read a page of the diff between two points in time. The cost grows with the number of changes."""
+        path = request.path
+        first_ms = request.first_ms
+        last_ms = request.last_ms
+        where, values = ("true", {}) if path == "/" else (IN_SUBTREE, bind_path(path))
+        with translate_errors():
+            if not request.after or self._cached_diff != (path, first_ms, last_ms):
+                zxids = [
+                    query_int(
+                        self._database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND time_ms <= {ms:d}"
+                    )
+                    for ms in (first_ms, last_ms)
+                ]
+                states = [
+                    _DIFF_STATE_COLUMNS.format(side=side, zxid=zxid)
+                    for side, zxid in zip(("old", "new"), zxids, strict=True)
+                ]
+                query = _CREATE_DIFF.format(states=",".join(states), where=where, first=zxids[0], last=zxids[1])
+                self._database.execute(query, values)
+                self._cached_diff = path, first_ms, last_ms
+            query = f"FROM diff WHERE path > ? ORDER BY path LIMIT {request.limit + 1:d}"
+            records = self._database.execute(query, [request.after.replace("/", "\1")]).fetchall()
+            has_more = len(records) > request.limit
+            records = records[: request.limit]
+            # Each record has the path, the parent's hash, and the `_DIFF_STATE_COLUMNS` of the old and the new state.
+            old_states = [_extract_diff_state(record, record[2:8]) for record in records]
+            new_states = [_extract_diff_state(record, record[8:14]) for record in records]
+            old_znodes = self._load_znodes([state for state in old_states if state is not None])
+            new_znodes = self._load_znodes([state for state in new_states if state is not None])
+
+            pairs: list[tuple[PastZnode | None, PastZnode | None]] = []
+            page_bytes = 0
+            for old_state, new_state in zip(old_states, new_states, strict=True):
+                old = None if old_state is None else next(old_znodes)
+                new = None if new_state is None else next(new_znodes)
+                pairs.append((old, new))
+                page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
+                if page_bytes >= PAGE_DATA_BYTES:
+                    break
+            since_ms = query_int(self._database, f"SELECT max(time_ms) FROM changes WHERE {IS_GAP} AND since_ms = 0")
+            contains_either_time = (
+                f"{first_ms:d} BETWEEN since_ms AND time_ms OR {last_ms:d} BETWEEN since_ms AND time_ms"
+            )
+            query = (
+                f"SELECT since_ms, time_ms FROM changes WHERE {IS_GAP} AND since_ms > 0 AND ({contains_either_time})"
+            )
+            gaps = self._database.execute(query).fetchall()
+            return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps)
+
+    def _rewind_past_deletions(self, path: str, before: Position) -> Position:
+        """Return the position at which the recursive delete of ``path`` began.
+
+        If the change at ``before`` did not delete ``path``, return ``before`` unchanged.
+        """
+        zxid, number = before
+        root_deletion = f"SELECT min(number) FROM changes WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d}"
+        ((root_number,),) = self._database.execute(
+            f"{root_deletion} AND number >= {number:d}", bind_path(path)
+        ).fetchall()
+        if root_number is None:
+            return before
+        condition = (
+            f"{IN_SUBTREE} AND kind <> 'gap' AND zxid <= {zxid:d} "
+            f"AND sort_key(zxid, number) <= sort_key({zxid:d}, {root_number:d})"
+        )
+        ((boundary,),) = self._database.execute(
+            _SELECT_BEFORE_DELETIONS.format(until=condition, pause=MAX_DELETION_PAUSE_MS), bind_path(path)
+        ).fetchall()
+        first_deletion = (
+            f"SELECT zxid, number FROM changes WHERE {condition} "
+            f"AND sort_key(zxid, number) > {boundary:d} ORDER BY ALL LIMIT 1"
+        )
+        return min(before, *self._database.execute(first_deletion, bind_path(path)).fetchall())
+
+    def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
+        """Aggregate the writes in a time range by subtree."""
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            return aggregates.read_write_stats(database, request)
+
+    def read_sessions(self, request: ReadSessions) -> SessionList:
+        """Aggregate the writes in a time range by session."""
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            return aggregates.read_sessions(database, request)
+
+    def read_access(self, request: ReadAccess) -> AccessList:
+        """Return what may be shown of some rows."""
+        with translate_errors():
+            return past_access.read_access(self._database, request)
+
+
+def _extract_diff_state(record: tuple[Any, ...], state_columns: tuple[Any, ...]) -> tuple[Any, ...] | None:
+    """Return one side of a ``diff`` record as a ``past_subtree`` record, or None if the znode did not exist."""
+    path, parent_hash = record[:2]
+    sort_key, kind, *attributes = state_columns
+    if kind == "deleted":
+        return None
+    return (path, parent_hash, sort_key, *attributes)

@@ -1,0 +1,253 @@
+"""The files of the change history: their schema, and the connections and locks that all parts of the store share.
+
+New rows are appended to the table ``recent``. Maintenance moves them in batches to the table ``sorted``, ordering each
+batch by path. The rows of one path are therefore stored close together, and a lookup among many millions of rows takes
+milliseconds. Large values are stored separately; see `zkbridge.features.history.values`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import sqlite3
+import threading
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import duckdb
+
+from zkbridge.features.history.messages import (
+    Row,
+    SessionEvent,
+)
+from zkbridge.features.history.purge import open_purged
+from zkbridge.features.history.values import HAS_DIGEST, VALUES_FILE, ValueStore
+from zkbridge.model.znode import name_of, parent_of
+from zkbridge.storage.directory import StorageError
+from zkbridge.storage.file_format import FileFormat, FormatError
+
+CHANGES_FILE = "changes.duckdb"
+
+ROW_COLUMNS = {
+    "zxid": "BIGINT",
+    "number": "UINTEGER",
+    "time_ms": "BIGINT",
+    "kind": "VARCHAR",
+    "parent": "VARCHAR DEFAULT ''",
+    "name": "VARCHAR DEFAULT ''",
+    "version": "INTEGER DEFAULT -1",
+    "writes": "INTEGER DEFAULT 1",
+    "session": "BIGINT DEFAULT 0",
+    "author": "VARCHAR DEFAULT ''",
+    "is_exact": "BOOLEAN DEFAULT true",
+    "readable": "BOOLEAN",
+    "data": "BLOB",
+    "missing": "VARCHAR DEFAULT ''",
+    "acl": "VARCHAR DEFAULT ''",
+    "since_ms": "BIGINT DEFAULT 0",
+    "znode_kind": "VARCHAR DEFAULT ''",
+    "size": "INTEGER DEFAULT -1",
+    "leader_time_ms": "BIGINT DEFAULT 0",
+    "ttl_ms": "BIGINT DEFAULT 0",
+}
+assert tuple(ROW_COLUMNS) == Row.__struct_fields__
+
+SNAPSHOT_COLUMNS = {
+    "parent": "VARCHAR",
+    "name": "VARCHAR",
+    "czxid": "BIGINT",
+    "mzxid": "BIGINT",
+    "ctime": "BIGINT",
+    "mtime": "BIGINT",
+    "version": "INTEGER",
+    "aversion": "INTEGER",
+    "cversion": "INTEGER",
+    "pzxid": "BIGINT",
+    "session": "BIGINT",
+    "znode_kind": "VARCHAR",
+    "readable": "BOOLEAN",
+    "data": "BLOB",
+    "missing": "VARCHAR",
+    "size": "INTEGER",
+}
+
+SESSION_EVENT_COLUMNS = {
+    "session": "BIGINT",
+    "zxid": "BIGINT",
+    "time_ms": "BIGINT",
+    "closed": "BOOLEAN",
+    "expired": "BOOLEAN",
+    "timeout_ms": "INTEGER",
+    "name": "VARCHAR",
+    "client": "VARCHAR",
+    "ended_by": "VARCHAR",
+}
+assert tuple(SESSION_EVENT_COLUMNS) == SessionEvent.__struct_fields__
+
+# Computes the two hash columns. Queries filter on them, because DuckDB compares integers faster than strings.
+HASHES = "parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name))"
+
+
+def format_table(name: str, columns: dict[str, str]) -> str:
+    return f"{name} ({', '.join(f'{column} {kind}' for column, kind in columns.items())})"
+
+
+def select_from_json(columns: dict[str, str]) -> str:
+    """Return a SELECT that reads rows from one JSON parameter. This is many times faster than binding each value."""
+    kinds = {name: kind.partition(" ")[0] for name, kind in columns.items()}
+    structure = ", ".join(f'"{name}": "{"VARCHAR" if kind == "BLOB" else kind}"' for name, kind in kinds.items())
+    values = ", ".join(f"from_base64(r.{name})" if kind == "BLOB" else f"r.{name}" for name, kind in kinds.items())
+    return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{structure}}}]')) AS r)"
+
+
+# The table `counters` holds the nonzero Stat counters that were seen during reconciliation. They must be stored because
+# they cannot be derived from the recorded changes.
+COUNTER_COLUMNS = {
+    "parent_hash": "UINTEGER",
+    "path_hash": "UINTEGER",
+    "parent": "VARCHAR",
+    "name": "VARCHAR",
+    "time_ms": "BIGINT",
+    "czxid": "BIGINT",
+    "cversion": "INTEGER",
+    "aversion": "INTEGER",
+    "pzxid": "BIGINT",
+}
+
+_CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER DEFAULT 0", **ROW_COLUMNS}
+
+# Three tables have a single row:
+# - `watermark` holds the zxid and the time up to which the history is complete.
+# - `pruned` holds the zxid up to which retention has removed rows.
+# - `stream` holds the position from which the learner can resume the leader's transaction stream.
+_SCHEMA = f"""
+CREATE TABLE {format_table("sorted", _CHANGE_COLUMNS)};
+CREATE TABLE {format_table("recent", _CHANGE_COLUMNS)};
+CREATE TABLE {format_table("counters", COUNTER_COLUMNS)};
+CREATE TABLE {format_table("session_events", SESSION_EVENT_COLUMNS)};
+CREATE TABLE watermark (zxid BIGINT, until_ms BIGINT);
+CREATE TABLE pruned (zxid BIGINT);
+CREATE TABLE stream (resume_state BLOB, since_ms BIGINT);
+CREATE TABLE applied_rules (is_hidden BOOLEAN, path VARCHAR);
+INSERT INTO watermark VALUES (0, 0);
+INSERT INTO pruned VALUES (0);
+INSERT INTO stream VALUES ('', 0);
+"""
+
+_COLUMNS_QUERY = """
+SELECT table_name, column_name, data_type FROM duckdb_columns()
+WHERE table_oid IN (SELECT table_oid FROM duckdb_tables() WHERE NOT temporary) ORDER BY column_index
+"""
+
+
+def _connect(file: str) -> duckdb.DuckDBPyConnection:
+    return duckdb.connect(file, config={"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False})
+
+
+CHANGES_FORMAT = FileFormat(CHANGES_FILE, _connect, _COLUMNS_QUERY, _SCHEMA, migrations=())
+
+# These hold no data, so they are defined whenever the file is opened, and need no migrations.
+_DEFINITIONS = f"""
+CREATE OR REPLACE VIEW changes AS SELECT * FROM sorted UNION ALL SELECT * FROM recent;
+CREATE TEMP TABLE {format_table("snapshot", SNAPSHOT_COLUMNS)};
+CREATE OR REPLACE MACRO hash_path(path) AS (md5_number_lower(path) % 4294967296)::UINTEGER;
+CREATE OR REPLACE MACRO path(parent, name) AS CASE parent WHEN '/' THEN '/' || name ELSE parent || '/' || name END;
+CREATE OR REPLACE MACRO sort_key(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
+"""
+
+INSERT_ROWS = (
+    f"INSERT INTO recent SELECT {HASHES}, * FROM ({select_from_json(ROW_COLUMNS)}) AS rows({', '.join(ROW_COLUMNS)})"
+)
+
+IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND parent = $parent AND name = $name"
+# Matches a znode and its descendants. It does not work for the root.
+IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, $path || '/'))"
+
+IS_GAP = "parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap'"
+
+
+def bind_path(path: str) -> dict[str, Any]:
+    """Return the query parameters for `IS_PATH` and `IN_SUBTREE`."""
+    return {"path": path, "parent": parent_of(path), "name": name_of(path)}
+
+
+class ChangeTables:
+    """Open, create or migrate the files in a locked directory, and purge newly ``hidden`` and ``redacted`` paths.
+
+    Attributes:
+        database: The connection of the thread that handles requests. Other threads use their own cursors.
+        rewrite_lock: Held while updating existing rows, so that maintenance does not move or delete them concurrently.
+    """
+
+    def __init__(self, directory: Path, hidden: Sequence[str], redacted: Sequence[str]) -> None:
+        self.directory = directory
+        # Held by `write_transaction` and `checkpoint`, because CHECKPOINT fails while another thread is writing.
+        self._write_lock = threading.Lock()
+        self.rewrite_lock = threading.Lock()
+        self.values = ValueStore(directory)
+        # With a new file, no row would refer to the values, and the sweep would delete them all.
+        if not (directory / CHANGES_FILE).exists() and not self.values.is_empty:
+            raise FormatError(f"{CHANGES_FILE} is missing, although {VALUES_FILE} has its values")
+        self.database = open_purged(
+            directory / CHANGES_FILE, lambda: CHANGES_FORMAT.open(directory).execute(_DEFINITIONS), hidden, redacted
+        )
+        self.sweep_values(self.database)
+
+    def close(self) -> None:
+        self.database.close()
+        self.values.close()
+
+    @contextlib.contextmanager
+    def write_transaction(self) -> Iterator[None]:
+        with self._write_lock, transaction(self.database):
+            yield
+
+    def checkpoint(self, database: duckdb.DuckDBPyConnection) -> None:
+        with self._write_lock:
+            database.execute("CHECKPOINT")
+
+    def advance_watermark(self, zxid: int, until_ms: int) -> None:
+        query = "UPDATE watermark SET zxid = greatest(zxid, ?), until_ms = greatest(until_ms, ?)"
+        self.database.execute(query, [zxid, until_ms])
+
+    def sweep_values(self, database: duckdb.DuckDBPyConnection) -> None:
+        """Delete the large values that no row refers to."""
+        with self._write_lock:
+            self.values.begin_sweep()
+        result = database.execute(f"SELECT DISTINCT data FROM changes WHERE {HAS_DIGEST} ORDER BY data")
+        self.values.sweep(digest for (digest,) in iter(result.fetchone, None))
+        result.fetchall()  # An unfinished result would keep its transaction open.
+
+
+def query_int(database: duckdb.DuckDBPyConnection, query: str) -> int:
+    """Return the single value of a query, or 0 for NULL."""
+    return int(database.execute(query).fetchall()[0][0] or 0)
+
+
+@contextlib.contextmanager
+def transaction(database: duckdb.DuckDBPyConnection) -> Iterator[None]:
+    database.execute("BEGIN")
+    try:
+        yield
+    except BaseException:
+        with contextlib.suppress(duckdb.Error):
+            database.execute("ROLLBACK")
+        raise
+    database.execute("COMMIT")
+
+
+@contextlib.contextmanager
+def translate_errors() -> Iterator[None]:
+    """Convert errors of DuckDB and SQLite to `StorageError`."""
+    try:
+        yield
+    except sqlite3.Error as error:
+        raise StorageError(f"the file {VALUES_FILE} cannot be used ({error})") from error
+    except duckdb.Error as error:
+        message = str(error)
+        for code in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
+            if os.strerror(code) in message:
+                raise StorageError(os.strerror(code).lower()) from error
+        raise StorageError(f"the file {CHANGES_FILE} cannot be used ({message.splitlines()[0][:200]})") from error

@@ -1,0 +1,149 @@
+"""Append observed changes to the history, and fill in the values that the backfill fetches later."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Sequence
+
+import msgspec
+
+from zkbridge.features.history.change_tables import (
+    INSERT_ROWS,
+    ROW_COLUMNS,
+    SESSION_EVENT_COLUMNS,
+    ChangeTables,
+    select_from_json,
+    translate_errors,
+)
+from zkbridge.features.history.messages import (
+    ChangePage,
+    ResumeInfo,
+    Row,
+    SessionEvent,
+)
+from zkbridge.features.history.values import MAX_INLINE_BYTES
+from zkbridge.model.znode import owner_of
+
+MAX_BACKFILL_ROWS = 2_000
+MAX_BACKFILL_BYTES = 2_000_000
+
+_INSERT_SESSION_EVENTS = f"INSERT INTO session_events {select_from_json(SESSION_EVENT_COLUMNS)}"
+
+# Selects the rows whose values the backfill should fetch. These are the rows marked as 'pending', and the rows whose
+# value was dropped under load and is still the znode's current value.
+_SELECT_ROWS_TO_BACKFILL = f"""
+SELECT * FROM (
+    SELECT {", ".join(ROW_COLUMNS)} FROM (
+        FROM changes WHERE missing = 'pending'
+        UNION ALL FROM changes WHERE missing = 'dropped' AND sort_key(zxid, number) IN (
+            SELECT max(sort_key(zxid, number)) FROM changes
+            WHERE kind IN ('created', 'data', 'deleted')
+                AND path_hash IN (SELECT path_hash FROM changes WHERE missing = 'dropped')
+            GROUP BY parent_hash, path_hash
+        )
+    ) ORDER BY size LIMIT {MAX_BACKFILL_ROWS}
+) QUALIFY sum(size) OVER (ORDER BY size, zxid, number) - size < {MAX_BACKFILL_BYTES}
+"""
+
+_FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
+
+_SELECT_CONTAINERS_AND_TTLS = """
+SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind,
+    arg_max(ttl_ms, sort_key(zxid, number))
+FROM changes WHERE kind IN ('created', 'deleted')
+    AND path_hash IN (SELECT path_hash FROM changes WHERE znode_kind IN ('container', 'ttl'))
+GROUP BY parent, name HAVING last_kind IN ('container', 'ttl')
+"""
+
+
+class ChangeWriter:
+    """Write rows and their values. ``invalidate`` is called with the earliest time whose rows are about to change.
+
+    Attributes:
+        added_bytes: The total size of the rows and values that were added since the store was opened.
+    """
+
+    def __init__(self, tables: ChangeTables, invalidate: Callable[[int], None]) -> None:
+        self.added_bytes = 0
+        self._tables = tables
+        self._database = tables.database
+        self._values = tables.values
+        self._invalidate = invalidate
+
+    @property
+    def resume_info(self) -> ResumeInfo:
+        """The stream position from the last `append`, from which the learner can resume."""
+        with translate_errors():
+            ((resume_state, since_ms),) = self._database.execute("SELECT resume_state, since_ms FROM stream").fetchall()
+            records = self._database.execute(_SELECT_CONTAINERS_AND_TTLS).fetchall() if resume_state else []
+            owners = {path: owner_of(kind, 0, ttl) for path, kind, ttl in records}
+            ((zxid, until_ms),) = self._database.execute("FROM watermark").fetchall()
+            return ResumeInfo(resume_state, owners, since_ms, (zxid, until_ms) if until_ms else None)
+
+    def append(
+        self,
+        rows: Sequence[Row],
+        complete_until_ms: int,
+        overwrite_from_zxid: int = 0,
+        session_events: Sequence[SessionEvent] = (),
+        resume_state: bytes | None = None,
+        since_ms: int = 0,
+    ) -> None:
+        """Append rows in one transaction. See `zkbridge.features.history.messages.Append` for the arguments."""
+        self._invalidate(0 if overwrite_from_zxid else min((row.time_ms for row in rows), default=complete_until_ms))
+        rewrite_lock = self._tables.rewrite_lock if overwrite_from_zxid else contextlib.nullcontext()
+        with translate_errors(), rewrite_lock, self._tables.write_transaction():
+            if overwrite_from_zxid:
+                self._database.execute("DELETE FROM session_events WHERE zxid >= ?", [overwrite_from_zxid])
+                for table in ("sorted", "recent"):
+                    self._database.execute(
+                        f"DELETE FROM {table} WHERE zxid >= ? OR since_ms > ?", [overwrite_from_zxid, since_ms]
+                    )
+                self._database.execute("UPDATE watermark SET zxid = least(zxid, ?)", [overwrite_from_zxid - 1])
+            if rows:
+                encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
+                self._database.execute(INSERT_ROWS, [encoded_rows])
+                self.added_bytes += len(encoded_rows)
+            if session_events:
+                self._database.execute(_INSERT_SESSION_EVENTS, [msgspec.json.encode(session_events).decode()])
+            if complete_until_ms:
+                self._tables.advance_watermark(max((row.zxid for row in rows), default=0), complete_until_ms)
+            if resume_state is not None:
+                self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
+
+    def read_rows_to_backfill(self) -> ChangePage:
+        """Read a page of the rows whose values are missing but may still be in ZooKeeper, smallest value first."""
+        with translate_errors():
+            return ChangePage(
+                [Row(*columns) for columns in self._database.execute(_SELECT_ROWS_TO_BACKFILL).fetchall()]
+            )
+
+    def fill_values(self, rows: Sequence[Row]) -> None:
+        """Store the values of rows from `read_rows_to_backfill`, or the reasons why they are missing."""
+        self._invalidate(0)
+        zxids = [row.zxid for row in rows]
+        with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
+            encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
+            for table in ("sorted", "recent"):
+                self._database.execute(
+                    f"""UPDATE {table} SET data = filled.data, missing = filled.missing, size = filled.size
+                    FROM ({select_from_json(_FILL_COLUMNS)}) AS filled({", ".join(_FILL_COLUMNS)})
+                    WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
+                        AND {table}.parent = filled.parent AND {table}.name = filled.name
+                        AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
+                        AND {table}.missing IN ('pending', 'dropped')""",
+                    [encoded_rows],
+                )
+
+    def _store_values(self, rows: Sequence[Row]) -> list[Row]:
+        """Move large values to the value store, and return the rows with digests in their place.
+
+        Call this method inside `write_transaction`. Otherwise, `sweep_values` could delete the values before the rows
+        that refer to them are committed.
+        """
+        large = {index: row.data for index, row in enumerate(rows) if row.data and len(row.data) > MAX_INLINE_BYTES}
+        stored_rows = list(rows)
+        for (index, value), digest in zip(large.items(), self._values.add(large.values()), strict=True):
+            stored_rows[index] = msgspec.structs.replace(rows[index], data=digest, size=len(value))
+            self.added_bytes += len(value)
+        return stored_rows

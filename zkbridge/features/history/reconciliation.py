@@ -1,0 +1,330 @@
+"""Record what the history has missed, by comparing it with the tree.
+
+In this module, a *snapshot* is the bridge's copy of the tree, not a ZooKeeper snapshot file. The *backfill* later
+fetches values that were left out (see `zkbridge.features.history.backfill`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import msgspec
+
+from zkbridge.features.history.change_tables import (
+    COUNTER_COLUMNS,
+    HASHES,
+    INSERT_ROWS,
+    SNAPSHOT_COLUMNS,
+    ChangeTables,
+    format_table,
+    query_int,
+    select_from_json,
+    translate_errors,
+)
+from zkbridge.features.history.messages import (
+    GAP_NUMBER,
+    MIN_RECONCILED_NUMBER,
+    AddCounters,
+    FillMetadata,
+    Reconcile,
+    Row,
+    SnapshotChunk,
+)
+from zkbridge.features.history.rows import is_recordable
+from zkbridge.features.history.values import MAX_INLINE_BYTES
+from zkbridge.model.znode import displayed_kind, name_of, parent_of, unpack
+from zkbridge.protocol.editing import OPEN_ACL
+from zkbridge.protocol.znodes import MissingValue
+
+# The values that one reconciliation adds may use at most this fraction of the disk budget. The first reconciliation
+# records the baseline, which is the whole tree as it was when the history began.
+BASELINE_RATIO = 0.25
+
+_METADATA_COLUMNS = {
+    "parent": "VARCHAR",
+    "name": "VARCHAR",
+    "acl": "VARCHAR",
+    "aversion": "INTEGER",
+    "znode_kind": "VARCHAR",
+    "ttl_ms": "BIGINT",
+}
+
+_INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
+
+# Compares each path's last recorded state before the gap (`last`) with the snapshot. A znode may have changed again
+# between the end of the gap and the snapshot. Those changes are already recorded and must not be recorded twice. For
+# such a znode, the comparison uses what is known about its state just before the first of those changes (`next`).
+_CREATE_COMPARISON = """
+CREATE TEMP TABLE comparison AS
+WITH last AS (
+    SELECT parent, name, max(zxid) AS latest_zxid, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
+        arg_max(version, sort_key(zxid, number))
+            FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS version,
+        arg_max(if(is_exact, zxid, 0), sort_key(zxid, number))
+            FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS exact_mzxid,
+        coalesce(arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark) <> 'deleted',
+            false) AS existed,
+        arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
+        arg_max(if(acl = '', -1, if(kind = 'acl', version, 0)), sort_key(zxid, number))
+            FILTER (kind IN ('created', 'acl')) AS aversion
+    FROM changes WHERE kind <> 'gap' GROUP BY parent, name
+),
+next AS (
+    SELECT parent, name, arg_min(kind, sort_key(zxid, number)) AS kind, min(zxid) AS zxid, min(time_ms) AS time_ms,
+        arg_min(version - writes, sort_key(zxid, number)) FILTER (kind = 'data' AND version <> -1) AS version
+    FROM (
+        SELECT * REPLACE (sum(writes) OVER (PARTITION BY parent, name, kind ORDER BY zxid, number) AS writes)
+        FROM changes WHERE kind NOT IN ('acl', 'gap') AND zxid > $watermark
+    ) GROUP BY parent, name
+)
+SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.old_zxid,
+    coalesce(existed, false) AS existed,
+    czxid IS NOT NULL AND next.kind IS DISTINCT FROM 'created' AS is_present,
+    czxid > coalesce(last.old_zxid, -1) AS is_new,
+    greatest(last.version, 0) AS old_version,
+    -- Only a restore from a backup brings back a deleted znode or an overwritten value.
+    is_present AND NOT is_new AND NOT last.existed AND old_zxid < $zxid AND czxid > 0 AS is_undeleted,
+    coalesce(snapshot.readable AND snapshot.mzxid < exact_mzxid AND exact_mzxid < $zxid, false) AS is_reverted,
+    next.kind IS NULL AS is_current,
+    if(is_current, mzxid, next.zxid - 1) AS mzxid,
+    if(is_current, mtime, next.time_ms) AS mtime,
+    if(is_current, snapshot.version, next.version) AS version,
+    if(is_current, data, NULL) AS data,
+    if(is_current, missing, 'overwritten') AS missing,
+    if(is_current, size, -1) AS size,
+    latest_zxid <= $zxid AND (coalesce(last.aversion NOT IN (-1, snapshot.aversion), false)
+        OR coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
+    row_number() OVER () + $time_ms % 100000000 AS row_index,  -- The offset keeps IDs unique to this bridge.
+    $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
+FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
+WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
+"""
+
+# Keeps the smallest new values that fit into the budget, and marks the others as 'over-budget'.
+_APPLY_BASELINE_BUDGET = """
+UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
+    SELECT row_index FROM comparison
+    WHERE is_present AND size > 0 AND missing IN ('', 'pending')
+        AND (is_new OR is_undeleted OR is_reverted OR mzxid > old_zxid OR greatest(version, 0) <> old_version)
+    QUALIFY sum(size) OVER (ORDER BY size, row_index) > $budget_bytes
+)
+"""
+
+# Queries that turn the table `comparison` into history rows. The column `number` orders the rows that share a zxid, and
+# each kind of row uses its own range of numbers.
+_SELECT_RECONCILED_ROWS = (
+    # Znodes that were deleted, including those that were then created again. Those under an unreadable znode may
+    # still exist.
+    f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
+        number: {MIN_RECONCILED_NUMBER} + row_index, time_ms: if(is_present, ctime, snapshot_ms),
+        since_ms: gap_start_ms, is_exact: false, parent, name
+        FROM comparison ANTI JOIN (
+            SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison
+            WHERE NOT readable AND NOT is_new AND path(parent, name) IN (SELECT parent FROM comparison)
+        ) ON starts_with(parent || '/', prefix)
+        WHERE existed AND (is_new OR NOT is_present)""",
+    # Znodes that were created.
+    f"""SELECT kind: 'created', zxid: czxid, number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: ctime,
+        is_exact: true, version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
+        size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten')
+        FROM comparison WHERE is_present AND is_new""",
+    # Znodes that were written.
+    f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
+        parent, name, readable, data, missing, size, is_exact: is_current,
+        writes: greatest(1, version::BIGINT - if(is_new, 0, coalesce(old_version, 0)))
+        FROM comparison WHERE is_present AND NOT is_undeleted AND mzxid <> czxid AND mzxid > coalesce(old_zxid, -1)
+        AND (is_current OR version > if(is_new, 0, coalesce(old_version, 0)))""",
+    # Znodes that went back to an older version, because the ensemble was restored from a backup.
+    f"""SELECT kind: 'data', zxid: snapshot_zxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
+        since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
+        FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
+        AND mzxid <= old_zxid AND (is_reverted OR greatest(version, 0) <> old_version)""",
+    # Deleted znodes that the backup brought back.
+    f"""SELECT kind: 'created', zxid: if(is_current, snapshot_zxid, least(snapshot_zxid, mzxid)),
+        number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
+        version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size
+        FROM comparison WHERE is_undeleted""",
+    # Znodes whose ACL changed, and unreadable ones at a reused path, whose czxid the servers do not reveal.
+    f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
+        since_ms: gap_start_ms, is_exact: false, parent, name, readable
+        FROM comparison WHERE is_present AND NOT is_new AND if(existed, acl_changed, NOT readable)""",
+)
+
+# An ensemble that has lost data can reuse recorded zxids during a gap. Such changes are placed after the gap, because
+# they would otherwise alter the recorded past.
+_IS_ZXID_REUSED = "(zxid <= $watermark AND $watermark < $zxid AND time_ms > $since_ms)"
+_INSERT_RECONCILED_ROWS = f"""
+INSERT INTO recent BY NAME SELECT {HASHES},
+    * REPLACE (if({_IS_ZXID_REUSED}, $watermark + 1, zxid) AS zxid, is_exact AND NOT {_IS_ZXID_REUSED} AS is_exact)
+FROM ({{rows}})
+"""
+
+# Stores the counters that have changed. The root is included even if its counters are zero. This guarantees that the
+# baseline adds a row, so the earliest rows in the table always belong to the baseline.
+_INSERT_COUNTERS = f"""
+INSERT INTO counters BY NAME
+SELECT {HASHES}, time_ms: $time_ms, parent, name, czxid, cversion, aversion, pzxid
+FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion, pzxid)
+WHERE cversion <> 0 OR aversion <> 0 OR name = ''
+"""
+
+# Lists the znodes whose creation was recorded without an ACL.
+_CREATE_MISSING_METADATA = """
+CREATE OR REPLACE TEMP TABLE missing_metadata AS
+SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number, last_acl = '' AS needs_acl,
+    row_number() OVER () AS row_index, coalesce(metadata.acl, $open) AS acl, coalesce(metadata.aversion, 0) AS aversion,
+    metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
+FROM (
+    SELECT path_hash, parent, name,
+        arg_max({'zxid': zxid, 'number': number, 'acl': acl}, sort_key(zxid, number))
+            FILTER (kind = 'created') AS creation,
+        arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
+        arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
+    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid GROUP BY path_hash, parent, name
+) LEFT JOIN metadata USING (parent, name)
+WHERE kind <> 'deleted' AND creation.acl = ''
+"""
+
+
+class Reconciler:
+    """Stage a snapshot, and record how it differs. ``invalidate`` is called before past rows change."""
+
+    def __init__(self, tables: ChangeTables, max_bytes: int, invalidate: Callable[[], None]) -> None:
+        self._tables = tables
+        self._database = tables.database
+        self._max_bytes = max_bytes
+        self._invalidate = invalidate
+        # The total size of the values in the table `snapshot`.
+        self._snapshot_bytes = 0
+
+    def stage_snapshot(self, chunk: SnapshotChunk) -> None:
+        """Add a part of the current tree to the temporary table that `reconcile` compares with the history."""
+        if chunk.is_first:
+            self._clear_snapshot()
+        records = []
+        for path, packed in chunk.znodes.items():
+            znode = unpack(packed, is_unreadable=path in chunk.unreadable)
+            missing: MissingValue = ""
+            if path in chunk.redacted:
+                missing = "was-redacted"
+            elif znode.is_unreadable:
+                missing = "was-unreadable"
+            elif (
+                len(znode.data) < znode.data_length
+                or len(znode.data) > MAX_INLINE_BYTES
+                or (znode.data and self._snapshot_bytes > self._max_bytes * BASELINE_RATIO)
+            ):
+                # Leave the value to the backfill, which fetches it only if the history does not have it yet.
+                missing = "pending"
+            else:
+                self._snapshot_bytes += len(znode.data)
+            records.append(
+                {
+                    "parent": parent_of(path),
+                    "name": name_of(path),
+                    "czxid": znode.czxid,
+                    "mzxid": znode.mzxid,
+                    "ctime": znode.ctime,
+                    "mtime": znode.mtime,
+                    "version": znode.version,
+                    "aversion": znode.aversion,
+                    "cversion": znode.cversion,
+                    "pzxid": znode.pzxid,
+                    "session": znode.owner if znode.kind == "ephemeral" else 0,
+                    "znode_kind": "" if displayed_kind(znode, chunk.kinds_known_zxid) == "unknown" else znode.kind,
+                    "readable": not znode.is_unreadable,
+                    "data": None if missing or znode.is_null else znode.data,
+                    "missing": missing,
+                    "size": znode.data_length,
+                }
+            )
+        with translate_errors():
+            self._database.execute(_INSERT_SNAPSHOT, [msgspec.json.encode(records).decode()])
+
+    def reconcile(self, request: Reconcile) -> None:
+        """Record a gap, and the differences between the history and the staged snapshot."""
+        self._invalidate()
+        with translate_errors(), self._tables.write_transaction():
+            watermark_zxid, watermark_ms = self._database.execute("FROM watermark").fetchall()[0]
+            self._database.execute(
+                _CREATE_COMPARISON,
+                {
+                    "zxid": request.zxid,
+                    "time_ms": request.time_ms,
+                    "since_ms": watermark_ms,
+                    "watermark": watermark_zxid,
+                },
+            )
+            self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
+            gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
+            self._database.execute(INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
+            bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": watermark_zxid}
+            for select_rows in _SELECT_RECONCILED_ROWS:
+                self._database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
+            self._database.execute(_INSERT_COUNTERS, {"time_ms": self._order_after_counters(request.time_ms)})
+            # The watermark also covers changes that were observed while the snapshot was being sent.
+            last_zxid = query_int(self._database, "SELECT max(zxid) FROM changes")
+            self._tables.advance_watermark(max(request.zxid, last_zxid), request.time_ms)
+            self._database.execute("DROP TABLE comparison")
+        self._clear_snapshot()
+
+    def add_counters(self, request: AddCounters) -> None:
+        columns = {name: kind for name, kind in COUNTER_COLUMNS.items() if not name.endswith("_hash")}
+        with translate_errors():
+            time_ms = self._order_after_counters(request.time_ms)
+        records = [
+            dict(zip(columns, (parent_of(path), name_of(path), time_ms, *counters), strict=True))
+            for path, counters in request.counters.items()
+            if is_recordable(path)
+        ]
+        source = f"({select_from_json(columns)}) AS rows({', '.join(columns)})"
+        query = f"INSERT INTO counters SELECT {HASHES}, * FROM {source}"
+        with translate_errors(), self._tables.write_transaction():
+            self._database.execute(query, [msgspec.json.encode(records).decode()])
+
+    def _order_after_counters(self, time_ms: int) -> int:
+        """Return ``time_ms``, or a time after all stored counters if the clock has moved backward.
+
+        The earliest counters define the ACL versions at the start of the history, which decide what can be exported.
+        """
+        latest_ms = query_int(self._database, "SELECT max(time_ms) FROM counters")
+        return time_ms if time_ms >= latest_ms else latest_ms + 1
+
+    def _clear_snapshot(self) -> None:
+        with translate_errors():
+            self._database.execute("DELETE FROM snapshot")
+        self._snapshot_bytes = 0
+
+    def fill_metadata(self, request: FillMetadata) -> None:
+        """Fill in the ACLs and znode types that were unknown when the znodes were recorded.
+
+        An ACL with version 0 has never changed, so it is stored in the row for the znode's creation.
+        """
+        metadata = [
+            {"parent": parent_of(path), "name": name_of(path), **msgspec.structs.asdict(znode_metadata)}
+            for path, znode_metadata in request.metadata.items()
+        ]
+        with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
+            self._database.execute(f"CREATE TEMP TABLE {format_table('metadata', _METADATA_COLUMNS)}")
+            self._database.execute(
+                f"INSERT INTO metadata {select_from_json(_METADATA_COLUMNS)}", [msgspec.json.encode(metadata).decode()]
+            )
+            self._database.execute(
+                _CREATE_MISSING_METADATA, {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()}
+            )
+            for table in ("sorted", "recent"):
+                self._database.execute(
+                    f"""UPDATE {table} SET acl = if(aversion = 0, source.acl, ''), ttl_ms = coalesce(source.ttl_ms, 0),
+                        znode_kind = coalesce(nullif(source.znode_kind, ''), nullif({table}.znode_kind, ''),
+                            if({table}.readable, 'persistent', ''))
+                    FROM missing_metadata AS source
+                    WHERE {table}.path_hash = source.path_hash AND {table}.zxid = source.zxid
+                        AND {table}.number = source.number AND {table}.kind = 'created'"""
+                )
+            self._database.execute(
+                f"""INSERT INTO recent BY NAME SELECT {HASHES}, kind: 'acl', zxid: {request.zxid:d},
+                    time_ms: {request.time_ms:d}, number: {4 * MIN_RECONCILED_NUMBER} + row_index, is_exact: false,
+                    version: aversion, parent, name, acl
+                FROM missing_metadata WHERE needs_acl AND aversion <> 0"""
+            )
+            self._database.execute("DROP TABLE missing_metadata; DROP TABLE metadata")
