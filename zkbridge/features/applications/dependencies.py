@@ -11,7 +11,6 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Collection, Mapping
-from typing import Any
 
 from zkbridge.features.applications.declarations import ReadContext
 from zkbridge.features.applications.decoding import JsonDecoder
@@ -31,16 +30,6 @@ REFETCH_UNCHANGED_MS = 60_000
 # The capacity of the data cache. When the cache is full, data is evicted from the application that uses the most space.
 MAX_FULL_DATA_BYTES = 64_000_000
 
-# A znode's counts stay in memory, and can be far larger than the compressed data they come from. Counts up to
-# SMALL_COUNTS_BYTES take about as much memory as the mirrored znode and are not limited. The total size of larger
-# counts is limited to MAX_TALLY_BYTES per application, and to MAX_TOTAL_TALLY_BYTES across all applications.
-SMALL_COUNTS_BYTES = 1_500
-MAX_TALLY_BYTES = 48_000_000
-MAX_TOTAL_TALLY_BYTES = 96_000_000
-# The number of distinct keys is limited too, because declarations iterate over all keys whenever they are evaluated.
-MAX_TALLY_KEYS = 50_000
-_BYTES_PER_COUNT = 150
-
 
 class DependencyTracker:
     """Record the dependencies of each `Dependent`, and decide which data has to be fetched.
@@ -50,11 +39,16 @@ class DependencyTracker:
     """
 
     def __init__(
-        self, tree: TreeReader, ephemerals_by_parent: Mapping[str, Collection[str]], hidden: PathFilter
+        self,
+        tree: TreeReader,
+        ephemerals_by_parent: Mapping[str, Collection[str]],
+        hidden: PathFilter,
+        decode_budget_bytes: int,
     ) -> None:
         self._tree = tree
         self._hidden = hidden
         self._ephemerals_by_parent = ephemerals_by_parent
+        self._decode_budget_bytes = decode_budget_bytes
         self.decoder = JsonDecoder()
         self._full_data: dict[str, tuple[int, bytes]] = {}
         self._bytes_by_application: Counter[str] = Counter()
@@ -69,9 +63,14 @@ class DependencyTracker:
         # Maps each path to its last fetch, as (time, mzxid at that time, application).
         self._requests: dict[str, tuple[Ms, int, str]] = {}
 
-    def create_context(self, decode_budget_bytes: int) -> ReadContext:
+    def create_context(self) -> ReadContext:
         return ReadContext(
-            self._tree, self._ephemerals_by_parent, self._full_data, self.decoder, decode_budget_bytes, self._hidden
+            self._tree,
+            self._ephemerals_by_parent,
+            self._full_data,
+            self.decoder,
+            self._decode_budget_bytes,
+            self._hidden,
         )
 
     def record(self, application: str, counted_path: str, context: ReadContext) -> None:
@@ -189,46 +188,3 @@ class DependencyTracker:
                 del self._bytes_by_application[application]
         if path in self._requests and self._tree.get(path) is None:
             del self._requests[path]
-
-
-def estimate_charge_bytes(counts: Mapping[Any, int]) -> int:
-    """Estimate how much memory one znode's counts use. Return 0 if they are small enough to be exempt from limits."""
-    size_bytes = len(repr(counts)) + _BYTES_PER_COUNT * len(counts)
-    return size_bytes if size_bytes > SMALL_COUNTS_BYTES else 0
-
-
-class Tally:
-    """The results of one application's counter functions, both per znode and summed over all znodes."""
-
-    def __init__(self) -> None:
-        self.sums: Counter[Any] = Counter()
-        self.counts_by_path: dict[str, Mapping[Any, int]] = {}
-        # Znodes for which the counter function raised an exception.
-        self.failed: set[str] = set()
-        # Znodes whose data is malformed or exceeds a limit.
-        self.rejected: set[str] = set()
-        # Znodes whose counts depend on a hidden path, or on one that an ACL conceals.
-        self.hidden: set[str] = set()
-        self.denied: set[str] = set()
-        self.charged_bytes = 0
-
-    def has_capacity(self, counts: Mapping[Any, int], size_bytes: int) -> bool:
-        new_keys = sum(key not in self.sums for key in counts)
-        return len(self.sums) + new_keys <= MAX_TALLY_KEYS and self.charged_bytes + size_bytes <= MAX_TALLY_BYTES
-
-    def put(self, counted_path: str, counts: Mapping[Any, int]) -> bool:
-        """Replace a znode's counts, and return whether they changed. An empty mapping removes the znode."""
-        old_counts = self.counts_by_path.pop(counted_path, {})
-        if counts:
-            self.counts_by_path[counted_path] = counts
-        if old_counts == counts:
-            return False
-        self.charged_bytes += estimate_charge_bytes(counts) - estimate_charge_bytes(old_counts)
-        for key, number in old_counts.items():
-            self.sums[key] -= number
-        for key, number in counts.items():
-            self.sums[key] += number
-        for key in old_counts.keys() | counts.keys():
-            if not self.sums[key]:
-                del self.sums[key]
-        return True

@@ -13,7 +13,8 @@ from collections.abc import Callable, Container, Mapping, Sequence
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.applications.detector import MAX_MEMBERS, ApplicationDetector
+from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.applications.zooscope import ZOOSCOPE
 from zkbridge.model.observations import SessionStatus

@@ -33,7 +33,8 @@ from tests.unit.zkbridge.features.applications.support import (
 )
 from zkbridge.features.applications import registry
 from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
-from zkbridge.features.applications.detector import EMPTY_RETENTION_MS, MAX_COUNTED_PER_REFRESH, ApplicationDetector
+from zkbridge.features.applications.detector import EMPTY_RETENTION_MS, ApplicationDetector
+from zkbridge.features.applications.tallies import MAX_COUNTED_PER_REFRESH
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
@@ -595,7 +596,9 @@ def test_incremental_result_equals_a_rescan(data: st.DataObject) -> None:
     # A rescan cannot know which required znodes used to exist.
     assume(not any(problem for path in live for problem in incremental.required_znodes.check(path, set())))
     rescanned = ApplicationDetector(tree)
-    rescanned.known = incremental.known  # Nor can it know which applications have had members.
+    # Nor can it know which applications have had members.
+    for path, layout in incremental.known.list_layouts().items():
+        rescanned.known.remember(path, layout, has_members=incremental.known.had_members(path))
     rescanned.rescan()
     rescanned.refresh(0.0)
     rescanned.refresh(EMPTY_RETENTION_MS)

@@ -17,7 +17,9 @@ from hypothesis import strategies as st
 
 from tests.support.results import numbers_in
 from tests.unit.zkbridge.features.applications.support import build_tree, put_znode, run_detector
-from zkbridge.features.applications.detector import MAX_MEMBERS, ApplicationDetector, DeclarationIndex
+from zkbridge.features.applications.declarations import DeclarationIndex
+from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.registry import DECLARATIONS
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode

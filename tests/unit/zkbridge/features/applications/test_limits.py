@@ -24,7 +24,7 @@ from tests.unit.zkbridge.features.applications.support import (
     put_znode,
     run_detector,
 )
-from zkbridge.features.applications import budget, decoding, dependencies, service_discovery
+from zkbridge.features.applications import budget, decoding, service_discovery, tallies
 from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.features.applications.detector import (
     MAX_DEFERRAL_MS,
@@ -162,11 +162,11 @@ def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
 
 
 @pytest.mark.parametrize(
-    "limit", ["dependencies.MAX_TALLY_BYTES", "detector.MAX_TOTAL_TALLY_BYTES", "dependencies.MAX_TALLY_KEYS"]
+    "limit", ["tallies.MAX_TALLY_BYTES", "tallies.MAX_TOTAL_TALLY_BYTES", "tallies.MAX_TALLY_KEYS"]
 )
 def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"zkbridge.features.applications.{limit}", 50)
-    brokers = list(range(dependencies.SMALL_COUNTS_BYTES))
+    brokers = list(range(tallies.SMALL_COUNTS_BYTES))
     znodes = {TOPIC: to_json(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
     group = get_group(run_detector(build_kafka(znodes)), "/k")
     assert (group.state, group.missing_members) == ("unknown", [])

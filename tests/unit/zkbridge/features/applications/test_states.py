@@ -8,7 +8,7 @@ from tests import ROOT
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.applications.cases import CASES, A, B, C, Layout, hbase_meta, protobuf, to_json
 from tests.unit.zkbridge.features.applications.support import start_cluster
-from zkbridge.features.applications.detector import ELECTION_MS
+from zkbridge.features.applications.group_builder import ELECTION_MS
 from zkbridge.protocol.groups import Group
 
 BY_TITLE = {case.title: case for case in CASES}

@@ -1,0 +1,521 @@
+"""Turn the result of a declaration into a `Group`, with its leader, problems and message."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+
+import msgspec
+
+from zkbridge.features.applications.deadlines import Deadlines
+from zkbridge.features.applications.declarations import (
+    ApplicationStatus,
+    Declaration,
+    ReadContext,
+    ZnodeView,
+)
+from zkbridge.features.applications.dependencies import DependencyTracker
+from zkbridge.features.applications.known import KnownApplications
+from zkbridge.features.applications.matches import MatchIndex
+from zkbridge.features.applications.members import MAX_MEMBERS, HostNames, make_member
+from zkbridge.features.applications.registry import RECIPES
+from zkbridge.features.applications.required_znodes import RequiredZnodes
+from zkbridge.features.applications.roles import CONTESTED_REASON, CONTESTED_REMEDY, Role
+from zkbridge.features.applications.tallies import Tallies
+from zkbridge.mirror.tree import TreeReader
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import format_hex
+from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
+from zkbridge.model.znode import name_of, parent_of
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.groups import (
+    ApplicationProblem,
+    ApplicationState,
+    Group,
+    Member,
+    MissingMember,
+)
+from zkbridge.protocol.znodes import get_sequence_number
+
+# How long the remaining members may take to choose a new leader before its absence is a problem.
+ELECTION_MS = 10_000
+
+# Status messages contain untrusted names, so their size is limited.
+_MAX_SENTENCE_CHARS = 400
+_MAX_PROBLEMS = 20
+_MAX_SUBJECTS = 100
+
+# If there are more standbys than this, the status message gives their number instead of their names.
+_MAX_NAMED_STANDBYS = 3
+
+# These znode names are too generic to identify an application, so they are shown together with the parent's name.
+_GENERIC_NAMES = frozenset({"election", "latch", "leader", "leaders", "leadership", "lock", "locks", "master", "mutex"})
+
+_PENDING_MESSAGE = "Some of its data has not been read yet."
+_REJECTED_MESSAGE = "The status is incomplete: some znode data is malformed or too large to analyze."
+_DENIED_MESSAGE = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
+_REDACTED_MESSAGE = "The status is incomplete: the data of some of its znodes is redacted."
+_HIDDEN_MESSAGE = "Paths that the configuration hides were not checked."
+_DEFERRED_MESSAGE = "The status may be out of date: Zooscope is still analyzing recent changes."
+_FAILED_MESSAGE = "Analyzing this application failed. See the bridge's log."
+_ELECTION_REMEDY = "Check that a candidate is running, and read its log to see why it does not take over."
+_STOPPED_REMEDY = (
+    "Check that the application's processes are running and can reach ZooKeeper, and read their logs. If the "
+    "application has been retired, delete its znodes and dismiss this problem."
+)
+
+
+class GroupBuilder:
+    """Build groups, and remember how long each of their conditions has lasted."""
+
+    def __init__(
+        self,
+        tree: TreeReader,
+        hidden: PathFilter,
+        *,
+        matches: MatchIndex,
+        tallies: Tallies,
+        dependencies: DependencyTracker,
+        host_names: HostNames,
+        required_znodes: RequiredZnodes,
+        known: KnownApplications,
+    ) -> None:
+        self._tree = tree
+        self._hidden = hidden
+        self._matches = matches
+        self._tallies = tallies
+        self._dependencies = dependencies
+        self._host_names = host_names
+        self._required_znodes = required_znodes
+        self._known = known
+        # When each group has to be evaluated again, because a condition will then have lasted too long.
+        self._due_at: dict[str, Ms] = {}
+        # Since when each group has been choosing a leader.
+        self._electing_since: dict[str, Ms] = {}
+        self._deadlines: dict[str, Deadlines] = {}
+        # By group, `ReadContext.faults` and `ReadContext.roles` of its last evaluation.
+        self._faults: dict[str, dict[tuple[str, str], Ms]] = {}
+        self._roles: dict[str, dict[str, Role]] = {}
+        # By group, the znodes that were suspect when it was first read, and still are. See `undecided_groups`.
+        self._first_suspects: dict[str, set[str]] = {}
+        self._shard_leaders: dict[str, Mapping[str, str]] = {}
+
+    @property
+    def has_elections(self) -> bool:
+        return bool(self._electing_since)
+
+    @property
+    def undecided_groups(self) -> list[str]:
+        return [path for path, suspects in self._first_suspects.items() if suspects]
+
+    def pop_shard_leaders(self) -> dict[str, Mapping[str, str]]:
+        leaders, self._shard_leaders = self._shard_leaders, {}
+        return leaders
+
+    def create_context(self, path: str = "") -> ReadContext:
+        context = self._dependencies.create_context()
+        context.earlier_faults = self._faults.get(path, {})
+        context.earlier_roles = self._roles.get(path, {})
+        return context
+
+    def list_due(self, now: Ms) -> set[str]:
+        """Return the paths of the groups in which a condition has now lasted too long."""
+        return {path for path, due_at in self._due_at.items() if due_at <= now}
+
+    def start_evaluation(self, path: str, now: Ms) -> ReadContext:
+        """Return the context to pass to the declarations, and then to `build`."""
+        self._due_at.pop(path, None)
+        context = self.create_context(path)
+        context.now_ms = now
+        context.seen = self._required_znodes.get_seen(path)
+        context.long_missing = {znode for znode, at in self._required_znodes.get_deadlines(path).items() if at <= now}
+        return context
+
+    def forget(self, path: str) -> None:
+        for table in (self._electing_since, self._deadlines, self._faults, self._roles, self._first_suspects):
+            table.pop(path, None)
+        self._required_znodes.forget(path)
+
+    def forget_faults(self) -> None:
+        """Start over after the tree was reread, because a fault may have ended and begun again in between."""
+        self._faults.clear()
+        self._first_suspects.clear()
+
+    def build(
+        self,
+        path: str,
+        declaration: Declaration,
+        status: ApplicationStatus,
+        context: ReadContext,
+        *,
+        total: int,
+        is_new: bool,
+    ) -> Group:
+        """Convert a declaration's result to a group.
+
+        Args:
+            total: The number of matching znodes, including unlisted ones.
+            is_new: Whether there was no group at ``path`` until now.
+        """
+        now = context.now_ms
+        members = [
+            make_member(view, name or self._host_names.get(view, declaration), declaration, status.notes)
+            for view, name in status.members
+        ]
+        is_counting = path in self._tallies.unfinished
+        has_all_members = self._check_access(path, declaration, members, context)
+        if is_counting or (status.needs_all_members and not has_all_members):
+            status = status._replace(message="", problems=(), expected_members=())
+        absent = {*status.expected_members} - {member.label for member in members}
+        if declaration.is_nested:  # A session can own several znodes in the application.
+            by_session: dict[str, Member] = {}
+            for member in members:
+                by_session.setdefault(member.session or member.path, member)
+            members = [*by_session.values()]
+        leader = _find_leader(declaration, status, members)
+        if leader is not None and leader not in members:
+            members.insert(0, leader)
+            absent.discard(leader.label)
+        is_contested = _is_contested(ZnodeView(context, path), declaration, status, leader, members)
+        if is_contested:
+            leader = None
+            status = status._replace(leader=None, leader_since=None, no_leader_reason=CONTESTED_REASON)
+        successors = _find_successors(declaration, status, leader, members)
+        group = _create_group(
+            path, declaration, status, members=members, total=total, leader=leader, successors=successors, absent=absent
+        )
+        if status.shard_leaders and has_all_members:
+            self._shard_leaders[path] = status.shard_leaders
+        incomplete_reason = self._explain_incomplete(path, declaration, context)
+        skip_reason = incomplete_reason or (
+            _HIDDEN_MESSAGE if self._has_hidden_znodes(path, declaration, context) else ""
+        )
+        self._required_znodes.record(path, "", context, now, is_complete=not incomplete_reason)
+        absences = self._required_znodes.check(path, context.containers) if members and not is_counting else ()
+        conditions = [*status.problems, *absences]
+        if members:
+            context.suspects |= self._required_znodes.list_recently_missed(path, now)
+        deadlines = self._deadlines.setdefault(path, Deadlines())
+        if is_contested:
+            self._electing_since.pop(path, None)
+            conditions.insert(0, _describe_vacancy(declaration, status, CONTESTED_REMEDY))
+        elif has_all_members and not status.has_external_members:
+            due_ms = self._track_election(group, declaration, now, is_new=is_new)
+            phase = "election" if path in self._electing_since else "stopped"
+            # A handover gets more time than an election, but cannot end the problem of one that has failed.
+            if status.leader_due_ms > due_ms and not deadlines.is_overdue("election", now):
+                phase, due_ms = "handover", status.leader_due_ms
+            conditions[:0] = _check_presence(declaration, status, group, phase, due_ms)
+        else:
+            self._electing_since.pop(path, None)
+        if not (members or status.has_workload or self._known.had_members(path)):
+            conditions = [msgspec.structs.replace(condition, severity="warning") for condition in conditions]
+        conditions = deadlines.apply(conditions, now)
+        upcoming = [problem for problem in conditions if problem.after_ms > now]
+        self._remember(path, context, upcoming, is_waiting_for_data=incomplete_reason == _PENDING_MESSAGE)
+        problems = _rank_problems(problem for problem in conditions if problem.after_ms <= now)
+        transitions = dict.fromkeys(problem.transition for problem in upcoming if problem.transition)
+        summary = ""
+        if leader is not None:
+            summary = _describe_leader(declaration, successors)
+        elif not (members or conditions or skip_reason):
+            summary = "There are no members."
+        elif members and declaration.kind != "election" and not status.message and has_all_members:
+            summary = format_count(len(members), "member") + "."
+        subject = capitalize_name(leader.display_name) if leader is not None else ""
+        description = _join_sentences(summary, skip_reason or status.message, *transitions)
+        group = msgspec.structs.replace(
+            group,
+            problems=problems,
+            message=_join_sentences(subject, description, *(problem.message for problem in problems)),
+            message_subject=subject,
+            description=description,
+            incomplete=bool(incomplete_reason),
+        )
+        state = _get_state(group, is_partial=bool(skip_reason), is_changing=bool(transitions))
+        return msgspec.structs.replace(group, state=state)
+
+    def _check_access(self, path: str, declaration: Declaration, members: list[Member], context: ReadContext) -> bool:
+        """Return whether all members are visible. Note in ``context`` if an ACL conceals some."""
+        # Since ZooKeeper 3.8.4, an ACL also conceals whether a znode is ephemeral.
+        has_unknown_owners = any(not member.session and member.path in self._tree.unreadable for member in members)
+        is_root_denied = path in self._tree.unreadable
+        context.has_denied_znodes |= has_unknown_owners or is_root_denied
+        return not (
+            context.is_truncated
+            or has_unknown_owners
+            or is_root_denied
+            or self._matches.is_denied(path, declaration, may_hold_members=True)
+            or self._matches.is_hidden(path, declaration, may_hold_members=True)
+            or (not declaration.is_nested and path in self._hidden.parents)
+        )
+
+    def _remember(
+        self, path: str, context: ReadContext, upcoming: list[ApplicationProblem], *, is_waiting_for_data: bool
+    ) -> None:
+        """Store what the next evaluation needs, and when it is due."""
+        due_times = [problem.after_ms for problem in upcoming]
+        due_times += [at for at in self._required_znodes.get_deadlines(path).values() if at > context.now_ms]
+        if (due_at := min([context.expires_at_ms, *due_times])) < math.inf:
+            self._due_at[path] = due_at
+        if is_waiting_for_data:  # What the declaration did not mention may still be there.
+            self._faults.setdefault(path, {}).update(context.faults)
+            self._roles.setdefault(path, {}).update(context.roles)
+        else:
+            self._faults[path] = context.faults
+            self._roles[path] = context.roles
+            self._first_suspects[path] = context.suspects & self._first_suspects.get(path, context.suspects)
+
+    def _has_hidden_znodes(self, path: str, declaration: Declaration, context: ReadContext) -> bool:
+        """Return whether the configuration hides a path that the status depends on, whether or not it exists.
+
+        The group is not marked as incomplete for that, because its other problems could then never be resolved.
+        """
+        tally = self._tallies.get(path)
+        return (
+            context.has_hidden_znodes
+            or bool(tally.hidden)
+            or any(self._matches.is_hidden(path, declaration, may_hold_members=flag) for flag in (True, False))
+            or (not declaration.is_nested and path in self._hidden.parents)
+        )
+
+    def _track_election(self, group: Group, declaration: Declaration, now: Ms, *, is_new: bool) -> Ms:
+        """Return when the group's ongoing election should be over, or 0 if there is none."""
+        # A queue has a leader as soon as it has a member. If the leader's is the only znode, standbys are invisible.
+        may_have_candidates = bool(group.members) or not declaration.is_nested
+        if group.leader or group.kind != "election" or declaration.is_ordered or not may_have_candidates:
+            self._electing_since.pop(group.path, None)
+            return 0
+        # If Zooscope did not see the election begin, assume that it began when the first member joined.
+        znodes = (self._tree.get(member.path) for member in group.members)
+        since = min((znode.ctime for znode in znodes if znode), default=0) if is_new else now
+        since = self._electing_since.setdefault(group.path, since)
+        return since and min(since, now) + ELECTION_MS
+
+    def _explain_incomplete(self, path: str, declaration: Declaration, context: ReadContext) -> str:
+        """Return why the application's status is incomplete, or '' if it is complete."""
+        tally = self._tallies.get(path)
+        if tally.failed:
+            return _FAILED_MESSAGE
+        hides_members = self._matches.is_denied(path, declaration, may_hold_members=True)
+        if hides_members or self._matches.is_denied(path, declaration, may_hold_members=False):
+            return _DENIED_MESSAGE
+        if tally.denied or context.has_denied_znodes:
+            return _DENIED_MESSAGE
+        if tally.rejected or context.has_rejected_data:
+            return _REJECTED_MESSAGE
+        if (
+            path in self._tallies.unfinished
+            or context.incomplete_paths
+            or self._dependencies.has_incomplete_counts(path)
+        ):
+            return self._explain_missing_data(
+                [*context.incomplete_paths, *self._dependencies.list_incomplete_paths(path)]
+            )
+        return ""
+
+    def _explain_missing_data(self, paths: Iterable[str]) -> str:
+        """Return why the full data of ``paths`` is missing. Redacted and unreadable data will never arrive."""
+        for path in paths:
+            if self._hidden.redacts(path):
+                return _REDACTED_MESSAGE
+            if path in self._tree.unreadable:
+                return _DENIED_MESSAGE
+        return _PENDING_MESSAGE
+
+
+def build_failed_group(path: str, declaration: Declaration, views: Sequence[ZnodeView]) -> Group:
+    """Return the group of an application whose declaration raised an error."""
+    members = [
+        make_member(view, "", declaration) for view in views[:MAX_MEMBERS] if not declaration.has_fixed_name(view)
+    ]
+    name = sanitize_name(_default_name(path) or declaration.title)
+    return Group(
+        path,
+        declaration.kind,
+        declaration.title,
+        members,
+        name=name,
+        message=_FAILED_MESSAGE,
+        description=_FAILED_MESSAGE,
+        analysis_failed=True,
+        incomplete=True,
+    )
+
+
+def mark_deferred(group: Group) -> Group:
+    """Return the group with a status that says that it may be out of date."""
+    state = group.state if group.problems else "unknown"
+    message = _join_sentences(_DEFERRED_MESSAGE, *(problem.message for problem in group.problems))
+    return msgspec.structs.replace(
+        group, state=state, message=message, message_subject="", description=_DEFERRED_MESSAGE, incomplete=True
+    )
+
+
+def _create_group(
+    path: str,
+    declaration: Declaration,
+    status: ApplicationStatus,
+    *,
+    members: list[Member],
+    total: int,
+    leader: Member | None,
+    successors: list[Member],
+    absent: Set[str],
+) -> Group:
+    """Return a group that has no state, message or problems yet."""
+    reason = "Recognized by its znode names."
+    if declaration.is_ordered:
+        reason += f" The lowest sequence number {'holds the lock' if declaration.kind == 'lock' else 'leads'}."
+    total = len(members) if declaration.is_nested else total
+    if total > MAX_MEMBERS:
+        reason += f" The first {MAX_MEMBERS:,} of {total:,} members are listed."
+    return Group(
+        path=path,
+        kind=declaration.kind,
+        layout=declaration.title,
+        members=members[:MAX_MEMBERS],
+        leader=leader.path if leader is not None else "",
+        leader_session=leader.session if leader is not None else "",
+        leader_since=status.leader_since or _term_start(status.leader),
+        timeline=status.timeline,
+        is_layout_certain=declaration.is_unambiguous,
+        evidence=reason,
+        is_queue=declaration.is_ordered,
+        leader_title=declaration.role or ("holder" if declaration.kind == "lock" else ""),
+        name=sanitize_name(status.name or _default_name(path) or declaration.title),
+        product="" if declaration in RECIPES else declaration.title,
+        successor=successors[0].path if len(successors) == 1 else "",
+        no_failover_reason=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
+        stable_names=declaration.stable_names and not status.has_external_members,
+        missing_members=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
+        has_tables=bool(declaration.tables),
+        has_member_table=any(table.lists_members for table in declaration.tables),
+        write_warnings=list(status.write_warnings),
+    )
+
+
+def _find_leader(declaration: Declaration, status: ApplicationStatus, members: list[Member]) -> Member | None:
+    """Return the leader, which need not be among the members that the declaration returned."""
+    if status.leader is None:
+        first = members[0] if declaration.is_ordered and members else None
+        return first if first is not None and first.session and not first.is_reader else None
+    if not status.leader.owner:
+        is_external = status.has_external_members and status.leader
+        return make_member(status.leader, declaration.leader_name(status.leader), declaration) if is_external else None
+    session = format_hex(status.leader.owner)
+    if member := next((member for member in members if member.session == session), None):
+        return member
+    name = declaration.leader_name(status.leader)
+    return make_member(status.leader, name, declaration, status.notes) if name else Member(status.leader.path, session)
+
+
+def _is_contested(
+    root: ZnodeView, declaration: Declaration, status: ApplicationStatus, leader: Member | None, members: list[Member]
+) -> bool:
+    """A recipe does not show what its leader is for. It may be meant to change hands all the time."""
+    if declaration.kind != "election" or declaration in RECIPES or status.has_external_members:
+        return False
+    holder = leader and (leader.path, leader.session, status.leader.znode.czxid if status.leader else 0)
+    return root.is_contested("", holder, leader.display_name if leader else "", len(members))
+
+
+def _term_start(leader_znode: ZnodeView | None) -> Ms | None:
+    """Return when the leader's term started, or None if that is unknown.
+
+    The term starts at the ctime of the leader znode. This does not hold for a sequential znode, which was created when
+    the member joined the queue.
+    """
+    if leader_znode is None or not leader_znode.owner or get_sequence_number(leader_znode.name) is not None:
+        return None
+    return leader_znode.znode.ctime
+
+
+def _find_successors(
+    declaration: Declaration, status: ApplicationStatus, leader: Member | None, members: list[Member]
+) -> list[Member]:
+    """Return the members that can take over: the next one in the queue, or all standbys."""
+    if leader is None:
+        return []
+    if declaration.is_ordered:
+        next_members = members[1:2] if members[0] is leader else []
+        return [member for member in next_members if member.session and not member.is_reader]
+    standby_sessions = {format_hex(view.owner) for view in status.standby} - {leader.session}
+    return [member for member in members if member.session in standby_sessions]
+
+
+def _describe_vacancy(declaration: Declaration, status: ApplicationStatus, remedy: str) -> ApplicationProblem:
+    message = f"There is no {declaration.role or 'leader'}. {status.no_leader_reason}".strip()
+    return ApplicationProblem(message, remedy, "warning" if status.serves_without_leader else "critical")
+
+
+def _check_presence(
+    declaration: Declaration, status: ApplicationStatus, group: Group, phase: str, due_ms: Ms
+) -> Iterator[ApplicationProblem]:
+    """Report a missing leader, or the absence of all members. An unused lock or election recipe is not a problem."""
+    role = declaration.role or "leader"
+    if group.leader or status.may_be_empty:
+        return
+    if group.kind == "election" and (group.members or group.product):
+        yield msgspec.structs.replace(
+            _describe_vacancy(declaration, status, _ELECTION_REMEDY if group.members else _STOPPED_REMEDY),
+            after_ms=due_ms,
+            transition=status.no_leader_reason or f"The {role} is being elected.",
+            subjects=[phase],
+        )
+    elif not group.members and group.kind != "lock" and (declaration.anchors or group.kind == "registry"):
+        yield ApplicationProblem("There are no members.", _STOPPED_REMEDY, "critical")
+
+
+def _rank_problems(problems: Iterable[ApplicationProblem]) -> list[ApplicationProblem]:
+    """Return the most severe problems first, with their number and their untrusted text bounded."""
+    return [
+        ApplicationProblem(
+            sanitize_name(problem.message, _MAX_SENTENCE_CHARS),
+            sanitize_name(problem.remedy, _MAX_SENTENCE_CHARS * 2),
+            "critical" if problem.severity == "critical" else "warning",
+            sanitize_name(problem.key),
+            subjects=[] if problem.transition else [*map(sanitize_name, sorted(problem.subjects)[:_MAX_SUBJECTS])],
+        )
+        for problem in sorted(problems, key=lambda problem: problem.severity != "critical")[:_MAX_PROBLEMS]
+    ]
+
+
+def _get_state(group: Group, *, is_partial: bool, is_changing: bool) -> ApplicationState:
+    if group.problems:
+        return group.problems[0].severity
+    if is_partial:
+        return "unknown"
+    if is_changing:
+        return "changing"
+    if not group.members and group.kind != "lock":
+        return "unknown"
+    return "detected"
+
+
+def _join_sentences(*sentences: str) -> str:
+    return sanitize_name(" ".join(filter(None, sentences)), _MAX_SENTENCE_CHARS * 2)
+
+
+def _describe_leader(declaration: Declaration, successors: list[Member]) -> str:
+    """Return the rest of a sentence that starts with the leader's name: its role and its successors."""
+    if declaration.kind == "lock":
+        message = "holds the lock"
+    elif declaration.role:
+        message = f"is the {declaration.role}"
+    else:
+        message = "leads"
+    names = [member.display_name for member in successors]
+    if names and declaration.is_ordered:
+        message += f", {names[0]} is next in line"
+    elif names:
+        standbys = format_list(names) if len(names) <= _MAX_NAMED_STANDBYS else f"{len(names)} others"
+        message += f", {standbys} {'is' if len(names) == 1 else 'are'} on standby"
+    return message + "."
+
+
+def _default_name(path: str) -> str:
+    """Return 'orders' for '/apps/orders', and 'payments/leader' for '/apps/payments/leader'."""
+    name = name_of(path)
+    parent_name = name_of(parent_of(path))
+    return f"{parent_name}/{name}" if parent_name and name in _GENERIC_NAMES else name
