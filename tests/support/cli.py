@@ -238,7 +238,8 @@ class Client:
     def text(self, line: str, status: int = 0) -> str:
         """Check the exit status, and return the standard output."""
         result = self.run(line)
-        assert result.returncode == status and b"Traceback" not in result.stderr, result
+        assert result.returncode == status, result
+        assert b"Traceback" not in result.stderr, result
         return result.stdout.decode()
 
     def json(self, line: str, status: int = 0) -> Any:

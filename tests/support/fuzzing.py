@@ -91,5 +91,6 @@ def fuzz(
     assert report.exists(), f"schemathesis did not run:\n{process.stdout}\n{process.stderr}"
     results: dict[str, Any] = json.loads(report.read_text())
     problems = results["failures"] or results["errors"] or results["operations"]["errored"]
-    assert not problems and process.returncode == 0, f"seed {seed}:\n{process.stdout[-20_000:]}"
+    assert not problems, f"seed {seed}:\n{process.stdout[-20_000:]}"
+    assert process.returncode == 0, f"seed {seed}:\n{process.stdout[-20_000:]}"
     return Counter(response_log.read_text().splitlines())

@@ -118,7 +118,8 @@ def run_postgres() -> Iterator[dict[str, str]]:
 def _wait_until_ready(socket: Path, server: subprocess.Popen[bytes], log: Path) -> None:
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while b"ready to accept connections" not in log.read_bytes():
-        assert server.poll() is None and time.monotonic() < deadline, log.read_text(errors="replace")
+        assert server.poll() is None, log.read_text(errors="replace")
+        assert time.monotonic() < deadline, log.read_text(errors="replace")
         time.sleep(0.05)
     assert socket.exists()
 

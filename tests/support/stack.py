@@ -200,7 +200,8 @@ class LiveClient:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
-        assert self._socket is not None and self._reader is not None
+        assert self._socket is not None
+        assert self._reader is not None
         self._reader.cancel()
         await self._socket.close()
 

@@ -152,7 +152,8 @@ class WorkloadLab:
     def pause(self, node: str) -> int:
         """Pause a node and return its PID. This bypasses the supervisor, which would resume the node automatically."""
         lab = self.diagram.nodes[node].lab
-        assert lab is not None and lab.pid is not None
+        assert lab is not None
+        assert lab.pid is not None
         os.kill(lab.pid, signal.SIGSTOP)
         return lab.pid
 

@@ -33,7 +33,8 @@ RELAYED_SCENARIOS = {
 def test_windows_gets_one_line(command: str) -> None:
     result = subprocess.run([sys.executable, "-c", ON_WINDOWS, command], capture_output=True, text=True)
     (line,) = result.stderr.splitlines()
-    assert result.returncode == 1 and "WSL 2" in line
+    assert result.returncode == 1
+    assert "WSL 2" in line
 
 
 @pytest.mark.parametrize(
@@ -65,4 +66,5 @@ def test_command_line_marks_and_refuses_scenarios_that_need_the_relay(monkeypatc
     monkeypatch.setattr(network, "is_supported", lambda: False)
     assert invoke("scenario", "--list").stdout.count(NO_NETWORK_FAULTS) == len(RELAYED_SCENARIOS)
     refused = invoke("scenario", "slow-link")
-    assert refused.return_value == 1 and NO_NETWORK_FAULTS in refused.stderr
+    assert refused.return_value == 1
+    assert NO_NETWORK_FAULTS in refused.stderr

@@ -575,7 +575,8 @@ class _Connection(asyncio.Protocol):
         self._send(PacketType.OBSERVERINFO, 0, struct.pack("!qiq", -1, _PROTOCOL_VERSION, 0))
 
     def _respond_to_challenge(self, challenge: bytes | None) -> None:
-        assert self._sasl_exchange is not None and self._transport is not None
+        assert self._sasl_exchange is not None
+        assert self._transport is not None
         token = self._sasl_exchange.respond(challenge)
         if token is not None:
             self._transport.write(AUTH_HEADER.pack(AUTH_MAGIC, _AUTH_IN_PROGRESS, len(token)) + token)

@@ -222,7 +222,8 @@ def test_bulk_delete_does_not_exceed_confirmed_count(operator: Page, demo: Demo)
         expect(dialog(operator)).to_contain_text("2 of 3 done; 1 failed.")
         client.sync(ROOT_PATH)
         names = set(client.get_children(ROOT_PATH))
-        assert "1-b" in names and not {"1-a", "1-c"} & names
+        assert "1-b" in names
+        assert not {"1-a", "1-c"} & names
 
 
 def test_recursive_delete_requires_typing_the_path(operator: Page, demo: Demo) -> None:
@@ -306,7 +307,8 @@ def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
         match = re.search(r"Deleted ([\d,]+) of 20,001 znodes", dialog(operator).inner_text())
         client.sync(ROOT_PATH)
         remaining = len(client.get_children(f"{ROOT_PATH}/lots"))
-        assert match and count - int(match[1].replace(",", "")) == remaining > 0
+        assert match
+        assert count - int(match[1].replace(",", "")) == remaining > 0
 
 
 @pytest.mark.thorough
@@ -389,7 +391,8 @@ def test_selection_and_menu_work_by_touch(open_page: OpenPage, operator_state: S
     page = open_page(operator_state, viewport={"width": 390, "height": 844}, has_touch=True, is_mobile=True)
     page.open("/znodes")
     box = page.row(ROOT_PATH).locator(".row-checkbox").bounding_box()
-    assert box is not None and box["width"] >= 24
+    assert box is not None
+    assert box["width"] >= 24
     page.row(ROOT_PATH).locator(".row-checkbox").tap()
     expect(page.find(".bulk-actions")).to_contain_text("1 selected")
     page.find(".root-bar button").tap()

@@ -222,7 +222,8 @@ def test_draft_survives_closing_editor_and_deleting_znode(operator: Page, client
     button(dialog, "Re-create znode").click()
     expect(dialog).to_have_count(0)
     client.sync(ROOT_PATH)
-    assert client.get(path)[0] == b"kept and typed" and client.get_acls(path)[0] == acl
+    assert client.get(path)[0] == b"kept and typed"
+    assert client.get_acls(path)[0] == acl
 
 
 @pytest.mark.thorough

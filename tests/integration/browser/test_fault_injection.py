@@ -180,7 +180,8 @@ def test_pausing_quorum_leader_triggers_election(lab: Lab) -> None:
     lab.wait_for_candidates(len(sessions))
     entries = lab.fetch_snapshot("summary")["entries"].values()
     summary_text = " ".join("".join(part["text"] for part in entry["parts"]) for entry in entries).lower()
-    assert "was paused" in summary_text and "became the quorum leader" in summary_text
+    assert "was paused" in summary_text
+    assert "became the quorum leader" in summary_text
 
 
 @pytest.mark.thorough
@@ -277,7 +278,8 @@ def add_ten_nodes(lab: Lab) -> None:
     initial_count = len(lab.nodes())
     running_count = lab.fetch_snapshot("lab")["nodes"]
     rejection = lab.post("nodes", {"count": 40 - running_count + 1})
-    assert rejection.status == 409 and f"Add at most {40 - running_count}" in rejection.value["problem"]["hint"]
+    assert rejection.status == 409
+    assert f"Add at most {40 - running_count}" in rejection.value["problem"]["hint"]
     page = lab.page.open("/lab?tab=processes")
     page.button("Add 10 nodes").click()
     lab.wait_for_candidates(initial_count + 10)
@@ -334,7 +336,8 @@ def test_session_expiry_times_match_node_logs(lab: Lab) -> None:
             continue
         lost_ms = lab.wait_for_log_record(node, "lost", since_ms)
         reconnected_ms = lab.wait_for_log_record(node, "connected", healed_ms)
-        assert lost_ms > since_ms and reconnected_ms >= healed_ms
+        assert lost_ms > since_ms
+        assert reconnected_ms >= healed_ms
         assert lab.records(node, "connected", healed_ms)[0].replaces_expired, f"{node} should have a new session"
         assert abs(lab.wait_for_timeline_event(node, "session", healed_ms) - reconnected_ms) <= TOLERANCE_MS
     lab.wait_for_candidates(len(initial_nodes) - 1)

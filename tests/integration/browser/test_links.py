@@ -41,7 +41,8 @@ def test_browser_opens_as_an_admin_who_is_warned_before_inviting_viewers(
         client.create("/kafka/config/users/ann", b'{"config":{"SCRAM-SHA-512":"salt=a"}}', acl=BOB_ONLY_ACL)
         wait_for("the browser is started", (tmp_path / "opened").exists)
         opened = (tmp_path / "opened").read_text()
-        assert "/login/link/" not in opened and BOB_CREDENTIALS not in opened
+        assert "/login/link/" not in opened
+        assert BOB_CREDENTIALS not in opened
         assert "TZ=Asia/Tokyo" in opened
         assert (serve.path / "open.html").stat().st_mode & 0o077 == 0
         tab = context.new_page()
@@ -68,6 +69,7 @@ def test_no_browser_flag_leaves_only_the_printed_link(tmp_path: Path, desktop: d
 
 def test_container_setting_prints_the_command_instead_of_a_link(tmp_path: Path, desktop: dict[str, str]) -> None:
     with serving(tmp_path / "home", "--zookeeper", "127.0.0.1:1", ZOOSCOPE_PRINT_LINKS="false", **desktop) as serve:
-        assert "zooscope links" in serve.output and "/login/link/" not in serve.output
+        assert "zooscope links" in serve.output
+        assert "/login/link/" not in serve.output
         assert list_link_roles(SignedInUser(serve.create_link("admin"))) == ["admin"]
     assert not (tmp_path / "opened").exists()

@@ -70,7 +70,8 @@ def serve(chromium: Browser, home: Path, port: int, hosts: str) -> Iterator[Page
 def get(page: Page, url: str) -> Any:
     """Return the body of a GET response, and assert that it does not contain `CANARY`."""
     text = page.tab.request.get(page.base_url + url).text()
-    assert CANARY not in text and base64.b64encode(CANARY.encode()).decode() not in text, url
+    assert CANARY not in text, url
+    assert base64.b64encode(CANARY.encode()).decode() not in text, url
     return text if "/export" in url and text.startswith('{"zooscope"') else json.loads(text)
 
 
@@ -187,7 +188,8 @@ def check_reads(page: Page) -> None:
         assert get(page, f"{api}/search?q={CANARY}&full_data=true")["hits"] == []
     diff = run_job(page, "/api/jobs/diff", {"left": "/app/config", "right": "/app/guarded"})
     assert diff["report"]["differences"] == [{"path": "", "status": "differs", "differs": ["data"]}]
-    assert "last known state" in diff["message"] and "was not compared" in diff["message"]
+    assert "last known state" in diff["message"]
+    assert "was not compared" in diff["message"]
 
 
 def check_history(page: Page, earlier_ms: float) -> None:
@@ -212,9 +214,12 @@ def check_export(text: str, *, has_values: bool, has_acls: bool, is_from_history
     header, lines, trailer = parse_export(text)
     if is_from_history:  # It keeps the names that were readable at the time.
         assert lines.pop("locked/child")["unreadable"]
-    assert header["stale_since"] and header["partial"]
+    assert header["stale_since"]
+    assert header["partial"]
     assert list(lines) == ["", "config", "guarded", "large", "large/child", "locked", "redacted"]
-    assert lines["config"]["text"] == "second" and lines["locked"]["unreadable"] and lines["redacted"]["unreadable"]
+    assert lines["config"]["text"] == "second"
+    assert lines["locked"]["unreadable"]
+    assert lines["redacted"]["unreadable"]
     if has_values:
         assert lines["large"]["text"].encode() == LARGE_VALUE
     else:
@@ -222,7 +227,8 @@ def check_export(text: str, *, has_values: bool, has_acls: bool, is_from_history
     if has_acls:
         assert lines["guarded"]["acl"] == [{"scheme": "world", "id": "anyone", "perms": "r"}]
     else:
-        assert lines["guarded"] == {"text": "guarded", "missing_acl": True} and trailer["missing_acls"]
+        assert lines["guarded"] == {"text": "guarded", "missing_acl": True}
+        assert trailer["missing_acls"]
 
 
 def check_after_restart(page: Page, zxid: str) -> None:
@@ -262,7 +268,8 @@ def check_imports(page: Page, ensemble: RunningEnsemble, exports: dict[str, str]
     with ensemble.client(20) as client:
         for name in ("bare", "without-acls"):
             refused_job = run_import(page, "path=/refused", exports[name])
-            assert refused_job["problem"]["code"] == "bad-acl" and not client.exists("/refused")
+            assert refused_job["problem"]["code"] == "bad-acl"
+            assert not client.exists("/refused")
 
         partial_job = run_import(page, "path=/partial&acl=false", exports["bare"])
         assert "2 unreadable, 1 missing" in partial_job["message"]

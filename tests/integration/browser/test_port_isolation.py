@@ -72,7 +72,8 @@ def test_cookies_leaked_to_another_port_do_not_authorize_writes(
     operator.open()
     tab = operator.tab.context.new_page()
     tab.goto(f"http://127.0.0.1:{other_server.server_port}{urlsplit(operator.base_url).path}/")
-    assert "zooscope_" in other_server.cookies and tab.evaluate("localStorage.length") == 0
+    assert "zooscope_" in other_server.cookies
+    assert tab.evaluate("localStorage.length") == 0
     responses = "".join(
         send_request(operator, other_server.cookies, path)[1] for path in ("/", "/tokens", "/login", "/api/me")
     )

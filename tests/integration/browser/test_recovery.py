@@ -91,7 +91,8 @@ def test_dry_run_is_applied_from_the_list_of_jobs(chromium: Browser, ensemble: R
         review("Dry run: delete", "Delete 2 znodes")
         dialog.get_by_label("To confirm").fill("/app")
         apply("Delete 2 znodes")
-        assert client.sync("/") and not client.exists("/app")
+        assert client.sync("/")
+        assert not client.exists("/app")
 
         cli.text(f"cp file:{file} /app --dry-run")
         review("Dry run: import", "Create 2 znodes")
@@ -104,4 +105,5 @@ def test_dry_run_is_applied_from_the_list_of_jobs(chromium: Browser, ensemble: R
         dialog.get_by_label("Password of ann").fill("secret")
         dialog.get_by_label("To confirm").fill("/app")
         apply("Change 2 ACLs")
-        assert client.sync("/") and owner in client.get_acls("/app/child")[0]
+        assert client.sync("/")
+        assert owner in client.get_acls("/app/child")[0]

@@ -35,7 +35,8 @@ def test_recorder_accepts_complete_list_with_deleted_row(chromium: Browser) -> N
     rows = render_rows(ORDERED_NAMES).split("</div>")
     rows.insert(20, render_row("n000019-gone", None).removesuffix("</div>"))
     frames = record_scroll(chromium, "</div>".join(rows))
-    assert len(frames.at) > 5 and frames.distance_px > 900
+    assert len(frames.at) > 5
+    assert frames.distance_px > 900
     assert frames.uncovered == frames.disordered == frames.waiting == 0
 
 

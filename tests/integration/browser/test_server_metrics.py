@@ -109,7 +109,8 @@ def test_charts_match_mntr_and_are_visible_without_scrolling(page: Page, ensembl
 
     increase = {name: after[name] - before[name] for name in before}
     request_count = increase["cnt_readlatency"] + increase["cnt_updatelatency"]
-    assert after["watch_count"] > WRITE_COUNT and request_count > 2 * WRITE_COUNT
+    assert after["watch_count"] > WRITE_COUNT
+    assert request_count > 2 * WRITE_COUNT
     assert sum(series["request_rate"]) == pytest.approx(request_count, rel=RATE_TOLERANCE)
     assert sum(series["connection_rate"]) == pytest.approx(increase["connection_request_count"], rel=RATE_TOLERANCE)
     average_fsync_ms = increase["sum_fsynctime"] / increase["cnt_fsynctime"]
@@ -130,7 +131,8 @@ def test_configuration_matches_conf(page: Page, ensemble: RunningEnsemble) -> No
         expect(page.find(f'.configuration th:text-is("{name}") + td')).to_have_text(value)
     (server,) = page.request("GET", "/api/ensemble/servers").value["servers"]
     assert server["configuration"]["values"] == expected
-    assert server["metrics"]["source"] == "mntr" and server["status"]["zxid"]
+    assert server["metrics"]["source"] == "mntr"
+    assert server["status"]["zxid"]
 
 
 def test_page_names_the_command_to_whitelist_if_values_are_missing(page: Page) -> None:

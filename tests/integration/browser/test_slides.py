@@ -66,7 +66,8 @@ def test_message_diagrams_fit_and_grow_in_the_projector_view(operator: Page, ser
             operator.tab.keyboard.press("p")
             expect(operator.find("#app")).to_have_attribute("data-presentation", is_projected)
         for view in views:
-            assert view["fontSize"] >= MIN_FONT_SIZE_PX and not view["overflowing"], (slides[-1], view)
+            assert view["fontSize"] >= MIN_FONT_SIZE_PX, (slides[-1], view)
+            assert not view["overflowing"], (slides[-1], view)
         assert views[1]["zoom"] > views[0]["zoom"], slides[-1]
 
     operator.tab.set_viewport_size({"width": 1366, "height": 768})

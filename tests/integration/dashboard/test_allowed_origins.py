@@ -33,7 +33,8 @@ async def test_websocket_accepts_only_allowed_origins(tmp_path: Path) -> None:
         command.wait_until_ready()
         link = command.create_link("viewer")
         direct = f"127.0.0.1:{port}"
-        assert link.startswith(f"{CONFIGURED_ORIGIN}/invite/") and f"listening on http://{direct}" in command.output
+        assert link.startswith(f"{CONFIGURED_ORIGIN}/invite/")
+        assert f"listening on http://{direct}" in command.output
         cookie = SignedInUser(link.replace(CONFIGURED_ORIGIN, f"http://{direct}")).cookie
         async with proxied(port) as tunnel:
             tunneled = f"127.0.0.1:{tunnel.port}"

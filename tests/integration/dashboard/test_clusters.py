@@ -113,13 +113,15 @@ async def test_clusters_and_their_secrets_are_isolated(serve: Command) -> None:
     live = await viewer.wait_for_frame("prod", lambda frame: frame.get("data", {}).get("state") == "live")
     assert live["data"]["cluster"] == "Production"
     heartbeat = await viewer.wait_for_frame("gone", lambda frame: frame.get("states", {}).get("prod") == "live")
-    assert heartbeat["states"].keys() == {"prod", "spare", "gone"} and heartbeat["states"]["gone"] == "connecting"
+    assert heartbeat["states"].keys() == {"prod", "spare", "gone"}
+    assert heartbeat["states"]["gone"] == "connecting"
 
     # The failure of one bridge must not affect the others.
     pid = running["bridge-gone"]
     os.kill(pid, signal.SIGSTOP)
     heartbeat = await viewer.wait_for_frame("prod", lambda frame: frame.get("states", {}).get("gone") == "stale")
-    assert heartbeat["states"]["prod"] == "live" and heartbeat.get("bridge", "up") == "up"
+    assert heartbeat["states"]["prod"] == "live"
+    assert heartbeat.get("bridge", "up") == "up"
     os.kill(pid, signal.SIGKILL)
     wait_for("the bridge is restarted", lambda: serve.running().get("bridge-gone", pid) != pid)
     after = serve.running()
@@ -127,7 +129,8 @@ async def test_clusters_and_their_secrets_are_isolated(serve: Command) -> None:
     await viewer.wait_for_frame("prod", lambda frame: frame.get("states", {}).get("gone") == "connecting")
 
     for source, text in collect_visible_text(serve, viewer).items():
-        assert FILE_SECRET not in text and ENV_SECRET not in text, source
+        assert FILE_SECRET not in text, source
+        assert ENV_SECRET not in text, source
     assert {name for name, text in read_environments(serve).items() if ENV_SECRET in text} == {"bridge-spare"}
     assert await asyncio.to_thread(serve.finish, signal.SIGINT) == 0
 
@@ -148,11 +151,13 @@ async def test_private_second_entry_shows_hidden_paths_without_duplicate_alerts(
         viewer = await asyncio.to_thread(Viewer, serve)
         await viewer.wait_for_frame("prod", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(viewer.get, public_url) == 200
-        assert await asyncio.to_thread(viewer.get, private_url) == 403 and "hush" not in viewer.received_text
+        assert await asyncio.to_thread(viewer.get, private_url) == 403
+        assert "hush" not in viewer.received_text
         grant = ("users", "grant", "operators", "cluster.view", "--group", "--cluster", "whole")
         assert Command(tmp_path / "home", *grant).process.wait(TIMEOUT_SECONDS) == 0
         await viewer.wait_for_frame("whole", lambda frame: frame.get("data", {}).get("state") == "live")
-        assert await asyncio.to_thread(viewer.get, private_url) == 200 and "hush" in viewer.received_text
+        assert await asyncio.to_thread(viewer.get, private_url) == 200
+        assert "hush" in viewer.received_text
         for name in ("prod", "whole"):
             await viewer.wait_for_frame(name, lambda frame: frame.get("data", {}).get("problems"), topic="health")
         wait_for("the notification is sent", lambda: receiver.received)
@@ -170,6 +175,7 @@ def test_serve_exits_if_config_file_is_invalid(tmp_path: Path) -> None:
             "the error is printed",
             lambda: f"{tmp_path}/z.toml, [clusters.a], digest: secrets are not allowed" in command.output,
         )
-        assert "s3cret" not in command.output and not any(tmp_path.glob("serve-*"))
+        assert "s3cret" not in command.output
+        assert not any(tmp_path.glob("serve-*"))
     finally:
         command.destroy()

@@ -148,7 +148,8 @@ def test_edit_applies_at_once_and_removal_keeps_the_history(serve: Command, admi
     viewer.wait_for_text("/api/history?path=/color", encode("red"))
     admin.wait_for_text("/api/znodes?path=/keys", "czxid")
     responses = "".join(admin.fetch(f"/api/{name}?path=/keys").text for name in ("znodes", "history"))
-    assert "private" not in responses and encode("private") not in responses
+    assert "private" not in responses
+    assert encode("private") not in responses
     assert admin.get("/api/me")["read_only"]
 
     os.kill(serve.running()["web"], signal.SIGKILL)
@@ -207,16 +208,19 @@ def test_settings_added_by_hand_take_effect_with_the_next_save(serve: Command, a
     assert admin.submit("save", "manual", title="Manual", zookeeper="127.0.0.1:1") == "ok"
     admin.wait_for_text("/api/znodes?path=/", "czxid")
     assert json.loads(Client(serve.home).run("doctor --format json").stdout)["status"] != "unknown"
-    assert by_hand in file.read_text() and hosts in file.read_text()
+    assert by_hand in file.read_text()
+    assert hosts in file.read_text()
 
     file.write_text(file.read_text() + 'hidden = ["/vault"]\n')
     assert "no-redacted-path" not in admin.submit("test", "manual", redacted="/vault/guess")
     file.write_text(file.read_text() + "private = true\n")
-    assert hosts not in admin.fetch("/connect").text and admin.submit("remove", "manual") == "not-found"
+    assert hosts not in admin.fetch("/connect").text
+    assert admin.submit("remove", "manual") == "not-found"
     file.write_text(file.read_text().replace("private", "privat"))
     assert "Did you mean private?" in admin.fetch("/connect").text
     file.write_text(file.read_text().replace("privat = true\n", ""))
-    assert admin.submit("remove", "manual") == "ok" and password.exists()
+    assert admin.submit("remove", "manual") == "ok"
+    assert password.exists()
 
 
 def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
@@ -254,11 +258,13 @@ def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
     assert (count_sent(), len(receiver.find("few", "resolved")), serve.running()) == (2, 1, processes)
     assert "Authorization" not in receiver.header_names
 
-    assert admin.fetch("/c/alerted/receivers").ok and "cluster.receiver.add" in admin.fetch("/api/audit").text
+    assert admin.fetch("/c/alerted/receivers").ok
+    assert "cluster.receiver.add" in admin.fetch("/api/audit").text
     holders = [path for path in serve.home.rglob("*") if path.is_file() and PASSWORD.encode() in path.read_bytes()]
     assert [(path.suffix, path.stat().st_mode & 0o777) for path in holders] == [(".secret", 0o600)] * 3
     assert admin.submit("remove", "alerted") == "ok"
-    assert not any(path.exists() for path in holders) and PASSWORD not in serve.output
+    assert not any(path.exists() for path in holders)
+    assert PASSWORD not in serve.output
 
 
 def test_variables_of_the_alerts_guide_apply_to_the_form(tmp_path: Path, hosts: str, receiver: Receiver) -> None:

@@ -81,7 +81,8 @@ class Shell:
 
     def run(self, commands: str) -> str:
         """Run commands, and return their combined stdout and stderr."""
-        assert self._process.stdin is not None and self._process.stdout is not None
+        assert self._process.stdin is not None
+        assert self._process.stdout is not None
         self._count += 1
         script = self._home / f"block-{self._count}"
         script.write_text(commands)
@@ -117,7 +118,8 @@ def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
     shell = Shell(tmp_path, stack.origin, token)
     yield shell
     shell.close()
-    assert "Authorization" not in shell.arguments and token not in shell.arguments
+    assert "Authorization" not in shell.arguments
+    assert token not in shell.arguments
     assert "-H\n@/dev/fd/" in shell.arguments, "the wrapper must record curl's arguments"
 
 

@@ -200,7 +200,8 @@ def fuzz_token_routes(stack: Stack, admin: ApiClient, work_dir: Path, all_operat
     options = ("--phases", "coverage,fuzzing", "--include-path-regex", "^/api/tokens")
     responses = fuzz(stack.origin, get_browser_headers(admin), work_dir, SEED, DURATION_SECONDS // 6, *options)
     assert get_called_operations(responses) == {operation for operation in all_operations if "/api/tokens" in operation}
-    assert count_successes(responses, "POST /api/tokens") and count_successes(responses, "GET /api/tokens")
+    assert count_successes(responses, "POST /api/tokens")
+    assert count_successes(responses, "GET /api/tokens")
 
 
 @pytest.mark.parametrize("run_fuzzer", [fuzz_as_viewer, fuzz_with_api_token, fuzz_token_routes])
@@ -214,7 +215,8 @@ def test_api_survives_fuzzing(
 
     # Both processes must have survived without errors.
     for name, pid in (("web", web_pid), ("bridge", bridge_pid)):
-        assert stack.process(name).pid == pid and stack.process(name).poll() is None, name
+        assert stack.process(name).pid == pid, name
+        assert stack.process(name).poll() is None, name
         assert "Traceback" not in stack.log(name), stack.log(name)[-5_000:]
     wait_for("all jobs have finished", lambda: all(job["state"] != "running" for job in admin.get("/api/jobs")["jobs"]))
     with ensemble.client() as client:

@@ -104,10 +104,12 @@ def test_export_and_import_round_trip(api: ApiClient, client: KazooClient, tmp_p
     file = tmp_path / "export"
     api.download("/app", file)
     dry_run = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert dry_run["report"]["counts"]["same"] == len(before) - 1 and read_subtree(client, "/app") == before, dry_run
+    assert dry_run["report"]["counts"]["same"] == len(before) - 1, dry_run
+    assert read_subtree(client, "/app") == before, dry_run
     assert api.wait_for_job(start_delete(api, "/app"))["state"] == "done"
     dry_run = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert dry_run["report"]["counts"]["create"] == len(before) - 1 and client.exists("/app") is None
+    assert dry_run["report"]["counts"]["create"] == len(before) - 1
+    assert client.exists("/app") is None
     job = api.apply("/api/jobs/import", file, path="/app")
     assert job["state"] == "done", job
     assert read_subtree(client, "/app") == {path: znode for path, znode in before.items() if path != "/live"}
@@ -138,21 +140,25 @@ def test_import_reports_acl_that_cannot_be_restored(api: ApiClient, client: Kazo
     message = "The ACL of 1 znode cannot be copied, because the file lacks it or its password digests."
     api.wait_for_job(start_delete(api, "/app"))
     dry_run = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert message in dry_run["message"] and "0 are in conflict" in dry_run["message"], dry_run
+    assert message in dry_run["message"], dry_run
+    assert "0 are in conflict" in dry_run["message"], dry_run
     assert dry_run["report"]["differences"][:1] == [{"path": "secret", "status": "no-acl", "differs": ["secret"]}]
     job = api.apply("/api/jobs/import", file, path="/app")
     client.sync("/")
-    assert job["problem"]["message"] == message and client.exists("/app") is None, job
+    assert job["problem"]["message"] == message, job
+    assert client.exists("/app") is None, job
     job = api.apply("/api/jobs/import", file, path="/app", acl="false")
     client.sync("/")
-    assert job["state"] == "done" and client.get_acls("/app/secret")[0] == OPEN_ACL, job
+    assert job["state"] == "done", job
+    assert client.get_acls("/app/secret")[0] == OPEN_ACL, job
 
 
 def test_copy_repairs_an_acl_if_nothing_else_differs(api: ApiClient, client: KazooClient) -> None:
     client.create("/good")
     client.create("/bad", acl=[*OPEN_ACL, *BOB_ONLY_ACL])
     job = api.apply("/api/jobs/copy", {"path": "/good", "to": "/bad", "existing": "overwrite"})
-    assert job["state"] == "done" and read_subtree(client, "/bad") == read_subtree(client, "/good"), job
+    assert job["state"] == "done", job
+    assert read_subtree(client, "/bad") == read_subtree(client, "/good"), job
 
 
 def test_znode_that_became_unreadable_after_the_dry_run_is_not_deleted(api: ApiClient, client: KazooClient) -> None:
@@ -162,7 +168,8 @@ def test_znode_that_became_unreadable_after_the_dry_run_is_not_deleted(api: ApiC
     request = {"path": "/app", "confirm": "/app", "dry_run_id": dry_run["id"]}
     job = api.wait_for_job(api.post("/api/jobs/delete", request))
     assert job["report"]["differences"] == [{"path": "key", "status": "conflict", "differs": ["acl-changed"]}]
-    assert job["state"] == "failed" and client.get_children("/app") == ["key"]
+    assert job["state"] == "failed"
+    assert client.get_children("/app") == ["key"]
 
 
 def test_reading_acl_reports_missing_admin_permission(api: ApiClient, client: KazooClient) -> None:
@@ -209,7 +216,8 @@ def test_longest_allowed_path_can_be_created_read_and_deleted(api: ApiClient, cl
     path = "/" + "a" * 15_997
     assert api.post("/api/znodes", {"path": path}).get("result") == "ok"
     assert api.get("/api/znodes", path=path)["exists"]
-    assert api.wait_for_job(start_delete(api, path))["state"] == "done" and client.exists(path) is None
+    assert api.wait_for_job(start_delete(api, path))["state"] == "done"
+    assert client.exists(path) is None
     assert api.post("/api/znodes", {"path": f"{path}a"})["problem"]["code"] == "bad-path"
 
 
@@ -233,7 +241,8 @@ def test_recursive_delete_handles_concurrent_creates(api: ApiClient, client: Kaz
     stop.set()
     thread.join()
     client.sync("/")
-    assert job["state"] == "done" and client.exists("/app") is None, job
+    assert job["state"] == "done", job
+    assert client.exists("/app") is None, job
     assert job["done"] == 2_000 + len(created), "each deleted znode must be counted once"
 
 
@@ -256,16 +265,19 @@ def test_copy_move_and_rename(api: ApiClient, client: KazooClient) -> None:
     wait_for_mirror(api, "/app", 600)
     before = read_subtree(client, "/app")
     copied = api.apply("/api/jobs/copy", {"path": "/app", "to": "/copy"})
-    assert (copied["state"], copied["done"]) == ("done", 600) and read_subtree(client, "/copy") == before, copied
+    assert (copied["state"], copied["done"]) == ("done", 600), copied
+    assert read_subtree(client, "/copy") == before, copied
     wait_for_mirror(api, "/copy", 600)
     move = {"path": "/copy", "to": "/moved", "confirm": "/copy"}
     moved = api.apply("/api/jobs/move", move)
-    assert (moved["state"], moved["done"]) == ("done", 1_200) and read_subtree(client, "/moved") == before, moved
+    assert (moved["state"], moved["done"]) == ("done", 1_200), moved
+    assert read_subtree(client, "/moved") == before, moved
     assert client.exists("/copy") is None
     wait_for_mirror(api, "/moved/d00", 60)
     move = {"path": "/moved/d00", "to": "/moved/renamed", "confirm": "/moved/d00"}
     renamed = api.apply("/api/jobs/move", move)
-    assert renamed["state"] == "done" and "one transaction" in renamed["message"], renamed
+    assert renamed["state"] == "done", renamed
+    assert "one transaction" in renamed["message"], renamed
     transactions = {client.exists(f"/moved/renamed/{name}").czxid for name in client.get_children("/moved/renamed")}
     assert len(transactions) == 1
 
@@ -281,8 +293,10 @@ def test_move_leaves_skipped_znodes_at_the_source(api: ApiClient, client: KazooC
     assert job["state"] == "done", job
     assert nonzero_counts(job["report"]) == {"create": 2, "delete": 2, "same": 2, "skip": 2}, job
     assert sorted(read_subtree(client, "/app")) == ["", "/db", "/db/host", "/live"]
-    assert client.get("/app/db/host")[0] == b"db1" and client.get("/there/db/host")[0] == b"other"
-    assert client.get("/there/db/port")[0] == b"1" and client.exists("/there/live") is None
+    assert client.get("/app/db/host")[0] == b"db1"
+    assert client.get("/there/db/host")[0] == b"other"
+    assert client.get("/there/db/port")[0] == b"1"
+    assert client.exists("/there/live") is None
 
 
 @pytest.mark.thorough
@@ -319,7 +333,8 @@ def test_import_of_truncated_file_fails_without_changes(api: ApiClient, client: 
     api.download("/app", file)
     file.write_bytes(file.read_bytes()[:-200])
     job = api.apply("/api/jobs/import", file, path="/new")
-    assert (job["state"], job["problem"]["code"]) == ("failed", "bad-request") and "Line 1" in job["problem"]["message"]
+    assert (job["state"], job["problem"]["code"]) == ("failed", "bad-request")
+    assert "Line 1" in job["problem"]["message"]
     client.sync("/")
     assert client.exists("/new") is None
 
@@ -330,11 +345,13 @@ def test_recursive_acl_change_reports_denied_znodes(api: ApiClient, client: Kazo
     wait_for_mirror(api, "/app", 301)
     entry = {"scheme": "digest", "user": "bob", "password": "secret", "perms": "rw"}
     job = api.apply("/api/jobs/acl", {"path": "/app", "confirm": "/app", "acl": [entry], "mode": "add"})
-    assert job["state"] == "failed" and job["problem"]["code"] == "acl-denied"
+    assert job["state"] == "failed"
+    assert job["problem"]["code"] == "acl-denied"
     assert nonzero_counts(job["report"]) == {"overwrite": 300, "refused": 1}
     assert job["report"]["differences"][:1] == [{"path": "fixed", "status": "refused", "differs": ["acl-denied"]}]
     schemes = [acl.id.scheme for acl in client.get_acls("/app/d00/n00000")[0]]
-    assert schemes == ["world", "digest"] and "secret" not in json.dumps(job)
+    assert schemes == ["world", "digest"]
+    assert "secret" not in json.dumps(job)
 
 
 @pytest.mark.thorough
@@ -351,12 +368,14 @@ def test_bridge_crash_during_delete_reports_unknown_outcome(stack: Stack, api: A
             stack.process("bridge").wait()
             stack.launch_bridge()
     remaining = count_znodes(client, "/app")
-    assert job["state"] == "unknown" and job["problem"]["code"] == "unknown", job
+    assert job["state"] == "unknown", job
+    assert job["problem"]["code"] == "unknown", job
     assert numbers_in(job["message"])[-1] == remaining, (job, remaining)
     deleted_count = 10_000 - remaining
     assert job["done"] <= deleted_count <= job["done"] + 500, "the reported count must be at most one batch behind"
     retry = api.wait_for_job(start_delete(api, "/app"))
-    assert retry["state"] == "done" and retry["done"] == remaining
+    assert retry["state"] == "done"
+    assert retry["done"] == remaining
 
 
 @pytest.mark.thorough
@@ -380,7 +399,8 @@ def test_slow_export_download_uses_bounded_memory(stack: Stack, api: ApiClient, 
         received = bytearray()
         while chunk := reader.recv(1 << 16):
             received += chunk
-    assert b'"end":true,"znodes":61' in received[-200:] and len(received) > 80_000_000
+    assert b'"end":true,"znodes":61' in received[-200:]
+    assert len(received) > 80_000_000
 
 
 @pytest.mark.thorough
@@ -396,16 +416,20 @@ def test_newly_unreadable_znode_is_not_exported_copied_or_moved(
     file = tmp_path / "export"
     api.download("/app", file)
     header, *_, end = map(json.loads, file.read_bytes().splitlines())
-    assert b"s3cret" not in file.read_bytes() and header["partial"] and end["omitted_count"] == 1
+    assert b"s3cret" not in file.read_bytes()
+    assert header["partial"]
+    assert end["omitted_count"] == 1
     copied = api.apply("/api/jobs/copy", {"path": "/app", "to": "/copy"})
     assert "1 znode is skipped (1 unreadable)" in copied["message"], copied
     moved = api.apply("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"})
     assert "1 unreadable" in moved["message"], moved
     client.sync("/")
-    assert client.get("/app/pw")[0] == b"s3cret" and client.get_acls("/app/pw")[0] == BOB_ONLY_ACL
+    assert client.get("/app/pw")[0] == b"s3cret"
+    assert client.get_acls("/app/pw")[0] == BOB_ONLY_ACL
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
     diff = api.wait_for_job(api.post("/api/jobs/diff", {"left": "/app", "right": "/app"}))
-    assert diff["report"]["counts"]["unreadable"] == 1 and "1 unreadable" in diff["message"], diff
+    assert diff["report"]["counts"]["unreadable"] == 1, diff
+    assert "1 unreadable" in diff["message"], diff
 
 
 @pytest.mark.thorough
@@ -425,10 +449,13 @@ def test_unlistable_znodes_are_reported(api: ApiClient, client: KazooClient, tmp
     file = tmp_path / "export"
     api.download("/app", file)
     header, *lines, end = map(json.loads, file.read_bytes().splitlines())
-    assert header["partial"] and end["omitted_count"] == 4 and lines[1]["unlisted"] == 3, lines
+    assert header["partial"], lines
+    assert end["omitted_count"] == 4, lines
+    assert lines[1]["unlisted"] == 3, lines
     client.delete("/app/mid/new")
     denied = api.wait_for_job(start_delete(api, "/app"))
-    assert denied["problem"]["code"] == "acl-denied" and "as fast as" not in denied["problem"]["message"], denied
+    assert denied["problem"]["code"] == "acl-denied", denied
+    assert "as fast as" not in denied["problem"]["message"], denied
     client.set_acls("/app/mid", [*BOB_ONLY_ACL, ACL(Permissions.DELETE, Id("world", "anyone"))])
     # The DELETE permission alone is not enough, because the bridge forgets the children that it can no longer list.
     denied = api.wait_for_job(start_delete(api, "/app"))
@@ -448,4 +475,5 @@ def test_counter_reset_warning_predicts_the_next_sequence_number(client: KazooCl
     for _ in range(7):
         client.delete(client.create("/ahead/e-", sequence=True, makepath=True))
     job = api.apply("/api/jobs/copy", {"path": "/moved", "to": "/ahead"})
-    assert job["state"] == "done" and "counter_resets" not in job["report"]
+    assert job["state"] == "done"
+    assert "counter_resets" not in job["report"]

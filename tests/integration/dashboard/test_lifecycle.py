@@ -55,7 +55,8 @@ def test_json_logs_contain_no_invite_tokens() -> None:
         for name, logger in (("web", "django.request"), ("bridge", "zkbridge.runtime.connection")):
             wait_for(f"{name} has logged something", lambda: logger in stack.log(name))  # noqa: B023
             lines = [json.loads(line) for line in stack.log(name).splitlines()]
-            assert logger in {line["logger"] for line in lines} and all(line["message"] for line in lines)
+            assert logger in {line["logger"] for line in lines}
+            assert all(line["message"] for line in lines)
         assert "/invite/" in stack.log("web")
         assert "secret" not in stack.log("web")
 

@@ -78,7 +78,8 @@ def test_permissions_of_the_lab_are_not_listed(admin: SignedInUser, path: str) -
 
 def test_commands_neither_list_nor_accept_them(admin: SignedInUser, home: Path) -> None:
     listing = manage(home, "users", "list")
-    assert "audit.read" in listing and not LAB_NAME.search(listing)
+    assert "audit.read" in listing
+    assert not LAB_NAME.search(listing)
     for arguments in (("grant", "ann", "node.add"), ("token", "ann", "--name", "a", "--scope", "node.add")):
         with pytest.raises(subprocess.CalledProcessError) as failure:
             manage(home, "users", *arguments)
@@ -87,4 +88,6 @@ def test_commands_neither_list_nor_accept_them(admin: SignedInUser, home: Path) 
 
 def test_signed_out_user_gets_the_form_that_leads_to_the_linked_page(admin: SignedInUser) -> None:
     status, page = fetch(f"{admin.origin}/znodes?znode=%2Fapp")
-    assert status == 401 and 'type="password"' in page and 'name="next" value="/znodes?znode=%2Fapp"' in page
+    assert status == 401
+    assert 'type="password"' in page
+    assert 'name="next" value="/znodes?znode=%2Fapp"' in page

@@ -231,7 +231,8 @@ class PlanMachine(RuleBasedStateMachine):
             skipped = {path for path in after if path.startswith(self.target) and after[path].acl != ACLS[0]}
             assert skipped <= conflicts, f"ACLs that were skipped silently: {skipped - conflicts}"
         if job["state"] != "done":
-            assert job["state"] == "failed" and conflicts, f"failure that lists no znodes: {job}"
+            assert job["state"] == "failed", f"failure that lists no znodes: {job}"
+            assert conflicts, f"failure that lists no znodes: {job}"
             for path in conflicts:
                 assert {path, path.rpartition("/")[0]} & changed, f"conflict without a change: {path}"
             for path, status in self.read_rows(preview.job).items():
@@ -240,7 +241,8 @@ class PlanMachine(RuleBasedStateMachine):
             assert preview.operation in ("acl", "delete-filtered") or after == before, "wrote before it stopped"
             if preview.request.get("include_changes") and preview.request.get("existing") != "skip":
                 rewritten = {path for path in before if path.startswith(self.source) and path in preview.tree}
-                assert preview.operation == "copy" and not conflicts & rewritten, "later changes were not included"
+                assert preview.operation == "copy", "later changes were not included"
+                assert not conflicts & rewritten, "later changes were not included"
             return
         for path, status in self.read_rows(preview.job).items():
             if status == "delete":
@@ -317,6 +319,7 @@ def test_concurrent_jobs_lose_no_znode(site: Site) -> None:
             states = {job["state"] for job in pool.map(lambda job: site.run_job(*job), approved)}
         site.client.sync(base)
         remaining = [site.client.get_children(f"{base}/{root}") for root in site.client.get_children(base)]
-        assert set().union(*remaining) == names and states <= {"done", "failed"}
+        assert set().union(*remaining) == names
+        assert states <= {"done", "failed"}
 
     run()

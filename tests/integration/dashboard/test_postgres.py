@@ -131,7 +131,8 @@ def test_database_outage_returns_503(stack: Stack) -> None:
         with pytest.raises(HTTPError) as raised:
             user._opener.open(f"{stack.origin}/", timeout=TIMEOUT_SECONDS)
         with raised.value as response:
-            assert response.code == 503 and b"The Zooscope database is unavailable." in response.read()
+            assert response.code == 503
+            assert b"The Zooscope database is unavailable." in response.read()
             assert response.headers["Refresh"]
     finally:
         moved_socket.rename(socket)
@@ -178,13 +179,15 @@ def test_commands_explain_database_errors_in_one_line(tmp_path: Path) -> None:
         result = subprocess.run(
             [*MANAGE, *command], env=environment, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
         )
-        assert result.returncode == 2 and len(result.stderr.splitlines()) == 1, result.stderr
+        assert result.returncode == 2, result.stderr
+        assert len(result.stderr.splitlines()) == 1, result.stderr
         return result.stderr
 
     with postgres.run_postgres() as database:
         for command in commands:
             message = run_failing({**database, "ZOOSCOPE_DATABASE_PASSWORD_FILE": str(wrong_password_file)}, *command)
-            assert 'password authentication failed for user "zooscope"' in message and "migrate" not in message
+            assert 'password authentication failed for user "zooscope"' in message
+            assert "migrate" not in message
         for command in commands[1:]:
             assert "For a new installation, run" in run_failing(database, *command)
         migrated = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **database}

@@ -76,7 +76,8 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
     assert connection.getresponse().status == 202
     wait_for("the job ends", lambda: last_job(stack)["state"] not in ("", "running"))
     job = last_job(stack)
-    assert job["state"] == "failed" and "not-authenticated" in job["problem"], job
+    assert job["state"] == "failed", job
+    assert "not-authenticated" in job["problem"], job
     set_operator_active(stack, active=True)
 
     body = build_export(ZNODE_COUNT, 100)
@@ -91,9 +92,15 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
         client.sync("/")
         job = last_job(stack)
         created_count = len(client.get_children("/under-way"))
-        assert (
-            job["state"] == "failed" and "not-authenticated" in job["problem"] and 500 < created_count < ZNODE_COUNT - 1
-        ), (
+        assert job["state"] == "failed", (
+            job,
+            created_count,
+        )
+        assert "not-authenticated" in job["problem"], (
+            job,
+            created_count,
+        )
+        assert 500 < created_count < ZNODE_COUNT - 1, (
             job,
             created_count,
         )

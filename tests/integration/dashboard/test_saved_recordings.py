@@ -82,7 +82,8 @@ def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_p
         stack.stop()
     text = decode_recording(file)
     public_data = base64.b64encode(b"seen by all").decode()
-    assert public_data in text and "/app/new" in text
+    assert public_data in text
+    assert "/app/new" in text
     for secret in (
         SECRET_DATA.decode(),
         base64.b64encode(SECRET_DATA).decode(),
@@ -99,11 +100,9 @@ def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_p
     invalid_replay = subprocess.run(
         [*command, tmp_path / "other.html"], capture_output=True, text=True, timeout=TIMEOUT_SECONDS
     )
-    assert (
-        invalid_replay.returncode
-        and "other.html: " in invalid_replay.stderr
-        and "not a Zooscope" in invalid_replay.stderr
-    )
+    assert invalid_replay.returncode
+    assert "other.html: " in invalid_replay.stderr
+    assert "not a Zooscope" in invalid_replay.stderr
     replay = subprocess.Popen([*command, tmp_path / "lesson.html"], stdout=subprocess.PIPE, text=True)
     try:
         assert replay.stdout is not None

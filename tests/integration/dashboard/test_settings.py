@@ -79,7 +79,8 @@ def test_origins_determine_allowed_hosts_and_secure_cookies(tmp_path: Path) -> N
         return json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(tmp_path), ZOOSCOPE_ORIGINS=origins).stdout)
 
     plain = settings("http://127.0.0.1:8000, http://[::1]:8000")
-    assert plain["ALLOWED_HOSTS"] == ["127.0.0.1", "[::1]", "localhost"] and plain["SESSION_COOKIE_SECURE"] is False
+    assert plain["ALLOWED_HOSTS"] == ["127.0.0.1", "[::1]", "localhost"]
+    assert plain["SESSION_COOKIE_SECURE"] is False
     assert plain["CSRF_TRUSTED_ORIGINS"] == ["http://127.0.0.1:8000", "http://[::1]:8000"]
     secure = settings("https://zoo.example,http://localhost:8000")
     assert secure["SESSION_COOKIE_SECURE"] is secure["CSRF_COOKIE_SECURE"] is True
@@ -151,8 +152,10 @@ def run_commands(run: Path, *commands: str) -> list[subprocess.CompletedProcess[
 def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     run = tmp_path / "run"
     before_migration = manage(run, "links")
-    assert before_migration.returncode != 0 and not run.exists()
-    assert "migrate" in before_migration.stderr and "Traceback" not in before_migration.stderr
+    assert before_migration.returncode != 0
+    assert not run.exists()
+    assert "migrate" in before_migration.stderr
+    assert "Traceback" not in before_migration.stderr
     assert manage(run, "migrate").returncode == 0
     with closing(sqlite3.connect(run / "zooscope.sqlite3")) as database:
         triggers = {name for (name,) in database.execute("SELECT name FROM sqlite_master WHERE type = 'trigger'")}
@@ -174,7 +177,8 @@ def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     )
     links = [json.loads(a) | json.loads(b) for a, b in (result.stdout.split("\n")[:2] for result in (first, second))]
     assert all(link["admin"].startswith(f"{base}/login/link/") for link in links)
-    assert links[0]["admin"] != links[1]["admin"] and links[0]["viewer"] == links[1]["viewer"]
+    assert links[0]["admin"] != links[1]["admin"]
+    assert links[0]["viewer"] == links[1]["viewer"]
     assert json.loads(revoked.stdout.split("\n")[1])["viewer"] != links[0]["viewer"]
     assert (run / "secret-key").read_text() == key
     assert json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(run)).stdout)["SECRET_KEY"] == key.strip()
@@ -198,7 +202,8 @@ def test_commands_do_not_import_the_api(tmp_path: Path) -> None:
             capture_output=True,
             text=True,
         )
-        assert result.returncode == 0 and result.stderr.split()[-1] == "lean", (command, result.stderr)
+        assert result.returncode == 0, (command, result.stderr)
+        assert result.stderr.split()[-1] == "lean", (command, result.stderr)
 
 
 def test_django_system_checks_pass() -> None:
@@ -224,7 +229,9 @@ def test_commands_find_the_state_directory_if_there_is_only_one(tmp_path: Path) 
     second = tmp_path / "demo-2" / "web"
     shutil.copytree(first, second)
     ambiguous = manage_without_state_dir("links")
-    assert ambiguous.returncode and str(first) in ambiguous.stderr and str(second) in ambiguous.stderr
+    assert ambiguous.returncode
+    assert str(first) in ambiguous.stderr
+    assert str(second) in ambiguous.stderr
 
 
 def test_short_metrics_token_is_rejected(tmp_path: Path) -> None:

@@ -96,7 +96,8 @@ async def test_oidc_sign_in_maps_groups_to_roles(site: Site) -> None:
         del provider.claims["groups"]
         await get_text(browser, "/login/oidc")
         page = await get_text(browser, "/")
-        assert "openid profile email" in page and "aud, exp, iat, iss, preferred_username, sub." in page
+        assert "openid profile email" in page
+        assert "aud, exp, iat, iss, preferred_username, sub." in page
         provider.claims["groups"] = "staff"
         await get_text(browser, "/login/oidc")
         assert await get_identity(browser) == "ann viewer"
@@ -245,7 +246,8 @@ async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_p
             browser.cookie_jar.update_cookies({"known": "staff"})
             for path, status in (("/oauth2/any", 202), ("/oauth2/auth", 404)):
                 async with browser.get(path, ssl=False) as response:
-                    assert response.status == status and "Authorization" not in response.headers
+                    assert response.status == status
+                    assert "Authorization" not in response.headers
     finally:
         default_nginx.stop()
         auth_nginx.stop()

@@ -74,7 +74,8 @@ async def test_bridge_crash_is_reported_and_topics_are_resent_after_restart(
         stack.launch_bridge()
         await browser.until("the missed change arrives", lambda: "meanwhile" in browser.values[ROOT_CHILDREN]["order"])
         await wait_until_live(browser)
-        assert browser.bridge_state() == "up" and len(browser.frames_of_type("snapshot")) > before
+        assert browser.bridge_state() == "up"
+        assert len(browser.frames_of_type("snapshot")) > before
         assert browser.frames_of_type("hello")[-1]["run"] not in (old_run_id, "")
 
 
@@ -143,7 +144,8 @@ def test_documented_example_client_works(stack: Stack) -> None:
         status = json.loads(process.stdout.readline())
         while status["state"] != "live":
             status = json.loads(process.stdout.readline())
-        assert status["cluster"] and status["znodes"] > 0
+        assert status["cluster"]
+        assert status["znodes"] > 0
     finally:
         process.kill()
         process.wait()

@@ -114,12 +114,14 @@ async def test_stalled_browsers_use_bounded_memory_and_do_not_delay_others(stack
     for topic in TOPICS:
         topic_frames = [frame for frame in frames if frame.get("topic") == topic]
         snapshot_index = get_frame_types(topic_frames).index("snapshot")
-        assert get_frame_types(topic_frames).count("snapshot") == 1 and 0 < snapshot_index < len(topic_frames) - 1
+        assert get_frame_types(topic_frames).count("snapshot") == 1
+        assert 0 < snapshot_index < len(topic_frames) - 1
         before, after = (
             [frame["seq"] for frame in part] for part in (topic_frames[:snapshot_index], topic_frames[snapshot_index:])
         )
         assert before == list(range(before[0], before[0] + len(before)))
-        assert after == list(range(after[0], after[0] + len(after))) and after[0] > before[-1] + 1
+        assert after == list(range(after[0], after[0] + len(after)))
+        assert after[0] > before[-1] + 1
 
 
 def resume_reading(browser: RawClient) -> list[dict[str, Any]]:

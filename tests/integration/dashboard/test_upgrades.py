@@ -83,6 +83,8 @@ def test_state_of_rc1_is_refused_untouched(tmp_path: Path, variable: str, comman
     before = support.read_tree(state)
     location = tmp_path if variable == "ZOOSCOPE_HOME" else state / "web"
     result = run([*MANAGE, *command.format(state).split()], **{variable: str(location)})
-    assert result.returncode != 0 and "1.0.0rc2" in result.stderr and "Traceback" not in result.stderr
+    assert result.returncode != 0
+    assert "1.0.0rc2" in result.stderr
+    assert "Traceback" not in result.stderr
     assert support.read_tree(state) == before
     assert {path.name for path in tmp_path.iterdir()} <= {state.name, ".lock"}

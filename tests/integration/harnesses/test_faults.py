@@ -26,6 +26,8 @@ async def test_reports_are_true_under_faults(tmp_path: Path) -> None:
     await run_faults(
         tmp_path, record, [Fault("hang", "leader", 15), Fault("kill", "two", 18), *plan_faults(generator, 2)]
     )
-    assert not record.error and not find_violations(record), "\n".join([str(tmp_path), *format_report([record])])
+    assert not record.error, "\n".join([str(tmp_path), *format_report([record])])
+    assert not find_violations(record), "\n".join([str(tmp_path), *format_report([record])])
     evidence = count_evidence(record)
-    assert evidence["leaders that had to be reported"] and evidence["outages that had to be reported"]
+    assert evidence["leaders that had to be reported"]
+    assert evidence["outages that had to be reported"]

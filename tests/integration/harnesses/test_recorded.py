@@ -76,7 +76,8 @@ async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
             finally:
                 writers.kill()
         violations += check_history(ensemble, stack, tmp_path, "/first")
-    assert not violations and summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
+    assert not violations, "\n".join([f"SEED={seed}", *violations[:20]])
+    assert summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
 
 
 def test_history_check_detects_one_lost_transaction_in_a_thousand(tmp_path: Path) -> None:

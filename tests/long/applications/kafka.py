@@ -82,7 +82,8 @@ class Kafka:
 
     def run(self, command: str = "") -> list[str]:
         """Run a command, and return the controller's ID followed by the sorted partitions. See KafkaAdmin.java."""
-        assert self._admin.stdin and self._admin.stdout
+        assert self._admin.stdin
+        assert self._admin.stdout
         print(command, file=self._admin.stdin, flush=True)
         _, controller, *partitions = next(line for line in self._admin.stdout if line.startswith("view")).split()
         return [controller, *sorted(partitions)]

@@ -86,7 +86,8 @@ async def test_reported_state_matches_curator_before_and_after_failover(
                 )
                 for recipe in RECIPES
             ]
-            assert latch.leader and selector.leader
+            assert latch.leader
+            assert selector.leader
             return latch.leader, "bob" if latch.leader == "ann" else "ann"
 
         leader, other = await compare("ann", members=2)

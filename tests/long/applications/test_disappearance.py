@@ -75,7 +75,8 @@ def test_curator_service_stays_critical_after_its_container_is_removed(
         with ensemble.client() as client:
             assert client.exists(SERVICE) is None
         operator.restart_bridge()
-        assert operator.find(SERVICE_PROBLEM) == vanished and vanished.severity == "critical"
+        assert operator.find(SERVICE_PROBLEM) == vanished
+        assert vanished.severity == "critical"
 
         dismiss(operator, receiver, SERVICE_PROBLEM)
         viewer = SignedInUser(operator.stack.links["viewer"])
@@ -116,7 +117,8 @@ def test_kafka_forgets_a_dismissed_broker_and_does_not_recover_from_a_backup(
         operator.wait_for_problem(KAFKA_PROBLEM, lambda problem: problem.unconfirmed_reason)
         wait_for_members(operator, "/kafka", 0)
         confirmed = operator.wait_for_problem(KAFKA_PROBLEM, lambda problem: not problem.unconfirmed_since)
-        assert confirmed.incident == outage.incident and not receiver.find("application", "resolved")
+        assert confirmed.incident == outage.incident
+        assert not receiver.find("application", "resolved")
 
         kafka.start("1")
         wait_for_members(operator, "/kafka", 1)

@@ -51,7 +51,8 @@ async def test_takeover_that_cannot_fence_is_one_alert(
             assert list_leaders() == [old]
             (programs.home(new) / "unfenceable").unlink()
             await page.until("the alert is resolved", lambda: receiver.find("application", "resolved"), 120)
-            assert is_active(new) and list_leaders() == [old, new]
+            assert is_active(new)
+            assert list_leaders() == [old, new]
             assert [body["severity"] for body in receiver.find("application", "firing")] == ["critical"]
 
 

@@ -130,9 +130,8 @@ def test_writes_that_brokers_ignore_name_the_kafka_command(
         ):
             assert tool in cli.run(f"{command} --dry-run").stderr.decode()
             result = cli.run(f"{command} --yes --format json")
-            assert (
-                tool in result.stderr.decode() and json.loads(result.stdout)["write_warning"]["kind"] == "ineffective"
-            )
+            assert tool in result.stderr.decode()
+            assert json.loads(result.stdout)["write_warning"]["kind"] == "ineffective"
     finally:
         serve.destroy()
     assert kafka.run("produce orders") == ["RecordTooLargeException"]
@@ -224,4 +223,5 @@ def test_kafka_starts_again_with_its_topic_after_zookeeper_lost_its_logs(
         kafka.start("1")
         wait_for("Kafka has its topic again", lambda: kafka.run() == view, 120)
         kafka.wait_for_write("orders", "ok")
-        assert len(view) == 4 and count_stored_bytes() > stored_bytes > 0
+        assert len(view) == 4
+        assert count_stored_bytes() > stored_bytes > 0

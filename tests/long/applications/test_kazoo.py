@@ -85,9 +85,8 @@ async def test_zooscope_and_kazoo_report_the_same_members_and_leaders(
             )
         groups = page.values["groups"]["groups"]
         for path in ("/kazoo/barrier", "/kazoo/queue/taken"):
-            assert not groups[path]["layout"] and not groups[path].get("leader"), (
-                f"{path} must have no layout or leader"
-            )
+            assert not groups[path]["layout"], f"{path} must have no layout or leader"
+            assert not groups[path].get("leader"), f"{path} must have no layout or leader"
         (other,) = clients.keys() - {election.leader}
         await asyncio.to_thread(clients[election.leader].stop)
         for recipe in RECIPES:

@@ -71,7 +71,8 @@ def test_round_trip_matches_solr(ensemble: RunningEnsemble, stack: Stack, tmp_pa
         run_solr_zk("upconfig", "theirs", original, ensemble.hosts)
         uploaded = read_znodes(client, "/configs/ours")
         assert uploaded == read_znodes(client, "/configs/theirs")
-        assert uploaded["/both"] == b"the data of a parent" and "/.dot-file" not in uploaded
+        assert uploaded["/both"] == b"the data of a parent"
+        assert "/.dot-file" not in uploaded
 
         client.create("/configs/ours/.dot-znode", b"downloaded, but not uploaded")
         client.create("/configs/ours/members/live", b"ephemeral", ephemeral=True, makepath=True)

@@ -75,7 +75,8 @@ def test_solr_moves_to_another_ensemble_and_chroot(make_ensemble: Factory, tmp_p
             assert cli.text(f"diff new:/carried file:{export}") == cli.text("diff new:/carried new:/search") == ""
             cli.text("rm --recursive new:/carried --yes")
             cli.text("cp old:/ new:/whole --yes")
-            assert cli.text("diff old:/ new:/whole") == "" and cli.paths("ls new:/whole") == ["/whole/solr"]
+            assert cli.text("diff old:/ new:/whole") == ""
+            assert cli.paths("ls new:/whole") == ["/whole/solr"]
             cli.text("rm --recursive new:/whole --yes")
 
             old.stop()

@@ -138,7 +138,8 @@ def test_acl_is_set_and_then_denies_a_write(cli: Client, api: Api, zk: KazooClie
     acl = [{"scheme": "world", "id": "anyone", "perms": "r"}]
     api.send("PUT", "/acl", {"acl": acl, "aversion": 0}, path="/guarded")
     cli.text("set /guarded lost -y", 2)
-    assert read(zk, "/guarded") == b"kept" and zk.get_acls("/guarded")[0] == READ_ACL_UNSAFE
+    assert read(zk, "/guarded") == b"kept"
+    assert zk.get_acls("/guarded")[0] == READ_ACL_UNSAFE
 
 
 def test_unreadable_znode_is_reported_as_denied(cli: Client, api: Api, zk: KazooClient) -> None:
@@ -178,7 +179,8 @@ def test_copy_keeps_an_acl_that_forbids_creating_children(cli: Client, zk: Kazoo
     zk.create("/source/a", b"copied", makepath=True)
     zk.set_acls("/source", READ_ACL_UNSAFE)
     cli.text("cp /source /copy -y")
-    assert read(zk, "/copy/a") == b"copied" and zk.get_acls("/copy")[0] == READ_ACL_UNSAFE
+    assert read(zk, "/copy/a") == b"copied"
+    assert zk.get_acls("/copy")[0] == READ_ACL_UNSAFE
 
 
 @pytest.mark.usefixtures("history")

@@ -146,7 +146,8 @@ def test_release_starts_again_after_an_upgrade_and_takes_a_backup(tmp_path: Path
             user = web.sign_in()
             assert support.USERNAME in web.execute("zooscope", "users", "list").stdout
             assert user.get("/api/alerts")["rules"].keys() == {"edited"}
-        assert (volume / "state/web/zooscope.sqlite3").exists() and (volume / "state/history/prod").exists()
+        assert (volume / "state/web/zooscope.sqlite3").exists()
+        assert (volume / "state/history/prod").exists()
         first_pod = get("deployment")["spec"]["template"]
 
         values["clusters"]["prod"] |= {"digest_file": "/etc/zooscope/secrets/digest", "mirror_memory_mb": 1_000_000}
@@ -194,7 +195,8 @@ def test_release_starts_again_after_an_upgrade_and_takes_a_backup(tmp_path: Path
 def test_invalid_values_are_rejected(setting: str, named_in_error: str) -> None:
     command = ["helm", "template", CHART, "--set=image.repository=zooscope,clusters.prod.zookeeper=zk"]
     result = subprocess.run([*command, f"--set={setting}"], capture_output=True, text=True)
-    assert result.returncode == 1 and named_in_error in result.stderr
+    assert result.returncode == 1
+    assert named_in_error in result.stderr
 
 
 def test_default_image_tag_is_the_version_of_the_package() -> None:

@@ -187,7 +187,8 @@ def test_users_rules_and_history_survive_the_first_month(
 
         with month.run(newcomer.start("serve", "--zookeeper", ensemble.hosts)) as admin:
             month.record(admin, "black")
-            assert "red" not in read_colors(admin) and admin.request("GET", "/api/alerts").value["rules"] == {}
+            assert "red" not in read_colors(admin)
+            assert admin.request("GET", "/api/alerts").value["rules"] == {}
 
         with month.run(*month.copy_to_server()) as admin, month.browser.new_context() as context:
             colleague = Page(context, admin.base_url)

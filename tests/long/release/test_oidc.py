@@ -68,9 +68,11 @@ def test_refusal_names_the_scopes_and_claims_if_groups_were_not_requested(tmp_pa
     with run_site(tmp_path, userinfo_only=False) as sign_in:
         identity, page = sign_in("ann")
     assert identity == "not-permitted"
-    assert "'openid profile email'" in page and "ZOOSCOPE_OIDC_SCOPES" in page
+    assert "'openid profile email'" in page
+    assert "ZOOSCOPE_OIDC_SCOPES" in page
     claims = set(re.findall("these claims: ([^.]+)", page)[0].split(", "))
-    assert "preferred_username" in claims and "groups" not in claims
+    assert "preferred_username" in claims
+    assert "groups" not in claims
 
 
 def test_groups_scope_gives_a_role_with_claims_only_in_userinfo(tmp_path: Path) -> None:

@@ -110,7 +110,8 @@ def test_processes_upgrade_the_old_layout_and_use_only_the_allowed_system_calls_
         calls = set(re.findall(r"^\d+ +(\w+)\(", trace, re.MULTILINE)) - {"fchown"}
         assert calls - list_allowed_system_calls(unit) == set()
         families = set(re.findall(r"socket(?:pair)?\((AF_\w+)", trace))
-        assert "AF_UNIX" in families and families <= set(read_values(unit, "RestrictAddressFamilies")[0].split())
+        assert "AF_UNIX" in families
+        assert families <= set(read_values(unit, "RestrictAddressFamilies")[0].split())
 
 
 def stop_traced_process(strace_pid: int) -> None:

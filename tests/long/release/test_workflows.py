@@ -17,4 +17,5 @@ def test_workflows_pass_actionlint() -> None:
 
 def test_workflows_call_existing_targets() -> None:
     targets = {target for path in WORKFLOWS for target in re.findall(r"(?<![\w/-])test-[\w.-]+", path.read_text())}
-    assert targets and targets <= set(re.findall(r"^([\w.-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
+    assert targets
+    assert targets <= set(re.findall(r"^([\w.-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))

@@ -226,11 +226,13 @@ def measure_round(tree: Tree) -> list[Metric]:
     metrics = []
     for name, (field, mode, query) in QUERIES.items():
         first_hit, total, max_step_seconds, value = time_search(tree, field, mode, query)
-        assert value.done and value.hits, name
+        assert value.done, name
+        assert value.hits, name
         start = time.perf_counter()
         count = count_with_plain_loop(tree, field, mode, query)
         baseline = time.perf_counter() - start
-        assert not value.truncated and len(value.hits) == count, (name, len(value.hits), count)
+        assert not value.truncated, (name, len(value.hits), count)
+        assert len(value.hits) == count, (name, len(value.hits), count)
         metrics += [
             Metric(f"search of {value.searched:,} znodes, {name}: first hit", first_hit * 1000, "ms"),
             Metric(f"  {name}, all {len(value.hits)}", total * 1000, "ms", baseline * 1000, "plain loop", max_ratio=2),

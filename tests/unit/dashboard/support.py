@@ -184,12 +184,14 @@ class SignedInUser:
 def parse_sign_in(response: HttpResponse) -> tuple[str, str]:
     """Assert that a sign-in succeeded, and return the CSRF token and the next URL."""
     match = _SIGN_IN_PATTERN.search(response.content.decode())
-    assert response.status_code == 200 and match, response.content
+    assert response.status_code == 200, response.content
+    assert match, response.content
     return match[1], match[2]
 
 
 def problem(response: HttpResponse) -> str:
     """Assert that the response is a well-formed error, and return its code."""
     problem = response.json()["problem"]
-    assert problem.keys() == {"code", "message", "hint"} and problem["message"], problem
+    assert problem.keys() == {"code", "message", "hint"}, problem
+    assert problem["message"], problem
     return str(problem["code"])

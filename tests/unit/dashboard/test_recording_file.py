@@ -83,8 +83,10 @@ async def test_file_contains_only_allowed_topics_fields_and_records(
         ("/app", recording_file.OMITTED_TEXT)
     ]
     snapshot, patch = decode_line(segment_line)["frames"]
-    assert segment_line.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "diagram")
-    assert snapshot["data"].keys() == {"nodes", "leader"} and snapshot["data"]["nodes"].keys() == {"0x1"}
+    assert segment_line.startswith("13,20,")
+    assert (snapshot["at"], snapshot["topic"]) == (13, "diagram")
+    assert snapshot["data"].keys() == {"nodes", "leader"}
+    assert snapshot["data"]["nodes"].keys() == {"0x1"}
     assert patch == {"at": 14, "topic": "diagram", "patch": {"nodes": {"0x1": {"state": "dead"}}}}
     row = await AuditEntry.objects.alatest("pk")
     assert (row.action, row.target, row.result) == ("subtree.export", "/", "ok")
@@ -100,7 +102,8 @@ async def test_download_requires_export_permission_and_limits_size(
         RecordingOverview(0, 36_000_000, [1], [], [], 300_000_000)
     )
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
-    assert problem(rejected) == "too-large" and "60 minutes" in rejected.json()["problem"]["hint"]
+    assert problem(rejected) == "too-large"
+    assert "60 minutes" in rejected.json()["problem"]["hint"]
 
 
 def export(topic: str, value: object) -> Any:
@@ -127,7 +130,8 @@ def test_scenario_text_is_omitted_unless_the_whole_tree_is_public() -> None:
     run = ScenarioRun("1", "one", "One", "failed", "ann", 0, step, activity="secret", message="secret")
     finished = FinishedRun("1", "one", "One", "failed", "ann", 0, 1, "secret")
     exported = export("scenario", Scenarios({}, [], run, [finished]))
-    assert exported["past"] and "secret" not in str(exported)
+    assert exported["past"]
+    assert "secret" not in str(exported)
 
 
 def test_text_from_before_the_time_range_is_omitted_although_its_subtree_is_public() -> None:

@@ -155,6 +155,7 @@ def test_guide_lists_each_blind_spot(spot: BlindSpot) -> None:
 
 def test_saved_record_can_be_checked_again() -> None:
     record = msgspec.json.decode(msgspec.json.encode(build_record()), type=ApplicationRecord)
-    assert list(format_timeline(record)) and not find_violations(record)
+    assert list(format_timeline(record))
+    assert not find_violations(record)
     evidence = count_evidence(record)
     assert evidence["outages that had to be reported"] == evidence["recorded failovers"] == 1

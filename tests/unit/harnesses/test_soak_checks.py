@@ -78,7 +78,8 @@ def test_incorrect_log_entry_is_described(entry_id: int, overrides: dict[str, An
     entries = make_entries()
     entries[entry_id - 1] |= overrides
     violations = check_entries(entries)
-    assert violations and all(line.startswith("change log: ") for line in violations)
+    assert violations
+    assert all(line.startswith("change log: ") for line in violations)
     assert any(expected in line for line in violations), violations
 
 

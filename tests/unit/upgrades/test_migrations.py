@@ -72,7 +72,8 @@ def test_steps_run_in_order_and_once_and_the_older_release_then_refuses(file: Fi
     future = add_two_versions(file)
     for _ in range(2):
         future.open(directory).close()
-    assert before and query(file, directory, f"SELECT copy FROM {table}") == before
+    assert before
+    assert query(file, directory, f"SELECT copy FROM {table}") == before
     with pytest.raises(FormatError, match="newer Zooscope"):
         file.open(directory)
     assert future.check(directory) == file.version + 2

@@ -63,7 +63,8 @@ def test_users_tokens_jobs_and_the_audit_log_are_readable(archive: Path, tmp_pat
     process = subprocess.run(command, cwd=ROOT, env=os.environ | environment, capture_output=True, text=True)
     assert process.returncode == 0, process.stderr
     result = json.loads(process.stdout)
-    assert result["has_password"] and result["groups"] == ["admins"]
+    assert result["has_password"]
+    assert result["groups"] == ["admins"]
     actions = {entry["action"] for entry in result["audit"]["entries"]}
     assert actions >= {"subtree.delete", "alerts.change", "token.create", "health.silence"}
     assert result["job"]["job"]["state"] == "done"
@@ -127,7 +128,8 @@ async def test_time_travel_charts_events_incidents_silences_and_rules_are_readab
         assert (await call("recording.overview")).markers
 
         charts = await call("charts.read", since=facts["first_value_at"], until=now_ms)
-        assert charts.rows and charts.series
+        assert charts.rows
+        assert charts.series
         assert "server-unreachable" in {event.kind for event in (await call("events.read")).events}
         assert facts["incident"] in {incident.id for incident in (await call("incidents.read")).incidents}
         bridge.features.health.evaluate(now_ms)

@@ -56,7 +56,8 @@ def test_reloaded_tree_shows_changes_missing_from_the_log() -> None:
     inferred.is_inferred = True
     rate = cluster.value("status").change_rates
     cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, is_overload=True), inferred])
-    assert unlogged.path == "/a/new" and list(cluster.value("children?path=%2Fa").rows) == ["new", "old"]
+    assert unlogged.path == "/a/new"
+    assert list(cluster.value("children?path=%2Fa").rows) == ["new", "old"]
     assert cluster.value("status").change_rates == rate, (
         "an inferred change has no known time, so it must not affect the rate"
     )
@@ -305,4 +306,6 @@ def test_summary_and_timeline_are_empty_outside_the_lab() -> None:
     cluster.probe()
     cluster.put("/election/c_0000000000", owner=0x77)
     cluster.advance(5_000)
-    assert not (cluster.summary or cluster.timeline.events or cluster.timeline.spans)
+    assert not (cluster.summary)
+    assert not (cluster.timeline.events)
+    assert not (cluster.timeline.spans)

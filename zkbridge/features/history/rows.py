@@ -37,7 +37,8 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
     """
     zxid = parse_hex(change.zxid)
     kind = change.kind
-    assert kind != "children" and kind != "gap"
+    assert kind != "children"
+    assert kind != "gap"
     is_write = kind in ("created", "data")
     # If the zxid is uncertain, it is only an upper bound. A matching mzxid could then belong to a later write.
     reflects_this_write = znode is not None and change.is_zxid_exact and znode.mzxid == zxid

@@ -287,7 +287,8 @@ class ProxiedConnection(ABC):
         self.on_closed()
 
     def _publish_trace(self) -> None:
-        assert self._feed is not None and self._tracer is not None
+        assert self._feed is not None
+        assert self._tracer is not None
         self._feed.mark_changed(self._tracer.client)
 
     def _close_finished_sides(self) -> None:

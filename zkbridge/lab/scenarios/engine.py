@@ -317,7 +317,8 @@ class ScenarioEngine:
             message = " ".join([message, "The reset was incomplete:", *errors])
         script.update(state=state, message=message, ended_at=script.driver.now)
         finished = script.run
-        assert finished.ended_at is not None and finished.state in ("passed", "failed", "canceled")
+        assert finished.ended_at is not None
+        assert finished.state in ("passed", "failed", "canceled")
         self._finished_runs.appendleft(
             FinishedRun(
                 finished.run,

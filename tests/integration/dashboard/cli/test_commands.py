@@ -87,8 +87,10 @@ def test_status_shows_the_servers(cli: Client) -> None:
     status = cli.json("status")
     assert status["cluster"]["quorum"]["has_quorum"]
     assert sorted(server["role"] for server in status["servers"]) == ["following", "following", "leading"]
-    assert " leader " in cli.text("status") and cli.json("status --cluster two")["cluster"]["name"] == "two"
-    assert b"two (" in Client(cli.home).run("status").stderr and b"one (" not in cli.run("status --cluster two").stderr
+    assert " leader " in cli.text("status")
+    assert cli.json("status --cluster two")["cluster"]["name"] == "two"
+    assert b"two (" in Client(cli.home).run("status").stderr
+    assert b"one (" not in cli.run("status --cluster two").stderr
     assert cli.text("status kafka", 2) == cli.text("status --cluster none", 2) == ""
     assert "zooscope-started" in [event["kind"] for event in cli.json("events --since 1h")]
 
@@ -101,7 +103,8 @@ def test_reads_decode_escape_and_reach_the_past(cli: Client, zk: KazooClient) ->
     assert cli.run("get /read/dir/packed --raw").stdout == packed
     assert "\x1b" not in cli.text("get /read/evil\u202e --as text")
     listing = ["/read/dir", "/read/evil\\u202e"]
-    assert cli.paths("ls /read") == listing and cli.paths("find /read --data red") == listing[1:]
+    assert cli.paths("ls /read") == listing
+    assert cli.paths("find /read --data red") == listing[1:]
     assert cli.text("get /read/none", 2) == cli.text("ls /read/none", 2) == cli.text("ls /read --at 1w", 2) == ""
 
     then = mark_time(cli, "/read", 4)
@@ -109,8 +112,10 @@ def test_reads_decode_escape_and_reach_the_past(cli: Client, zk: KazooClient) ->
     midway = mark_time(cli, "/read", 5)
     zk.delete("/read", recursive=True)
     mark_time(cli, "/read", 8)
-    assert cli.paths(f"ls /read --at {then}") == listing and cli.paths(f"ls /read --at {midway}") == listing[:1]
-    assert "/read" in cli.paths(f"ls --at {then}") and "/read/dir" not in cli.paths(f"ls --at {then}")
+    assert cli.paths(f"ls /read --at {then}") == listing
+    assert cli.paths(f"ls /read --at {midway}") == listing[:1]
+    assert "/read" in cli.paths(f"ls --at {then}")
+    assert "/read/dir" not in cli.paths(f"ls --at {then}")
     assert cli.paths(f"find --name 'pack*' --at {then}") == ["/read/dir/packed"]
     assert cli.run(f"get /read/dir/packed --raw --at {then}").stdout == packed
 
@@ -135,7 +140,8 @@ def test_writes_need_a_confirmation_and_the_right_version(cli: Client, zk: Kazoo
     prompt.wait_for_output("[y/N]")
     assert cli.run("set /write/a --file - -y", b"two").returncode == 0
     prompt.type("y\n")
-    assert prompt.process.wait(TIMEOUT_SECONDS) == 2 and zk.get("/write/a")[0] == b"two"
+    assert prompt.process.wait(TIMEOUT_SECONDS) == 2
+    assert zk.get("/write/a")[0] == b"two"
 
     cli.text("rm /write/a --version 1 -y")
     changes = list_changes(cli, "/write/a --diff")
@@ -184,9 +190,12 @@ def test_writes_need_and_print_a_cluster_if_there_are_several(cli: Client, zk: K
     unconfigured = Client(cli.home)
     for command in ("set /which x", "rm /which", "rm -r /which", "cp /which /whither", "restore /which --at 0s"):
         result = unconfigured.run(f"{command} -y")
-        assert result.returncode == 2 and b"one, two" in result.stderr
-    assert zk.exists("/which").version == 0 and not zk.exists("/whither")
-    assert b"one" in unconfigured.run("rm one:/which -y").stderr and not zk.exists("/which")
+        assert result.returncode == 2
+        assert b"one, two" in result.stderr
+    assert zk.exists("/which").version == 0
+    assert not zk.exists("/whither")
+    assert b"one" in unconfigured.run("rm one:/which -y").stderr
+    assert not zk.exists("/which")
 
 
 def test_edit_writes_the_raw_text_and_keeps_it_after_a_conflict(cli: Client, zk: KazooClient, tmp_path) -> None:
@@ -198,22 +207,30 @@ def test_edit_writes_the_raw_text_and_keeps_it_after_a_conflict(cli: Client, zk:
     cluster = {"ZOOSCOPE_CLUSTER": "one"}
     zk.create("/edit/a", b'{"a":1}', makepath=True)
     result = edit("/edit/a", "sed -i s/1/2/ $1; echo >>$1")
-    assert result.returncode == 0 and b"JSON" not in result.stderr and zk.get("/edit/a")[0] == b'{"a":2}'
+    assert result.returncode == 0
+    assert b"JSON" not in result.stderr
+    assert zk.get("/edit/a")[0] == b'{"a":2}'
     assert (tmp_path / "modes").read_text().split() == ["600", "700"]
-    assert edit("/edit/a", "echo >>$1").returncode == 0 and zk.exists("/edit/a").version == 1
+    assert edit("/edit/a", "echo >>$1").returncode == 0
+    assert zk.exists("/edit/a").version == 1
     zk.create("/edit/crlf", b"a\r\nb")
-    assert edit("/edit/crlf", r"printf '\r\n' >>$1").returncode == 0 and zk.exists("/edit/crlf").version == 0
+    assert edit("/edit/crlf", r"printf '\r\n' >>$1").returncode == 0
+    assert zk.exists("/edit/crlf").version == 0
     assert not list(tmp_path.glob("zooscope-*"))
 
     result = edit("/edit/a", f"echo '{{broken' >$1; {shlex.join(ZOOSCOPE)} set /edit/a '[]' -y")
-    assert result.returncode == 2 and b"invalid JSON" in result.stderr and zk.get("/edit/a")[0] == b"[]"
+    assert result.returncode == 2
+    assert b"invalid JSON" in result.stderr
+    assert zk.get("/edit/a")[0] == b"[]"
     advice = re.search(r"run: \S*zooscope (.*)", result.stderr.decode())[1]
-    assert b"invalid JSON" in cli.run(f"{advice} -y").stderr and zk.get("/edit/a")[0] == b"{broken"
+    assert b"invalid JSON" in cli.run(f"{advice} -y").stderr
+    assert zk.get("/edit/a")[0] == b"{broken"
 
     (tmp_path / "modes").unlink()
     for name, data in {"binary": b"\xff", "control": b"\0", "redacted": b"text"}.items():
         zk.create(f"/edit/{name}", data)
-        assert edit(f"/edit/{name}", "").returncode == 2 and not (tmp_path / "modes").exists()
+        assert edit(f"/edit/{name}", "").returncode == 2
+        assert not (tmp_path / "modes").exists()
     zk.delete("/edit", recursive=True)
 
 
@@ -224,7 +241,8 @@ def test_move_overwrites_nothing_by_default(cli: Client, zk: KazooClient) -> Non
         cli.text(f"mv /move/a {refused}", 2)
     cli.text("mv /move/a/child /move/b/child --existing skip --dry-run", 2)
     cli.text("mv /move/a /move/new/a -y")
-    assert sorted(zk.get_children("/move")) == ["b", "new"] and zk.get("/move/new/a/child")[0] == b"a"
+    assert sorted(zk.get_children("/move")) == ["b", "new"]
+    assert zk.get("/move/new/a/child")[0] == b"a"
 
 
 def test_acl_that_was_printed_can_be_set_again(cli: Client, zk: KazooClient) -> None:
@@ -269,7 +287,8 @@ def test_restore_undoes_a_deletion_or_returns_to_a_time(cli: Client, zk: KazooCl
 def test_copies_between_paths_clusters_and_files(cli: Client, zk: KazooClient, tmp_path) -> None:
     zk.create("/source/a", b"a", makepath=True)
     file = tmp_path / "export.ndjson"
-    assert cli.json(f"cp /source file:{file}")["znodes"] == 2 and file.stat().st_mode & 0o777 == 0o600
+    assert cli.json(f"cp /source file:{file}")["znodes"] == 2
+    assert file.stat().st_mode & 0o777 == 0o600
     assert cli.text(f"cp /source file:{file}", 2) == ""
     cli.text(f"cp file:{file} /deep/copy -y")
     cli.text("cp one:/source two:/source -y")
@@ -294,7 +313,8 @@ def test_prompt_lists_deletions_first_and_a_later_change_stops_the_copy(cli: Cli
     prompt.wait_for_output("[y/N]")
     zk.create("/plan/to/late")
     prompt.type("y\n")
-    assert prompt.process.wait(TIMEOUT_SECONDS) == 2 and sorted(zk.get_children("/plan/to")) == ["late", "old"]
+    assert prompt.process.wait(TIMEOUT_SECONDS) == 2
+    assert sorted(zk.get_children("/plan/to")) == ["late", "old"]
 
     prompt = Command(cli.home, "rm", "-r", "one:/plan", terminal=True)
     prompt.wait_for_output("[y/N]")
@@ -307,7 +327,9 @@ def test_prompt_lists_deletions_first_and_a_later_change_stops_the_copy(cli: Cli
     prompt.wait_for_output("[y/N]")
     zk.create("/plan/later")
     prompt.type("y\n")
-    assert prompt.process.wait(TIMEOUT_SECONDS) == 0 and zk.sync("/") and not zk.exists("/plan")
+    assert prompt.process.wait(TIMEOUT_SECONDS) == 0
+    assert zk.sync("/")
+    assert not zk.exists("/plan")
 
 
 def test_incomplete_export_keeps_an_existing_file(cli: Client, zk: KazooClient, tmp_path) -> None:
@@ -323,15 +345,18 @@ def test_incomplete_export_keeps_an_existing_file(cli: Client, zk: KazooClient, 
 
 def test_filtered_delete_and_its_cancellation(cli: Client, zk: KazooClient) -> None:
     create_children(zk, "/leak", 10_000)
-    assert cli.paths("find --min-children 10000") == ["/leak"] and len(cli.paths("ls /leak")) == 10_000
+    assert cli.paths("find --min-children 10000") == ["/leak"]
+    assert len(cli.paths("ls /leak")) == 10_000
     cli.text("rm /leak --name 'n-00000?' --keep-newest 3 -y")
     assert cli.paths("find /leak --name 'n-00000?'") == [f"/leak/n-00000{number}" for number in (7, 8, 9)]
 
     job = subprocess.Popen([*CHECKOUT, "rm", "-r", "/leak", "-y"], env=cli.environment, stdout=subprocess.PIPE)
     wait_for("the deletion has begun", lambda: zk.exists("/leak").numChildren < 9_993)
     job.send_signal(signal.SIGINT)
-    assert job.communicate(timeout=60)[0] == b"" and job.returncode == 130
-    assert "canceled" in manage(cli.home, "audit", "--last", "1") and zk.exists("/leak").numChildren
+    assert job.communicate(timeout=60)[0] == b""
+    assert job.returncode == 130
+    assert "canceled" in manage(cli.home, "audit", "--last", "1")
+    assert zk.exists("/leak").numChildren
 
 
 def test_follow_prints_new_changes_until_interrupted(cli: Client, zk: KazooClient) -> None:

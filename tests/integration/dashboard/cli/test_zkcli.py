@@ -113,7 +113,8 @@ def test_table_has_every_zkcli_command(site: Site) -> None:
     result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
     commands = set(re.findall(r"^\t(\w+) ", result.stdout + result.stderr, re.MULTILINE))
     first_cells = "".join(re.findall(r"^\|[^|]+", TABLE, re.MULTILINE))
-    assert "deleteall" in commands and commands <= set(re.findall(r"`(\w+)", first_cells))
+    assert "deleteall" in commands
+    assert commands <= set(re.findall(r"`(\w+)", first_cells))
     assert {*READS, WATCH} <= ROWS.keys()
 
 
@@ -143,7 +144,8 @@ def test_write_has_the_same_effect(site: Site, command: str) -> None:
             site.ensemble.home(site.ensemble.leader()).glob("**/version-2/log.*"), key=lambda log: log.stat().st_mtime
         )
         transactions = re.findall(r" (create\w*) (\S*/app/new.*\n.*)", run_java(LOG_TOOL, str(logs[-1])))
-        assert transactions[-1] == transactions[-2] and transactions[-1][0] in ("createContainer", "createTtl")
+        assert transactions[-1] == transactions[-2]
+        assert transactions[-1][0] in ("createContainer", "createTtl")
         assert transactions[-1][1].endswith(",3600000") == command.startswith("create -t")
 
 

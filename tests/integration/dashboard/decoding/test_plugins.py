@@ -142,7 +142,9 @@ async def test_value_error_from_plugin_is_shown_as_a_warning(
 ) -> None:
     install(WORKING_PLUGINS, team="Numbers")
     result = await decoders.decode(b"TEAM", "/a", "team")
-    assert result.text == "TEAM" and "the team's numbers" in result.warning and "Expected 6 bytes" in result.warning
+    assert result.text == "TEAM"
+    assert "the team's numbers" in result.warning
+    assert "Expected 6 bytes" in result.warning
 
 
 async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins, decoders: DecodingService) -> None:
@@ -152,7 +154,8 @@ async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins
     assert [name for name in by_name if not by_name[name].plugin] == [
         item.name for item in BUILTIN_DECODERS if item.name != "gzip"
     ]
-    assert by_name["team"].problem == "" and by_name["team"].label == "the team's numbers"
+    assert by_name["team"].problem == ""
+    assert by_name["team"].label == "the team's numbers"
     assert "already has" in by_name["gzip"].problem
     assert "lowercase letters" in by_name["Team"].problem
     assert "AttributeError" in by_name["nothing"].problem
@@ -171,7 +174,8 @@ async def test_hanging_or_crashing_plugin_is_reported_and_quarantined(
     assert "decoder bad timed out" in result.warning or "decoder bad crashed" in result.warning
     # The plugin is now quarantined, which means that it is skipped unless the caller chooses it explicitly.
     result = await short_timeout_service.decode(PLAIN, "/a")
-    assert layer_names(result) == ["json"] and result.warning == ""
+    assert layer_names(result) == ["json"]
+    assert result.warning == ""
     await short_timeout_service.stop()
 
 
@@ -181,7 +185,8 @@ async def test_quarantined_plugin_runs_if_chosen_explicitly(
     install(BROKEN_PLUGINS, bad="Hangs")
     for _ in range(2):
         result = await short_timeout_service.decode(PLAIN, "/a", "bad")
-        assert layer_names(result) == ["json"] and "bad timed out after 1 s" in result.warning
+        assert layer_names(result) == ["json"]
+        assert "bad timed out after 1 s" in result.warning
     await short_timeout_service.stop()
 
 
@@ -194,7 +199,9 @@ async def test_warning_names_the_failing_plugin_and_the_error_type(
 ) -> None:
     install(BROKEN_PLUGINS, bad=broken)
     result = await decoders.decode(PLAIN, "/a")
-    assert layer_names(result) == ["json"] and "bad" in result.warning and error_type in result.warning
+    assert layer_names(result) == ["json"]
+    assert "bad" in result.warning
+    assert error_type in result.warning
     assert "worker-3" not in result.warning
 
 
@@ -208,13 +215,15 @@ async def test_plugin_printing_to_stdout_does_not_corrupt_the_protocol(
 async def test_recursive_plugin_stops_at_the_layer_limit(install: InstallPlugins, decoders: DecodingService) -> None:
     install(BROKEN_PLUGINS, more="Endless")
     result = await decoders.decode(b"x", "/a")
-    assert layer_names(result) == ["more"] * 4 + ["text"] and "limit of 4 layers" in result.warning
+    assert layer_names(result) == ["more"] * 4 + ["text"]
+    assert "limit of 4 layers" in result.warning
 
 
 async def test_plugin_output_is_truncated(install: InstallPlugins, decoders: DecodingService) -> None:
     install(BROKEN_PLUGINS, large="Large")
     result = await decoders.decode(b"x", "/a")
-    assert result.truncated and len(result.text or "") == 1_000_000
+    assert result.truncated
+    assert len(result.text or "") == 1_000_000
 
 
 async def test_plugin_environment_has_no_secrets(
@@ -224,7 +233,8 @@ async def test_plugin_environment_has_no_secrets(
     monkeypatch.setenv("DATABASE_URL", "postgres://u:secret@h/d")
     install(BROKEN_PLUGINS, looks="DumpsEnvironment")
     variables = ((await decoders.decode(b"x", "/a")).text or "").split()
-    assert "PATH" in variables and not [name for name in variables if "ZOOSCOPE" in name or "DATABASE" in name]
+    assert "PATH" in variables
+    assert not [name for name in variables if "ZOOSCOPE" in name or "DATABASE" in name]
 
 
 async def test_web_process_does_not_import_plugins(install: InstallPlugins, decoders: DecodingService) -> None:

@@ -414,7 +414,8 @@ def test_backup_from_before_a_rollback_is_protected_while_a_writer_continues(
         result = run_backup("--zookeeper", server.hosts, "--learner", "plain", "--output", output, "--keep", "1")
         latest = Path(result.stdout.strip())
         assert int(latest.name.split("-")[1], 16) > int(good.name.split("-")[1], 16)
-        assert result.returncode == 1 and list_entries(output) == {good, latest}
+        assert result.returncode == 1
+        assert list_entries(output) == {good, latest}
 
 
 @pytest.mark.parametrize(("zxids", "status"), [((1, 2, 3), 0), ((1, 3), 2), ((2, 3), 2)])
@@ -496,7 +497,8 @@ def test_backup_with_tls_on_the_quorum_port_alone(
     arguments = ("--zookeeper", server.hosts, "--output", tmp_path / "backups", "--learner")
 
     for wrong in (run_backup(*arguments, "plain"), run_backup(*arguments, "tls", **environment)):
-        assert wrong.returncode == 2 and "quorum-tls" in wrong.stderr
+        assert wrong.returncode == 2
+        assert "quorum-tls" in wrong.stderr
     result = run_backup(*arguments, "quorum-tls", **environment)
     assert result.returncode == 0, result.stderr
 

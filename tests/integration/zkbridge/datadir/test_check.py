@@ -199,7 +199,8 @@ def test_bad_checksum_is_reported_with_offset_and_transaction(
     log = corrupt_log(data_dir)
     output = run_datadir("check", data_dir).stdout
     assert "WILL NOT START" in output
-    assert f"ERROR {log}, offset {record.offset} " in output and "checksum" in output
+    assert f"ERROR {log}, offset {record.offset} " in output
+    assert "checksum" in output
     assert f"It follows transaction {record.zxid - 1:#x}. Remedy: " in output
 
 

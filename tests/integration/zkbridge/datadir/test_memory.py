@@ -75,7 +75,9 @@ def test_command_stops_at_the_memory_limit(name: str, action: str, tmp_path: Pat
         command += ["--output", str(tmp_path / "new")]
     result = subprocess.run([sys.executable, "-c", MEASURE, *command], capture_output=True, text=True, check=True)
     status, peak_bytes = map(int, result.stdout.split()[-2:])
-    assert status == 2 and "raise --max-memory-mb" in result.stderr and "Traceback" not in result.stderr
+    assert status == 2
+    assert "raise --max-memory-mb" in result.stderr
+    assert "Traceback" not in result.stderr
     assert peak_bytes < 1.1 * LIMIT_MB * 1_000_000
     assert os.listdir(tmp_path) == ["data"]
 
@@ -87,6 +89,7 @@ def test_open_stops_at_the_memory_limit(path_count: int, tmp_path: Path) -> None
     command = Command(tmp_path / "home", "datadir", "open", str(data_dir), "--max-memory-mb", "200")
     try:
         command.wait_for_output("Stopped.")
-        assert "raise --max-memory-mb" in command.output and "Traceback" not in command.output
+        assert "raise --max-memory-mb" in command.output
+        assert "Traceback" not in command.output
     finally:
         command.destroy()

@@ -128,11 +128,13 @@ def test_recovery_stops_early_if_the_last_logs_of_an_epoch_are_missing(
     result = run_datadir("recover", data_dir, "--output", tmp_path / "recovered")
 
     assert f"at zxid {last_good_zxid:#x} " in result.stdout
-    assert "Stopped early" in result.stdout and f"{last_good_zxid:#x} and the next epoch" in result.stdout
+    assert "Stopped early" in result.stdout
+    assert f"{last_good_zxid:#x} and the next epoch" in result.stdout
     assert load_with_zookeeper(tmp_path / "recovered")[0].will_start
     for point in (("--zxid", "0x200000005"), ("--time", format_time(sample_directory.checkpoints[0].time_ms))):
         result = run_datadir("recover", data_dir, "--output", tmp_path / "refused", *point)
-        assert result.returncode == 2 and "Transactions are missing" in result.stderr
+        assert result.returncode == 2
+        assert "Transactions are missing" in result.stderr
     assert {path.name for path in tmp_path.iterdir()} == {"data", "recovered"}
 
 
@@ -179,12 +181,14 @@ def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_p
             # Ignore other problems. A server that was stopped while rejoining may also have an incomplete snapshot.
             (problem,) = (problem for problem in server["problems"] if problem["code"].startswith("oversized"))
             assert problem["code"] == ("oversized-session" if server["will_start"] else "oversized-record")
-            assert f"ession {session:#x} " in problem["message"] and "12,000 ephemeral znodes" in problem["message"]
+            assert f"ession {session:#x} " in problem["message"]
+            assert "12,000 ephemeral znodes" in problem["message"]
         assert not report["servers"][data_dirs.index(leader_dir)]["will_start"]
 
         # The leader's log has the oversized transaction. Recovery applies it instead of stopping there.
         result = run_datadir("recover", leader_dir, "--output", tmp_path / "from-leader")
-        assert "Recovered 6 znodes" in result.stdout and "Stopped early" not in result.stdout
+        assert "Recovered 6 znodes" in result.stdout
+        assert "Stopped early" not in result.stdout
 
         # 2. Recover from the directory that the check recommends. The session may still be open in that copy.
         result = run_datadir("recover", report["best"], "--output", tmp_path / "recovered")

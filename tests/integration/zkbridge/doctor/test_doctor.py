@@ -60,7 +60,8 @@ def get_verdict(hosts: str, **variables: str) -> tuple[int, str, list[str]]:
 def assert_cannot_run(result: subprocess.CompletedProcess[str], message: str) -> None:
     assert (result.returncode, result.stdout) == (2, ""), result.stderr
     assert message in result.stderr
-    assert "Traceback" not in result.stderr and "retrying" not in result.stderr
+    assert "Traceback" not in result.stderr
+    assert "retrying" not in result.stderr
 
 
 @pytest.fixture(scope="module")
@@ -110,7 +111,8 @@ def test_ascii_encoding_and_closed_stdout_do_not_change_the_exit_status(server: 
     command = [*CHECKOUT, "doctor", "--zookeeper", server.hosts]
     environment = build_environment(PYTHONIOENCODING="ascii")
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
-        assert process.stdout is not None and process.stderr is not None
+        assert process.stdout is not None
+        assert process.stderr is not None
         process.stdout.close()
         assert b"Traceback" not in process.stderr.read()
     assert process.returncode == 0
@@ -118,7 +120,8 @@ def test_ascii_encoding_and_closed_stdout_do_not_change_the_exit_status(server: 
 
 def test_fail_on_option_makes_warnings_but_not_advice_fail_the_run(server: RunningEnsemble) -> None:
     result = run_doctor("--zookeeper", server.hosts, "--scan-acls", "--fail-on", "warning")
-    assert result.returncode == 0 and "ADVICE: World-writable znodes" in result.stdout, result.stdout + result.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "ADVICE: World-writable znodes" in result.stdout, result.stdout + result.stderr
     with server.client() as client:
         client.create("/large", bytes(900_000))
     assert run_doctor("--zookeeper", server.hosts, "--fail-on", "warning").returncode == 1
@@ -167,7 +170,8 @@ def test_report_is_that_of_a_running_zooscope(server: RunningEnsemble, tmp_path:
         assert user.post("/api/silences", silence)[0] == 200
         wait_for("the silence applies", lambda: user.send("GET", "/api/health")[1].get("silences"))
         result = run_doctor("--zookeeper", server.hosts, "--format", "json", cwd=None, ZOOSCOPE_HOME=home)
-        assert result.returncode == 1 and parse_report(result).problems[0].silence
+        assert result.returncode == 1
+        assert parse_report(result).problems[0].silence
         assert get_verdict(f"{server.hosts}/other", ZOOSCOPE_HOME=home) == (0, "healthy", [])
     finally:
         serve.destroy()
@@ -235,7 +239,8 @@ def test_lost_server_is_a_warning_and_lost_quorum_is_critical(make_ensemble: Fac
     result = run_doctor("--zookeeper", ensemble.hosts, "--compare-replicas", COLUMNS="100")
     assert result.returncode == 0, result.stdout + result.stderr
     assert f"Server {first} was not compared" in result.stdout
-    assert "[server-unavailable]" in result.stdout and "Status: warning." in result.stdout
+    assert "[server-unavailable]" in result.stdout
+    assert "Status: warning." in result.stdout
 
     ensemble.kill(second)
     wait_for("the quorum is lost", lambda: not ensemble.mode(leader))
@@ -301,7 +306,8 @@ def test_quorum_size_is_not_guessed_from_addresses_that_include_observers(tmp_pa
         outage = parse_report(run_doctor("--zookeeper", ensemble.hosts, "--format", "json")).problems[0]
     finally:
         ensemble.stop()
-    assert outage.check == "ensemble-unavailable" and not any(map(str.isdigit, outage.message))
+    assert outage.check == "ensemble-unavailable"
+    assert not any(map(str.isdigit, outage.message))
 
 
 @pytest.mark.parametrize(

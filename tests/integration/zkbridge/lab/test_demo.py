@@ -42,7 +42,8 @@ def test_demo_starts_and_respawns_its_helper_processes(run: Run) -> None:
     demo.wait_until_ready()
     steps = ("  servers ", "  quorum ", "  nodes ", "  bridge ", "  web ")
     assert all(step in demo.output for step in steps), demo.output
-    assert "/login/link/" in demo.link("Admin") and "/invite/" in demo.link("Viewers")
+    assert "/login/link/" in demo.link("Admin")
+    assert "/invite/" in demo.link("Viewers")
     assert not any("/login/link/" in log.read_text() for log in (demo.path / "logs").iterdir()), (
         "sign-in links must not be logged"
     )
@@ -52,7 +53,8 @@ def test_demo_starts_and_respawns_its_helper_processes(run: Run) -> None:
     lab = {"server-1", "atlas", "relay", "storage", "phones"}
     assert set(before) == lab | {"bridge", "web", "trace"}
     (cluster,) = json.loads((demo.path / "web/clusters.json").read_text())["clusters"].values()
-    assert cluster["preview_bytes"] == 2048 and cluster["allow_changes"] is True
+    assert cluster["preview_bytes"] == 2048
+    assert cluster["allow_changes"] is True
     for name in ("bridge", "web", "relay", "trace"):
         os.kill(before[name], signal.SIGKILL)
     wait_for("all processes are running again", lambda: demo.running().keys() == before.keys())
@@ -77,7 +79,8 @@ def test_concurrent_demos_clean_up_after_sigkill_and_hangup(run: Run) -> None:
     address = origin(first_demo)
     second_demo = run("demo", *options)
     second_demo.wait_until_ready()
-    assert "is in use; using" in second_demo.output and origin(second_demo) != address
+    assert "is in use; using" in second_demo.output
+    assert origin(second_demo) != address
     assert first_demo.running() == first_pids, "the second demo must not affect the first"
     second_pids = second_demo.running()
     first_demo.kill()
@@ -85,8 +88,10 @@ def test_concurrent_demos_clean_up_after_sigkill_and_hangup(run: Run) -> None:
     third_demo = run("demo", *options, terminal=True)
     third_demo.wait_until_ready()
     assert f"Stopped {len(first_pids)} processes" in third_demo.output
-    assert not path.exists() and not any(read_start_time(pid) for pid in first_pids.values())
-    assert origin(third_demo) == address and 0 < third_demo.http_status() < 500, "the third demo must reuse the port"
+    assert not path.exists()
+    assert not any(read_start_time(pid) for pid in first_pids.values())
+    assert origin(third_demo) == address, "the third demo must reuse the port"
+    assert 0 < third_demo.http_status() < 500, "the third demo must reuse the port"
     assert second_demo.running() == second_pids, "a running demo must not be affected"
     assert second_demo.finish(signal.SIGTERM) == 0
     third_pids = third_demo.running()
@@ -129,7 +134,8 @@ def test_serve_reports_outages_and_recovers(run: Run, make_ensemble: Factory) ->
     serve = run("serve", "--zookeeper", ensemble.hosts)
     serve.wait_until_ready()
     serve.wait_for_output(ensemble.hosts)
-    assert "connecting" in serve.output and "bridge   live" not in serve.output
+    assert "connecting" in serve.output
+    assert "bridge   live" not in serve.output
     ensemble.launch("1")
     serve.wait_for_output("bridge   live")
     pid = serve.running()["web"]

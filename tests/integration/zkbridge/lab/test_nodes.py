@@ -65,7 +65,8 @@ def test_leader_paused_beyond_its_timeout_rejoins_as_a_worker(ensemble: RunningE
     nodes.wait_for_record("atlas", "lost")
     assert nodes.wait_for_record("atlas", "connected", 2).replaces_expired
     new_candidate = nodes.wait_for_record("atlas", "joined", 2).path
-    assert get_sequence_number(new_candidate) == 3 and new_candidate != first
+    assert get_sequence_number(new_candidate) == 3
+    assert new_candidate != first
     assert nodes.wait_for_record("atlas", "acknowledged", 2).path == nodes.wait_for_record("boreas", "elected").path
     assert len(nodes.find_records("atlas", "elected")) == 1
 
@@ -76,7 +77,8 @@ def test_short_pause_keeps_the_leader(ensemble: RunningEnsemble, nodes: Nodes) -
     nodes.signal("atlas", signal.SIGCONT)
     nodes.start("ceres")
     nodes.wait_for_record("ceres", "acknowledged")
-    assert not nodes.find_records("atlas", "lost") and not nodes.find_records("boreas", "elected")
+    assert not nodes.find_records("atlas", "lost")
+    assert not nodes.find_records("boreas", "elected")
 
 
 def test_election_continues_after_candidates_are_deleted(ensemble: RunningEnsemble, nodes: Nodes) -> None:

@@ -82,7 +82,8 @@ async def test_crash_notifies_only_the_successor_and_leaving_takes_effect_immedi
     assert election.value().leader == first, "the leader must keep its role while its znode exists"
     await wait_until("the successor is the leader", lambda: election.value().leader == second)
     departure = election.value().last_departure
-    assert departure is not None and departure.silent_since is not None
+    assert departure is not None
+    assert departure.silent_since is not None
     assert departure.name == first
     assert departure.reason == "crashed"
     assert departure.was_leader is True
@@ -98,13 +99,15 @@ async def test_crash_notifies_only_the_successor_and_leaving_takes_effect_immedi
     await election.get_participant(names[third]).leave("left")
     await wait_until("the watch chain is repaired", lambda: is_chain(election, len(LOGINS) - 2))
     departure = election.value().last_departure
-    assert departure is not None and (departure.name, departure.reason, departure.silent_since) == (third, "left", None)
+    assert departure is not None
+    assert (departure.name, departure.reason, departure.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
         ((_, children),) = list_children(client, [CLASSROOM_PATH])
         assert len(children) == len(LOGINS) - 2
         data = {client.get(f"{CLASSROOM_PATH}/{name}")[0].decode() for name in children}
-    assert data == set(list_in_order(election)) and last in data
+    assert data == set(list_in_order(election))
+    assert last in data
 
 
 @pytest.mark.thorough
@@ -130,10 +133,8 @@ async def test_sleeping_participant_keeps_its_place_until_its_session_expires(
     await wait_until(
         "the participant is active again", lambda: election.value().participants[sleeper].state == "active"
     )
-    assert (
-        election.value().participants[sleeper].sequence_number == before.sequence_number
-        and election.value().last_departure is None
-    )
+    assert election.value().participants[sleeper].sequence_number == before.sequence_number
+    assert election.value().last_departure is None
 
     expire_heartbeats_except(*(names[name] for name in others))
     await wait_until(
@@ -142,11 +143,9 @@ async def test_sleeping_participant_keeps_its_place_until_its_session_expires(
     election.record_heartbeats(names.values())
     await wait_until("the participant rejoins", lambda: is_chain(election, 4))
     after = election.value().participants[sleeper]
-    assert (
-        list_in_order(election) == [*others, sleeper]
-        and after.sequence_number > before.sequence_number
-        and after.reason == "asleep"
-    )
+    assert list_in_order(election) == [*others, sleeper]
+    assert after.sequence_number > before.sequence_number
+    assert after.reason == "asleep"
 
 
 async def test_participant_rejoins_after_its_znode_is_deleted(
@@ -206,7 +205,8 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
     await election.get_participant(names[first]).leave("left")
     await wait_until("the second participant is the leader", lambda: election.value().leader == second)
     last = election.value().last_departure
-    assert last is not None and (last.name, last.reason) == (first, "left")
+    assert last is not None
+    assert (last.name, last.reason) == (first, "left")
 
 
 async def test_full_class_evicts_idle_participants(
@@ -255,7 +255,8 @@ async def test_class_is_restored_after_a_crash(election: ClassroomElection) -> N
     await wait_until("the participants have rejoined", lambda: len(list_in_order(restored)) == 3)
     assert set(list_in_order(restored)) == set(names)
     assert restored.get_identity(LOGINS[0]) == election.get_identity(LOGINS[0])
-    assert restored.value().question == election.value().question and restored.get_identity(LOGINS[0]).answer == "b"
+    assert restored.value().question == election.value().question
+    assert restored.get_identity(LOGINS[0]).answer == "b"
     with pytest.raises(CommandError, match="locked"):
         restored.join(LOGINS[3])
     await restored.close()

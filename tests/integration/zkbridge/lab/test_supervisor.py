@@ -115,7 +115,8 @@ async def test_external_kill_is_recorded(lab: RunningSupervisor) -> None:
     os.kill(spawned.pid, signal.SIGTERM)
     wait_for("the exit is recorded", lambda: lab.find_records("atlas", "exited"))
     (exit_record,) = lab.find_records("atlas", "exited")
-    assert exit_record.signal == signal.SIGTERM and exit_record.pid == spawned.pid
+    assert exit_record.signal == signal.SIGTERM
+    assert exit_record.pid == spawned.pid
 
 
 async def test_sigterm_stops_a_paused_node(lab: RunningSupervisor) -> None:
@@ -162,7 +163,8 @@ async def test_node_limit_holds_under_concurrent_requests(lab: RunningSupervisor
     results = await asyncio.gather(*(lab.add_nodes(2) for _ in range(3)), return_exceptions=True)
     problems = [result.problem for result in results if isinstance(result, LabError)]
     assert [problem.code for problem in problems] == ["too-many"] * 2
-    assert await lab.add_nodes() == ["ceres"] and len(lab.pids()) == 2 + 3
+    assert await lab.add_nodes() == ["ceres"]
+    assert len(lab.pids()) == 2 + 3
 
 
 async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) -> None:
@@ -176,7 +178,8 @@ async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) ->
         "invalid-state",
         "invalid-state",
     ]
-    assert len(lab.find_records("server-1", "spawned")) == 2 and len(lab.find_records("server-1", "exited")) == 1
+    assert len(lab.find_records("server-1", "spawned")) == 2
+    assert len(lab.find_records("server-1", "exited")) == 1
     assert lab.find_records("server-1", "spawned")[-1].pid in lab.pids()
 
 
@@ -238,7 +241,8 @@ def test_bridge_is_respawned_but_server_is_not(lab: RunningSupervisor) -> None:
     assert bridge.pid is not None
     os.kill(bridge.pid, signal.SIGKILL)
     wait_for("the bridge is restarted", lambda: len(lab.find_records("bridge", "spawned")) == 2)
-    assert server.pid in lab.pids() and not lab.find_records("server-1", "exited")
+    assert server.pid in lab.pids()
+    assert not lab.find_records("server-1", "exited")
     assert server.pid is not None
     os.kill(server.pid, signal.SIGKILL)
     wait_for("the server's exit is recorded", lambda: lab.find_records("server-1", "exited"))
@@ -268,17 +272,19 @@ async def test_cleanup_kills_only_the_processes_of_a_dead_supervisor(lab: Runnin
         # Simulate pid reuse: an unrelated process has a registered pid, but a different start time.
         with (lab.path / "processes").open("ab") as file:
             file.write(b'{"name":"gaia","pid":%d,"start":"some other time"}\nnot json\n' % unrelated.pid)
-        assert other.leftover_count == 0 and lab.pids() == leftover_pids, (
-            "a running supervisor's processes must not be killed"
-        )
+        assert other.leftover_count == 0, "a running supervisor's processes must not be killed"
+        assert lab.pids() == leftover_pids, "a running supervisor's processes must not be killed"
         lab.process.kill()
         lab.process.wait()
         assert lab.pids() == leftover_pids, "the processes must keep running after their supervisor is killed"
         third = RunningSupervisor(tmp_path)
         try:
             assert third.leftover_count == len(leftover_pids)
-            assert not any(read_start_time(pid) for pid in leftover_pids) and not lab.path.exists()
-            assert unrelated.poll() is None and len(other.pids()) == 2 and other.path.exists()
+            assert not any(read_start_time(pid) for pid in leftover_pids)
+            assert not lab.path.exists()
+            assert unrelated.poll() is None
+            assert len(other.pids()) == 2
+            assert other.path.exists()
         finally:
             third.kill_all()
     finally:

@@ -128,8 +128,10 @@ async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: Running
         await lab.mirrored.wait_until("all tasks are checked", lambda: lab.workload.located == 1_000)
         workload = lab.workload
         assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
-        assert workload.violation_count == 0 and workload.located == 1_000
-        assert len(lab.injected_faults) >= 5 and workload.reassigned > 0, lab.injected_faults
+        assert workload.violation_count == 0
+        assert workload.located == 1_000
+        assert len(lab.injected_faults) >= 5, lab.injected_faults
+        assert workload.reassigned > 0, lab.injected_faults
         assert any(" unfinished task" in sentence and "took over" in sentence for sentence in lab.summary_lines), (
             lab.summary_lines
         )
@@ -176,7 +178,8 @@ async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tm
             await commands.start(StartWorkload(tasks=5))
         stopped = await commands.stop(StopWorkload())
         await lab.mirrored.wait_until("the remaining tasks are done", lambda: lab.workload.state == "done")
-        assert lab.workload.stopped and lab.workload.done == lab.workload.created == stopped.tasks
+        assert lab.workload.stopped
+        assert lab.workload.done == lab.workload.created == stopped.tasks
         second = await commands.start(StartWorkload(tasks=20_000, task_duration_ms=50))
         assert second.first_task == stopped.tasks, "task numbers must not be reused"
         await lab.mirrored.wait_until("workers are busy", lambda: lab.workload.assigned > 20)
@@ -211,7 +214,8 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
                 *(commands.start(StartWorkload(tasks=300)) for _ in range(2)), return_exceptions=True
             )
             refused = [result for result in outcomes if isinstance(result, CommandError)]
-            assert len(refused) == 1 and refused[0].problem.code == "invalid-state", outcomes
+            assert len(refused) == 1, outcomes
+            assert refused[0].problem.code == "invalid-state", outcomes
             await mirrored.wait_until("all tasks are created", lambda: len(mirrored.tree.names(TASKS_PATH)) == 300)
         finally:
             creation_task.cancel()
@@ -272,7 +276,8 @@ def test_new_leader_reassigns_the_tasks_of_a_dead_worker(client: KazooClient) ->
         pass
     assert records[0] == ("inherited", "/election/c_0000000001", 2)
     assert records[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
-    assert client.get_children(ASSIGN_PATH) == ["n_0000000001"] and client.get_children(TASKS_PATH) == []
+    assert client.get_children(ASSIGN_PATH) == ["n_0000000001"]
+    assert client.get_children(TASKS_PATH) == []
     assert sorted(client.get_children(f"{ASSIGN_PATH}/n_0000000001")) == ["task-0000000000", "task-0000000001"]
 
 
@@ -328,12 +333,14 @@ def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> 
     entry = "/service_registry/n_0000000000"
     worker = Worker(client, "icarus", entry, lambda *_: None, lambda: time.monotonic() < deadline, journal)
     worker.step()
-    assert journal.lines == [] and client.get_children(STATUS_PATH) == []
+    assert journal.lines == []
+    assert client.get_children(STATUS_PATH) == []
 
 
 def test_unregistered_worker_cannot_complete_tasks(client: KazooClient) -> None:
     journal = FakeJournal()
     client.delete("/service_registry/n_0000000000")
     make_worker(client, "n_0000000000", journal).step()
-    assert ("refused", ["task-0000000000"]) in journal.lines and client.get_children(STATUS_PATH) == []
+    assert ("refused", ["task-0000000000"]) in journal.lines
+    assert client.get_children(STATUS_PATH) == []
     assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "the task must stay assigned"

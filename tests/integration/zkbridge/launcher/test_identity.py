@@ -38,7 +38,8 @@ def run_suggested_command(command: Command) -> str:
     (line,) = re.findall(r"and restart: (.*)", command.output)
     environment = {name: value for name, value in Client(command.home).environment.items() if "ZOOSCOPE" not in name}
     refused = subprocess.run(["sh", "-c", line], stdin=subprocess.DEVNULL, env=environment, capture_output=True)
-    assert refused.returncode == 2 and not list(command.home.rglob("adoption.json"))
+    assert refused.returncode == 2
+    assert not list(command.home.rglob("adoption.json"))
     return subprocess.check_output(["sh", "-c", f"{line} --yes"], env=environment, text=True)
 
 
@@ -74,12 +75,14 @@ def test_public_entry_gets_a_private_history_only_by_adoption_and_every_alert_re
         shutil.rmtree(home / "state/history/old~run")
         with serving(home, "--config", str(config)) as command:
             admin = sign_in(command)
-            assert not admin.get("/api/alerts").get("rules") and not has_recorded(home, "first")
+            assert not admin.get("/api/alerts").get("rules")
+            assert not has_recorded(home, "first")
             admin.send("PUT", "/api/alerts", {"rules": {"few": RULE}})
             wait_for("the problem is also sent under the new key", lambda: len(list_keys("firing")) == 2)
             preview = run_suggested_command(command)
             assert all(fact in preview for fact in ("30 days", "365 days", "/keys", "User bob\n", "invite link"))
-            assert "User ann\n" not in preview and "User ann: cluster.view" in preview
+            assert "User ann\n" not in preview
+            assert "User ann: cluster.view" in preview
             assert not has_recorded(home, "first")
         (second_key,) = list_keys("firing") - {first_key}
 
@@ -88,7 +91,8 @@ def test_public_entry_gets_a_private_history_only_by_adoption_and_every_alert_re
             wait_for("the duplicate is resolved", lambda: list_keys("resolved") == {second_key})
             client.create("/workers/one", ephemeral=True)
             wait_for("the first alert is resolved", lambda: list_keys("resolved") == {first_key, second_key})
-            assert list_keys("firing") == {first_key, second_key} and "and restart: " not in command.output
+            assert list_keys("firing") == {first_key, second_key}
+            assert "and restart: " not in command.output
 
 
 def test_plans_links_and_history_are_bound_to_the_credentials_and_the_address(
@@ -137,7 +141,8 @@ def test_plans_links_and_history_are_bound_to_the_credentials_and_the_address(
         configure("ann:second")
         with serving(home, "--config", str(config), ZOOSCOPE_PORT=port) as command:
             wait_until_live(command)
-            assert viewer.send("GET", "/api/znodes?path=/value")[0] == 200 and has_recorded(home, "first")
+            assert viewer.send("GET", "/api/znodes?path=/value")[0] == 200
+            assert has_recorded(home, "first")
             assert apply("copy", first_copy) == 202
 
         configure("ann:second", ensemble.hosts.split(",")[0])
@@ -152,8 +157,10 @@ def test_plans_links_and_history_are_bound_to_the_credentials_and_the_address(
             with pytest.raises(HTTPError, match="410") as caught:
                 SignedInUser(link)
             caught.value.close()
-            assert apply("delete", deletion) == 409 and client.exists("/doomed/child")
-            assert admin.get("/api/alerts")["rules"].keys() == {"few"} and not has_recorded(home, "first")
+            assert apply("delete", deletion) == 409
+            assert client.exists("/doomed/child")
+            assert admin.get("/api/alerts")["rules"].keys() == {"few"}
+            assert not has_recorded(home, "first")
             assert "digest:ann" in run_suggested_command(command)
         with serving(home, "--config", str(config), ZOOSCOPE_PORT=port):
             assert has_recorded(home, "first")

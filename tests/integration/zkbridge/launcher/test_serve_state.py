@@ -89,22 +89,28 @@ def test_users_and_sessions_survive_any_kind_of_exit(tmp_path: Path) -> None:
     try:
         me = user.get("/api/me")
         assert me["role"] == "admin", "the login session must survive the restart"
-        assert me["read_only"] and "znode.set" not in me["permissions"]
+        assert me["read_only"]
+        assert "znode.set" not in me["permissions"]
         assert "Read-only mode" in second.output
         path = second.path
         pids = second.running()
         second.kill()
-        assert pids.keys() == {"bridge", "web"} and all(read_start_time(pid) for pid in pids.values())
+        assert pids.keys() == {"bridge", "web"}
+        assert all(read_start_time(pid) for pid in pids.values())
         shutil.copytree(web.parent, tmp_path / f"kept-{other}")
         third = serve(tmp_path, port, "--allow-changes", terminal=True)
     finally:
         second.destroy()
     try:
-        assert "Stopped 2 processes" in third.output and not any(read_start_time(pid) for pid in pids.values())
-        assert not path.exists() and "Read-only mode" not in third.output
+        assert "Stopped 2 processes" in third.output
+        assert not any(read_start_time(pid) for pid in pids.values())
+        assert not path.exists()
+        assert "Read-only mode" not in third.output
         me = user.get("/api/me")
-        assert me["role"] == "admin" and "ann" in manage(tmp_path, "users", "list")
-        assert not me["read_only"] and "znode.set" in me["permissions"]
+        assert me["role"] == "admin"
+        assert "ann" in manage(tmp_path, "users", "list")
+        assert not me["read_only"]
+        assert "znode.set" in me["permissions"]
         assert f":{port}/" in manage(tmp_path, "links"), "the links command must prefer the running instance"
         pids = third.running()
         third.hang_up()
@@ -154,14 +160,16 @@ def test_saved_state_follows_configuration_changes(ensemble: RunningEnsemble, tm
             wait_for_history()
             wait_for("the secret is recorded", has_secret)
             second = cli.run(f"serve --zookeeper {one}")
-            assert second.returncode == 2 and b"ZOOSCOPE_HOME" in second.stderr
+            assert second.returncode == 2
+            assert b"ZOOSCOPE_HOME" in second.stderr
         client.set("/value", b"second")
 
     config.write_text(f'[clusters.prod]\nzookeeper = "{two}"\nhistory_dir = "moved"\nredacted = ["/secret"]\n')
     cli.text("migrate")
     assert "/secret" in cli.text("adopt saved prod --yes")
     with serving(home, "--config", str(config)) as command:
-        assert read_rules(command) == {"edited"} and support.USERNAME in manage(home, "users", "list")
+        assert read_rules(command) == {"edited"}
+        assert support.USERNAME in manage(home, "users", "list")
         wait_for_history()
         assert not has_secret()
 

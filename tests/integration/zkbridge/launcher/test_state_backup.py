@@ -89,4 +89,5 @@ def test_postgres_dump_restores_to_another_server(tmp_path: Path) -> None:
         client, environment = connect(settings)
         run_documented("pg_restore", tmp_path, **environment)
         client.text("migrate")
-        assert [client.text("users list"), client.text("audit")] == before and all("ann" in text for text in before)
+        assert [client.text("users list"), client.text("audit")] == before
+        assert all("ann" in text for text in before)

@@ -75,7 +75,8 @@ def stop_and_release(command: Command, hold: Path) -> None:
     hold.unlink()
     assert command.finish(signal.SIGTERM) == 0
     assert list_history_processes(hold.parent) == []
-    assert "Stopped." in command.output and "Killed" not in command.output
+    assert "Stopped." in command.output
+    assert "Killed" not in command.output
 
 
 def test_stop_waits_for_starting_history_process_of_killed_bridge(serve: Serve, tmp_path: Path) -> None:
@@ -140,6 +141,7 @@ async def test_next_start_finishes_grandchildren_of_abandoned_run(
         await supervisor.terminate("bridge")
     os.close(supervisor.run_dir._lock)  # As if the supervisor had been killed.
     run_dir.remove_abandoned(tmp_path)
-    assert not read_start_time(pid) and not supervisor.run_dir.path.exists()
+    assert not read_start_time(pid)
+    assert not supervisor.run_dir.path.exists()
     assert f"Killed process {pid}" in caplog.text
     await supervisor.stop()

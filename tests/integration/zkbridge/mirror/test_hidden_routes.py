@@ -260,12 +260,14 @@ def test_hidden_and_missing_znodes_get_identical_responses(
     for method, url, _ in requests_for(HIDDEN_PATH):
         if "audit" in url:
             status, text = admin.send(method, url)
-            assert status == 200 and HIDDEN_PATH not in text
+            assert status == 200
+            assert HIDDEN_PATH not in text
             assert HIDDEN_PATH not in admin.send(method, url.partition("?")[0])[1]
     with shared_ensemble.client() as client:
         client.sync("/")
         assert client.get(HIDDEN_PATH)[0] == client.get(f"{HIDDEN_PATH}/b")[0] == b"hushed"
-        assert sorted(client.get_children("/app")) == ["hush"] and client.get(HIDDEN_PATH)[1].version == 0
+        assert sorted(client.get_children("/app")) == ["hush"]
+        assert client.get(HIDDEN_PATH)[1].version == 0
         assert {"/copy", "/moved"}.isdisjoint(f"/{name}" for name in client.get_children("/"))
 
 
@@ -280,7 +282,8 @@ def test_creating_hidden_path_is_rejected(stack: Stack, admin: TokenClient, shar
         (f"/api/jobs/import?path={quote(HIDDEN_PATH)}&existing=overwrite", EXPORT),
     ):
         status, text = admin.send("POST", url, body)
-        assert "not-permitted" in text and "hushed" not in text, f"{url}: {status} {text}"
+        assert "not-permitted" in text, f"{url}: {status} {text}"
+        assert "hushed" not in text, f"{url}: {status} {text}"
     with shared_ensemble.client() as client:
         client.sync("/")
         assert client.get(HIDDEN_PATH)[0] == b"hushed"
@@ -298,14 +301,17 @@ def test_redacted_data_is_never_returned(stack: Stack, admin: TokenClient, share
             texts.append(admin.send(method, url, body)[1])
     texts.append(admin.send("PUT", "/api/znodes?path=/keys/one", {"data": TEXT_DATA, "version": 9})[1])
     assert not [text for text in texts if SECRET in text or "b3BlbnNlc2FtZQ" in text]
-    assert "redacted" in texts[0] and '"length": 10' in texts[0]
+    assert "redacted" in texts[0]
+    assert '"length": 10' in texts[0]
     # A diff against a file that contains a guess of the secret must not reveal whether the guess is right.
     guesses = [
         admin.send("POST", "/api/jobs/diff-file?path=/keys/one", EXPORT.replace('"x"}', f'"{guess}"}}'))[1]
         for guess in (SECRET, WRONG_GUESS)
     ]
-    assert normalize(guesses[0], "/-") == normalize(guesses[1], "/-") and '"unreadable"' in guesses[0]
+    assert normalize(guesses[0], "/-") == normalize(guesses[1], "/-")
+    assert '"unreadable"' in guesses[0]
     with shared_ensemble.client() as client:
         client.sync("/")
-        assert not client.exists("/moved") and client.get("/keys/one")[0] == SECRET.encode()
+        assert not client.exists("/moved")
+        assert client.get("/keys/one")[0] == SECRET.encode()
         assert not client.exists("/copy") or client.get("/copy")[0] != SECRET.encode()

@@ -140,9 +140,11 @@ async def test_large_znodes_and_long_names_are_read_in_parts(
                 result.get()
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
-            assert len(harness.tree.names("/heavy")) == 100 and len(harness.tree.names("/long")) == 1_000
+            assert len(harness.tree.names("/heavy")) == 100
+            assert len(harness.tree.names("/long")) == 1_000
             # The largest reply is the listing of /long, which ZooKeeper cannot split.
-            assert sorted(replies)[-2] <= 1.1e6 and max(requests) < 1_048_575
+            assert sorted(replies)[-2] <= 1.1e6
+            assert max(requests) < 1_048_575
             assert len(replies) < 100
             for n in range(10):
                 client.set(f"/heaviest/{n:04}", b"y" * 1_000_000)
@@ -216,7 +218,8 @@ async def test_chroot_can_be_created_later(ensemble: RunningEnsemble) -> None:
         async with running_mirror(ensemble.hosts + "/app/one") as harness:
             await harness.wait_until_live()
             problem = harness.mirror.status.problem
-            assert problem is not None and problem.code == "no-chroot"
+            assert problem is not None
+            assert problem.code == "no-chroot"
             assert len(harness.tree) == 0
             client.create("/app/one/x", b"1", makepath=True)
             client.create("/app/two", b"2")
@@ -225,7 +228,8 @@ async def test_chroot_can_be_created_later(ensemble: RunningEnsemble) -> None:
             assert sorted(path for path, _ in harness.tree.walk()) == ["/", "/x"]
             assert len(harness.mirror.members) == 3, "the configuration must be read despite the chroot"
             result = await harness.mirror.read("/x")
-            assert result is not None and result[1] == b"1"
+            assert result is not None
+            assert result[1] == b"1"
 
 
 async def test_mirror_caches_a_prefix_of_the_data_and_reads_the_rest_on_demand(ensemble: RunningEnsemble) -> None:
@@ -234,9 +238,12 @@ async def test_mirror_caches_a_prefix_of_the_data_and_reads_the_rest_on_demand(e
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
             result = await harness.mirror.read("/big")
-            assert result is not None and result[1] == b"y" * 500_000
+            assert result is not None
+            assert result[1] == b"y" * 500_000
             znode = harness.tree.get("/big")
-            assert znode is not None and znode.data == b"y" * 1024 and znode.data_length == 500_000
+            assert znode is not None
+            assert znode.data == b"y" * 1024
+            assert znode.data_length == 500_000
             assert await harness.mirror.read("/nope") is None
             client.set("/big", b"z" * 500_000)
         async with running_mirror(ensemble.hosts, preview_bytes=100) as harness:
@@ -247,7 +254,8 @@ async def test_mirror_caches_a_prefix_of_the_data_and_reads_the_rest_on_demand(e
                 "the znode is reread", lambda: (harness.tree.get("/big") or Znode()).data == b"a" * 99 + b"b"
             )
             result = await harness.mirror.read("/big")
-            assert result is not None and result[1] == b"a" * 99 + b"b" * 9
+            assert result is not None
+            assert result[1] == b"a" * 99 + b"b" * 9
 
 
 async def test_members_come_from_configuration(ensemble: RunningEnsemble) -> None:
@@ -269,10 +277,13 @@ async def test_child_of_unreadable_znode_can_be_opened_by_path(ensemble: Running
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
             mid = harness.tree.get("/mid")
-            assert mid is not None and mid.is_unreadable and not harness.tree.names("/mid")
+            assert mid is not None
+            assert mid.is_unreadable
+            assert not harness.tree.names("/mid")
             assert mid.num_children == (0 if ensemble.withholds_stat("/mid") else 2)
             await harness.mirror.catch_up("/mid/open/deep")
-            assert set(harness.tree.names("/mid")) == {"open"} and harness.tree.get("/mid/open/deep").data == b"for all"
+            assert set(harness.tree.names("/mid")) == {"open"}
+            assert harness.tree.get("/mid/open/deep").data == b"for all"
             client.set("/mid/open", b"changed")
             await harness.wait_until(
                 "the change arrives", lambda: (harness.tree.get("/mid/open") or Znode()).data == b"changed"
@@ -282,9 +293,8 @@ async def test_child_of_unreadable_znode_can_be_opened_by_path(ensemble: Running
             assert "/mid/open/deep" in harness.tree, "znodes opened by path must stay in the tree after a reconnect"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
             await harness.mirror.catch_up("/mid")
-            assert set(harness.tree.names("/mid")) == {"open", "private"} and set(harness.tree.unreadable) == {
-                "/mid/private"
-            }
+            assert set(harness.tree.names("/mid")) == {"open", "private"}
+            assert set(harness.tree.unreadable) == {"/mid/private"}
             assert harness.mirror.self_check.mismatches == 0
 
 
@@ -297,10 +307,12 @@ async def test_catch_up_finds_znode_that_was_created_unreadable(ensemble: Runnin
             client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
             await harness.mirror.catch_up("/app")
             private = harness.tree.get("/app/private")
-            assert private is not None and private.is_unreadable
+            assert private is not None
+            assert private.is_unreadable
             client.delete("/app/private")
             await harness.mirror.catch_up("/app")
-            assert "/app/private" not in harness.tree and harness.mirror.self_check.mismatches == 0
+            assert "/app/private" not in harness.tree
+            assert harness.mirror.self_check.mismatches == 0
 
 
 async def test_hidden_znodes_are_excluded_from_tree_and_log(ensemble: RunningEnsemble) -> None:
@@ -333,7 +345,8 @@ async def test_hidden_znodes_are_excluded_from_tree_and_log(ensemble: RunningEns
                 assert redacted.data == b""
                 assert redacted.data_length == 6
                 assert redacted.is_unreadable is False
-                assert harness.mirror.self_check.mismatches == 0 and not harness.tree.owners
+                assert harness.mirror.self_check.mismatches == 0
+                assert not harness.tree.owners
 
             await asyncio.to_thread(change_hidden_znodes)
             await assert_filtered()

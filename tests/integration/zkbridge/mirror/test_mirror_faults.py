@@ -131,11 +131,15 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
             "moved-backwards"
         }
         problem = harness.mirror.status.problem
-        assert problem is not None and ACCEPT_HINT in problem.hint
-        assert harness.mirror.status.state == "stale" and len(harness.tree) == size and harness.session.epoch == 1
+        assert problem is not None
+        assert ACCEPT_HINT in problem.hint
+        assert harness.mirror.status.state == "stale"
+        assert len(harness.tree) == size
+        assert harness.session.epoch == 1
         harness.mirror.accept_data_loss()
         await harness.wait_until_live(2)
-        assert len(harness.tree) == size - ZNODE_COUNT and harness.mirror.status.problem is None
+        assert len(harness.tree) == size - ZNODE_COUNT
+        assert harness.mirror.status.problem is None
         ensemble.kill("1")
         shutil.rmtree(data)
         await restart_server(ensemble, "1")
@@ -169,7 +173,9 @@ async def test_restore_from_backup_is_reported_even_if_zxid_has_caught_up(make_e
         create_sequential_znodes(ensemble, ZNODE_COUNT + 5)
         await harness.wait_until_live(2)
         problem = harness.mirror.status.problem
-        assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
+        assert problem is not None, problem
+        assert problem.code == "restored", problem
+        assert "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
             await harness.wait_until_equal(client)
@@ -244,7 +250,8 @@ async def test_log_stays_intact_if_clock_jumps_during_gap(ensemble: RunningEnsem
                 proxy.replies.set()
                 await harness.wait_until_live(epoch + 1)
                 await harness.wait_until_equal(client)
-                assert harness.mirror.status.state == "live" and harness.mirror.self_check.mismatches == 0
+                assert harness.mirror.status.state == "live"
+                assert harness.mirror.self_check.mismatches == 0
             assert [change.id for change in harness.log.latest()] == list(range(1, 10)), "no log entry may be purged"
             assert [change.kind for change in harness.changes] == ["created", "gap", "created"] * 3
             assert all(

@@ -93,7 +93,8 @@ async def test_each_connection_reset_logs_one_gap_and_tree_recovers(
             assert len(gaps(harness)) == harness.session.epoch - 1 >= RESET_COUNT
             # Consecutive gaps can overlap, because a walk may read a znode that changed after the mirror's latest zxid.
             starts, ends = map(list, zip(*gaps(harness), strict=True))
-            assert starts == sorted(starts) and ends == sorted(ends)
+            assert starts == sorted(starts)
+            assert ends == sorted(ends)
             assert all(start <= end for start, end in gaps(harness))
             assert all(
                 change.gap_ms is not None and 0 <= change.gap_ms < TIMEOUT_MS
@@ -147,11 +148,13 @@ async def test_session_fails_over_after_partition_in_any_direction(ensemble: Run
                     path = client.create("/unseen-", sequence=True)
                     await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
                     await harness.wait_until_live(epoch + 1)
-                    assert path in harness.tree and harness.mirror.status.state == "live"
+                    assert path in harness.tree
+                    assert harness.mirror.status.state == "live"
                     await harness.wait_until_equal(client)
                 partitioned.requests.set()
                 partitioned.replies.set()
-            assert len(gaps(harness)) >= 3 and zxid_never_decreased(harness)
+            assert len(gaps(harness)) >= 3
+            assert zxid_never_decreased(harness)
 
 
 @pytest.mark.thorough
@@ -177,7 +180,8 @@ async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemb
             assert harness.session.id != before
             gap, created = harness.changes
             assert (gap.kind, created.kind, created.path) == ("gap", "created", "/meanwhile")
-            assert gap.gap_ms is not None and gap.gap_ms >= harness.session.timeout_ms
+            assert gap.gap_ms is not None
+            assert gap.gap_ms >= harness.session.timeout_ms
             await harness.wait_until_equal(client)
             assert zxid_never_decreased(harness)
 
@@ -195,7 +199,8 @@ async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
                 assert time.monotonic() - started_at > 2 * harness.session.timeout_ms / 1000
                 client.create("/later")
                 await harness.wait_until("the change arrives", lambda: "/later" in harness.tree)
-                assert harness.session.epoch == 1 and harness.mirror.status.problem is None
+                assert harness.session.epoch == 1
+                assert harness.mirror.status.problem is None
                 await harness.wait_until_equal(client)
 
 
@@ -217,7 +222,8 @@ async def test_znode_recreated_during_walk_is_logged_consistently(ensemble: Runn
                     proxy.rate = SLOW_BYTES_PER_SECOND
                     proxy.reset()
             kinds = [change.kind for change in harness.changes if change.path == "/again"]
-            assert len(gaps(harness)) == 1 and kinds[-1] == "created"
+            assert len(gaps(harness)) == 1
+            assert kinds[-1] == "created"
             assert all(kind != next_kind for kind, next_kind in pairwise(kinds)), "creates and deletes must alternate"
 
 
@@ -275,4 +281,5 @@ async def test_lagging_follower_is_rejected(make_ensemble: Factory) -> None:
         for link in links:
             link.replies.set()
         await harness.wait_until("the mirror is live again", lambda: harness.mirror.status.state == "live")
-        assert path in harness.tree and zxid_never_decreased(harness)
+        assert path in harness.tree
+        assert zxid_never_decreased(harness)

@@ -124,7 +124,8 @@ async def test_retried_read_preserves_reply_order_and_omits_hidden_znodes(ensemb
         await mirror.wait_until_live()
         commands = CommandClient(mirror.session, lambda: Status("live", 0, "test", 1), clock)
         read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ExistsRequest("/app"))
-    assert isinstance(read, Reply) and isinstance(stat, Reply)
+    assert isinstance(read, Reply)
+    assert isinstance(stat, Reply)
     public, secret, names = read.value
     assert (unpack(public).data, unpack(public).data_length) == (b"0123", 10)
     assert (secret, names) == (NO_NODE, ["public"])
@@ -139,4 +140,5 @@ async def test_tree_is_read_with_plain_reads_if_multi_read_is_unsupported(ensemb
     async with fake_server(proxy) as port, running_mirror(f"127.0.0.1:{port}", requires_watch=False) as harness:
         await harness.wait_until_live()
         child = harness.mirror.get_complete("/plain/child")
-        assert child is not None and (child.data, proxy.rejections) == (b"data", 0)
+        assert child is not None
+        assert (child.data, proxy.rejections) == (b"data", 0)

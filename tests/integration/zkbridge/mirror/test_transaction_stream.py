@@ -91,7 +91,8 @@ async def test_every_change_is_logged_across_leader_changes(make_ensemble: Facto
         with ensemble.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
             await harness.wait_until_equal(client)
-        assert harness.mirror.self_check.mismatches == 0 and harness.tree.generation == 1
+        assert harness.mirror.self_check.mismatches == 0
+        assert harness.tree.generation == 1
 
 
 @pytest.mark.thorough

@@ -58,7 +58,9 @@ async def test_missing_ticket_is_reported_until_one_is_obtained(kerberos: Realm,
     async with running_mirror(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as harness:
         await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
         problem = harness.mirror.status.problem
-        assert problem is not None and problem.code == "auth-refused" and "Kerberos error: " in problem.message
+        assert problem is not None
+        assert problem.code == "auth-refused"
+        assert "Kerberos error: " in problem.message
         assert not harness.mirror.is_live
         kerberos.obtain_ticket()
         await harness.wait_until_live()
@@ -70,7 +72,9 @@ async def test_unknown_service_principal_is_reported(kerberos: Realm, cluster: C
     async with running_mirror(other.zookeeper, credentials=ClusterCredentials(other)) as harness:
         await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
         problem = harness.mirror.status.problem
-        assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
+        assert problem is not None, problem
+        assert problem.code == "auth-refused", problem
+        assert "elsewhere" in problem.message, problem
 
 
 async def test_client_keytab_works_without_a_ticket(

@@ -72,14 +72,16 @@ def test_every_transaction_is_streamed_once_across_leader_changes(make_ensemble:
 
     harness = asyncio.run(main())
     first, *rest = harness.items
-    assert isinstance(first, TransactionGap) and harness.gaps == [first], harness.gaps
+    assert isinstance(first, TransactionGap), harness.gaps
+    assert harness.gaps == [first], harness.gaps
     logs = read_transaction_logs(ensemble)
     expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= harness.learner.last_zxid}
     streamed = [(item.zxid, to_log_format(item)) for item in harness.transactions]
     assert streamed == list(expected.items())
     assert len({zxid >> 32 for zxid in expected}) >= 3
     closes = [item for item in harness.transactions if item.closes_session]
-    assert any(len(item.writes) > 1 for item in closes) and any(item.opened_timeout_ms for item in harness.transactions)
+    assert any(len(item.writes) > 1 for item in closes)
+    assert any(item.opened_timeout_ms for item in harness.transactions)
 
 
 async def test_learner_connects_to_tls_quorum_port(

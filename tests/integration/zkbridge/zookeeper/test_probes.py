@@ -34,14 +34,18 @@ async def test_probes_report_modes_sessions_and_expiries(ensemble: RunningEnsemb
                 probes = await server_probes.probe_all()
             assert sorted(probe.mode for probe in probes) == ["follower", "follower", "leader"]
             (leader,) = [probe for probe in probes if probe.mode == "leader"]
-            assert leader.version.startswith("3.") and leader.zxid and leader.missing_hint == ""
+            assert leader.version.startswith("3.")
+            assert leader.zxid
+            assert leader.missing_hint == ""
             assert [probe.expiries is None for probe in probes if probe.mode == "follower"] == [True, True]
             connections = {connection.session: connection for probe in probes for connection in probe.sessions or ()}
             assert connections[session].timeout_ms == 4_000
             now = clock()
             last_seen = connections[session].last_seen
-            assert last_seen is not None and now - 4_000 < last_seen <= now + 50
-            assert leader.expiries is not None and now < leader.expiries[session] < now + 4_000 + 2 * 2_000
+            assert last_seen is not None
+            assert now - 4_000 < last_seen <= now + 50
+            assert leader.expiries is not None
+            assert now < leader.expiries[session] < now + 4_000 + 2 * 2_000
     finally:
         await server_probes.close()
 
@@ -79,7 +83,8 @@ async def test_huge_top_level_name_does_not_stop_the_metrics(make_ensemble: Fact
         report = await reader.fetch_report(ensemble.plan.members[0])
     finally:
         await reader.close()
-    assert report is not None and (report.source, report.watches, report.ephemerals) == ("mntr", 0, 0)
+    assert report is not None
+    assert (report.source, report.watches, report.ephemerals) == ("mntr", 0, 0)
 
 
 @pytest.mark.thorough
@@ -112,7 +117,8 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             assert leader_report.outages is not None
             assert leader_report.outages.count >= 1
             assert all(report.elections is not None and report.elections.count for report in reports.values())
-            assert leader_report.snapshot_at is not None and leader_report.snapshot_at < clock() + 1_000
+            assert leader_report.snapshot_at is not None
+            assert leader_report.snapshot_at < clock() + 1_000
             # The server that handles the following requests must report their number and total latency.
             before = {server: report.requests for server, report in reports.items()}
             for _ in range(50):
@@ -122,7 +128,9 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             increases = []
             for server, first in before.items():
                 last = reports[server].requests
-                assert first is not None and last is not None and last.total_ms >= first.total_ms
+                assert first is not None
+                assert last is not None
+                assert last.total_ms >= first.total_ms
                 increases.append(last.count - first.count)
             assert max(increases) >= 100
             # AdminServer's monitor command must report the same values as mntr.
@@ -133,7 +141,8 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             assert admin_report.followers == 2
             assert admin_report.ephemerals == 1
             assert admin_report.max_files == leader_report.max_files
-            assert admin_report.leading_since is not None and leader_report.leading_since is not None
+            assert admin_report.leading_since is not None
+            assert leader_report.leading_since is not None
             assert abs(admin_report.leading_since - leader_report.leading_since) < 1_000
     finally:
         await server_probes.close()
@@ -155,7 +164,8 @@ async def test_server_at_its_connection_limit_is_reported_as_up(make_ensemble: F
         try:
             await harness.wait_until_live()
             (probe,) = await server_probes.probe_all()
-            assert probe.mode == "mute" and probe.zxid == harness.session.zxid
+            assert probe.mode == "mute"
+            assert probe.zxid == harness.session.zxid
             assert "has reached its connection limit" in probe.reason
             without_session = ServerProbes(lambda: (without_admin_port,), clock)
             assert (await without_session.probe_all())[0].failure == "reset"
@@ -192,7 +202,9 @@ async def test_admin_server_is_used_if_four_letter_words_are_not_whitelisted(mak
                 "AdminServer is the source", lambda: server_details().get("source") == "AdminServer"
             )
             details = server_details()
-            assert "missing_sources" not in details and details["max_open_files"] > 0 and details["snapshot_at"] > 0
+            assert "missing_sources" not in details
+            assert details["max_open_files"] > 0
+            assert details["snapshot_at"] > 0
             quorum = live_client.values["servers"]["quorum"]
             assert (quorum["status"], quorum["verdict"]) == ("1 of 1 up", "can lose none")
             # This hint comes from the probes, which query AdminServer independently of the metrics.

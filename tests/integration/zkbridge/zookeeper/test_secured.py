@@ -125,14 +125,17 @@ async def connection_problem(cluster: Cluster) -> str:
     async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
         await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
         problem = harness.mirror.status.problem
-        assert problem is not None and problem.hint and not harness.mirror.is_live
+        assert problem is not None
+        assert problem.hint
+        assert not harness.mirror.is_live
         assert PASSWORD not in problem.message
         return f"{problem.code}: {problem.message}"
 
 
 async def test_missing_credentials_are_reported(server: SecuredServer) -> None:
     message = await connection_problem(Cluster("anonymous", f"{HOST}:{server.plain_port}"))
-    assert message.startswith(f"auth-refused: {HOST}:{server.plain_port}: ") and "requires SASL" in message
+    assert message.startswith(f"auth-refused: {HOST}:{server.plain_port}: ")
+    assert "requires SASL" in message
 
 
 @pytest.mark.thorough
@@ -141,14 +144,17 @@ async def test_digest_is_reported_as_insufficient_if_the_server_requires_sasl(tm
     with secured_server(tmp_path, jvm_options=["-Dzookeeper.sessionRequireClientSASLAuth=true"]) as server:
         cluster = Cluster("digest", f"{HOST}:{server.plain_port}", digest_file=str(tmp_path / "digest"))
         message = await connection_problem(cluster)
-    assert message.startswith("auth-refused: ") and "requires SASL" in message and "no credentials" not in message
+    assert message.startswith("auth-refused: ")
+    assert "requires SASL" in message
+    assert "no credentials" not in message
 
 
 async def test_wrong_password_is_reported(server: SecuredServer, tmp_path: Path) -> None:
     (tmp_path / "wrong").write_text("wrong")
     sasl = Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "wrong"))
     message = await connection_problem(Cluster("wrong", f"{HOST}:{server.plain_port}", sasl=sasl))
-    assert message.startswith(f"auth-refused: {HOST}:{server.plain_port}: ") and "rejected" in message
+    assert message.startswith(f"auth-refused: {HOST}:{server.plain_port}: ")
+    assert "rejected" in message
 
 
 async def test_missing_password_file_is_reported_until_it_exists(server: SecuredServer, tmp_path: Path) -> None:
@@ -157,7 +163,8 @@ async def test_missing_password_file_is_reported_until_it_exists(server: Secured
     async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
         await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
         problem = harness.mirror.status.problem
-        assert problem is not None and f"sasl.password_file: {file} " in problem.message
+        assert problem is not None
+        assert f"sasl.password_file: {file} " in problem.message
         file.write_text(PASSWORD)
         await harness.wait_until_live()
 
@@ -188,7 +195,8 @@ async def test_digest_grants_access_to_protected_znode(ensemble: RunningEnsemble
                 async with running_mirror(ensemble.hosts, **session_options(cluster)) as harness:
                     await harness.wait_until_live()
                     znode = harness.tree.get("/locked")
-                    assert znode is not None and znode.is_unreadable == (not digest)
+                    assert znode is not None
+                    assert znode.is_unreadable == (not digest)
                     assert znode.data == (b"hers" if digest else b"")
         finally:
             client.delete("/locked")

@@ -36,18 +36,21 @@ async def test_anonymous_user_gets_landing_page(anonymous: Browser) -> None:
     for url in ("/", "/znodes"):
         response = await anonymous.get(url)
         assert response.status_code == 401
-        assert b"zooscope links" in response.content and b'id="app"' not in response.content
+        assert b"zooscope links" in response.content
+        assert b'id="app"' not in response.content
 
 
 async def test_login_link_is_single_use(anonymous: Browser, hub: FakeHub) -> None:
     token = await create_link(Role.ADMIN)
     response = await anonymous.get(f"/login/link/{token}")
-    assert parse_sign_in(response)[1] == "/" and token not in response.content.decode()
+    assert parse_sign_in(response)[1] == "/"
+    assert token not in response.content.decode()
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     assert (await anonymous.get("/api/me")).json()["role"] == "admin"
     for browser in (Browser(hub), anonymous):
         reuse = await browser.get(f"/login/link/{token}")
-        assert reuse.status_code == 410 and b"has already been used" in reuse.content
+        assert reuse.status_code == 410
+        assert b"has already been used" in reuse.content
         assert token.encode() not in reuse.content
     assert (await Browser(hub).get("/")).status_code == 401
 
@@ -85,7 +88,8 @@ async def test_phone_invite_serves_page_without_redirect(anonymous: Browser, ope
     token = await create_link(Role.VIEWER)
     response = await anonymous.get(f"/phone/{token}")
     page = response.content.decode()
-    assert response.status_code == 200 and token not in page
+    assert response.status_code == 200
+    assert token not in page
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     csrf_token = page.partition('data-csrf-token="')[2].partition('"')[0]
     logout = await anonymous.post("/logout", headers={"X-CSRFToken": csrf_token})
@@ -119,7 +123,8 @@ async def test_links_expire(anonymous: Browser, role: Role, lifetime: timedelta)
     assert abs(row.expires_at - row.created_at - lifetime) < timedelta(minutes=1)
     await AccessLink.objects.aupdate(expires_at=timezone.now())
     response = await anonymous.get(f"/{access_links.URL_PREFIXES[role]}/{token}")
-    assert response.status_code == 410 and b"has expired" in response.content
+    assert response.status_code == 410
+    assert b"has expired" in response.content
 
 
 @pytest.mark.parametrize("token", ["x", "a" * 32, "a" * 5_000, "%00", "%ff", "<script>", "..%2f..", "é"])
@@ -127,7 +132,8 @@ async def test_unknown_link_returns_404(anonymous: Browser, token: str) -> None:
     for prefix in access_links.URL_PREFIXES.values():
         response = await anonymous.get(f"/{prefix}/{token}")
         assert response.status_code == 404
-        assert b"<script" not in response.content and b"aaaa" not in response.content
+        assert b"<script" not in response.content
+        assert b"aaaa" not in response.content
 
 
 async def test_link_works_only_for_its_role(anonymous: Browser) -> None:
@@ -158,7 +164,8 @@ async def test_logout_ends_session(operator: SignedInUser, viewer: SignedInUser)
         key = get_session_key(client.browser)
         assert (await permissions.get_session_user(key)).is_authenticated
         assert (await client.post("/logout")).status_code == 303
-        assert (await client.browser.get("/")).status_code == 401 and not get_session_key(client.browser)
+        assert (await client.browser.get("/")).status_code == 401
+        assert not get_session_key(client.browser)
         if client is operator:
             assert not (await permissions.get_session_user(key)).is_authenticated
 
@@ -188,7 +195,8 @@ async def test_revoke_all_invalidates_links_and_sessions(
         assert not (await permissions.get_session_user(key)).is_authenticated
     for link in links:
         response = await anonymous.get(link)
-        assert response.status_code == 410 and b"has been revoked" in response.content
+        assert response.status_code == 410
+        assert b"has been revoked" in response.content
     for client in (viewer, operator):
         assert (await client.browser.get("/")).status_code == 401
     assert (await anonymous.get(f"/login/link/{await create_link(Role.ADMIN)}")).status_code == 200
@@ -200,7 +208,8 @@ async def test_invite_link_creates_no_database_rows(viewer: SignedInUser, hub: F
     for _ in range(50):
         browser = Browser(hub)
         assert [(await browser.get(url)).status_code for url in (link, "/")] == [200, 200]
-    assert not await get_user_model().objects.aexists() and not await Session.objects.aexists()
+    assert not await get_user_model().objects.aexists()
+    assert not await Session.objects.aexists()
     assert (await viewer.browser.get("/")).status_code == 200
 
 

@@ -43,7 +43,8 @@ async def log_in(browser: Browser, name: str = "ann", password: str = PASSWORD, 
 
 async def test_user_can_sign_in_with_correct_credentials(ann: Any, anonymous: Browser) -> None:
     page = await anonymous.get("/login")
-    assert page.status_code == 200 and b'type="password"' in page.content
+    assert page.status_code == 200
+    assert b'type="password"' in page.content
     response = await log_in(anonymous)
     assert parse_sign_in(response)[1] == "/"
     me = (await anonymous.get("/api/me")).json()
@@ -71,7 +72,8 @@ async def test_all_failures_get_the_same_response(ann: Any, hub: FakeHub, name: 
         return response.status_code, response.content.decode().partition("csrfmiddlewaretoken")[2].partition(">")[2]
 
     expected = await attempt("ann", "quite wrong")
-    assert expected[0] == 401 and "Incorrect username or password" in expected[1]
+    assert expected[0] == 401
+    assert "Incorrect username or password" in expected[1]
     assert await attempt(name, password) == expected
 
 
@@ -301,7 +303,8 @@ async def test_login_rotates_session(ann: Any, viewer: SignedInUser) -> None:
     assert b"You are signed in as" in (await viewer.browser.get("/login")).content
     assert (await log_in(viewer.browser)).status_code == 200
     after = {morsel.value for key, morsel in viewer.browser.cookies.items() if "csrf" not in key}
-    assert not before & after and (await viewer.browser.get("/api/me")).json()["user"] == "ann"
+    assert not before & after
+    assert (await viewer.browser.get("/api/me")).json()["user"] == "ann"
 
 
 async def test_passwords_are_not_logged(ann: Any, anonymous: Browser, caplog: pytest.LogCaptureFixture) -> None:
@@ -309,4 +312,6 @@ async def test_passwords_are_not_logged(ann: Any, anonymous: Browser, caplog: py
     caplog.set_level(logging.DEBUG, "dashboard")
     await log_in(anonymous, password=WRONG_PASSWORD)
     await log_in(anonymous)
-    assert WRONG_PASSWORD not in caplog.text and PASSWORD not in caplog.text and "ann signed in" in caplog.text
+    assert WRONG_PASSWORD not in caplog.text
+    assert PASSWORD not in caplog.text
+    assert "ann signed in" in caplog.text

@@ -50,7 +50,8 @@ async def get_error_code(user: Any, name: str, path: str, **options: Any) -> str
     try:
         await permissions.check(user, name, path, **options)
     except RequestError as error:
-        assert error.problem.message.endswith(".") and error.problem.hint, error.problem
+        assert error.problem.message.endswith("."), error.problem
+        assert error.problem.hint, error.problem
         return error.problem.code
     return ""
 
@@ -104,7 +105,8 @@ async def test_permissions_are_current_even_if_the_user_object_is_stale() -> Non
     root = await create_user("root", is_superuser=True)
     assert "users.manage" in (await permissions.get_permissions(root)).names
     await get_user_model().objects.filter(pk=root.pk).aupdate(is_superuser=False)
-    assert root.is_superuser and (await permissions.get_permissions(root)).names == []
+    assert root.is_superuser
+    assert (await permissions.get_permissions(root)).names == []
 
 
 async def test_user_without_grants_can_only_view() -> None:
@@ -264,7 +266,8 @@ async def test_read_only_cluster_denies_all_writes(monkeypatch: pytest.MonkeyPat
     for name in permissions.WRITE_PERMISSIONS:
         with pytest.raises(RequestError) as error:
             await permissions.check(user, name, "/a")
-        assert "--allow-changes" in error.value.problem.message and error.value.problem.code == "not-permitted"
+        assert "--allow-changes" in error.value.problem.message
+        assert error.value.problem.code == "not-permitted"
     assert await get_error_code(user, "subtree.export", "/a", recursive=True) == ""
 
 
@@ -284,7 +287,8 @@ async def test_bound_cluster_determines_permissions(monkeypatch: pytest.MonkeyPa
 async def test_token_has_intersection_of_scopes_and_user_permissions() -> None:
     user = await create_user("ann", "operators")
     narrowed = permissions.bind_cluster(user, settings.CLUSTERS[0], ["znode.set", "users.manage"])
-    assert permissions.uses_api_token(narrowed) and (await permissions.get_permissions(narrowed)).names == ["znode.set"]
+    assert permissions.uses_api_token(narrowed)
+    assert (await permissions.get_permissions(narrowed)).names == ["znode.set"]
     assert await get_error_code(narrowed, "znode.delete", "/a") == "not-permitted"
 
 
@@ -304,7 +308,9 @@ async def test_me_endpoint_reports_permissions_and_grants(
     assert me["grants"] == [{"permission": "znode.set", "prefix": prefix} for prefix in ("/a", "/b")]
     configure_cluster(monkeypatch, allow_changes=False)
     me = (await operator.browser.get("/api/me")).json()
-    assert me["read_only"] is True and me["permissions"] == [] and me["role"] == "viewer"
+    assert me["read_only"] is True
+    assert me["permissions"] == []
+    assert me["role"] == "viewer"
     assert me["has_zookeeper_auth"] is False
     credentials: tuple[dict[str, Any], ...] = (
         {"digest_env": "D"},

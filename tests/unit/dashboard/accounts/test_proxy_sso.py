@@ -115,10 +115,13 @@ async def test_role_is_derived_from_the_groups_in_each_request(browser: ProxiedB
         assert await browser.get_identity() == f"ann {role}"
     browser.set_identity("ann", "x")
     status, text = await browser.get()
-    assert status == 403 and "you have no role" in text and "zk-admins, zk-team, staff" in text
+    assert status == 403
+    assert "you have no role" in text
+    assert "zk-admins, zk-team, staff" in text
     await browser.get("/")  # The first page request only delivers the session's CSRF token.
     status, text = await browser.get("/")
-    assert status == 403 and "you have no role" in text
+    assert status == 403
+    assert "you have no role" in text
     browser.set_identity("ann", ADMINS)
     assert await browser.get_identity() == "ann admin"
     browser.set_identity("bob", STAFF)
@@ -161,7 +164,8 @@ async def test_session_is_valid_only_through_proxy(browser: ProxiedBrowser) -> N
         browser.set_identity(name, ADMINS)
         assert (await receive_frame(await browser.socket(), "error", "hello"))["problem"]["code"] == "not-authenticated"
     browser.client_ip = UNTRUSTED_ADDRESS
-    assert await browser.get_identity() == "not-authenticated" and not await Session.objects.aexists()
+    assert await browser.get_identity() == "not-authenticated"
+    assert not await Session.objects.aexists()
 
 
 async def test_duplicate_identity_header_is_rejected(browser: ProxiedBrowser) -> None:
@@ -252,7 +256,8 @@ async def test_logout_page_links_to_the_provider_sign_out_url(browser: ProxiedBr
     result = re.search('data-csrf-token="([^"]+)"', page)
     assert result, "the first page must contain the session's CSRF token"
     status, text = await browser.get("/logout", "POST", (b"x-csrftoken", result[1].encode()))
-    assert status == 200 and 'href="/oauth2/sign_out"' in text
+    assert status == 200
+    assert 'href="/oauth2/sign_out"' in text
 
 
 @pytest.mark.parametrize("name", ["j\u00f6rg", "J\u00d6RG", "jo\u0308rg", "\uff4a\u00f6rg", "j\u00f6rg "])
@@ -261,7 +266,8 @@ async def test_proxy_cannot_sign_in_with_a_local_username_or_a_lookalike(browser
     await sync_to_async(users.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
     browser.set_identity(name, STAFF)
     status, text = await browser.get()
-    assert status == 403 and "already has a user" in text
+    assert status == 403
+    assert "already has a user" in text
     assert await User.objects.acount() == 1
     assert (await browser.get("/login"))[0] == 200
 

@@ -110,8 +110,10 @@ async def test_job_stops_when_access_is_revoked(
     run_during_batch(hub, 2, revoke)
     assert (await start_approved(operator, "/api/jobs/delete", DELETE)).status_code == 202
     job = await wait_for_last_job()
-    assert job["state"] == "failed" and job["message"] == "Deleted 4 of 8 znodes.", job
-    assert job["problem"]["code"] == REVOCATIONS[revoke] and len(hub.batches) == 2
+    assert job["state"] == "failed", job
+    assert job["message"] == "Deleted 4 of 8 znodes.", job
+    assert job["problem"]["code"] == REVOCATIONS[revoke]
+    assert len(hub.batches) == 2
     entry = await AuditEntry.objects.filter(action="subtree.delete").aget()
     assert (entry.result, entry.code) == ("failed", REVOCATIONS[revoke])
 
@@ -124,7 +126,8 @@ async def test_queued_job_does_not_start_after_revocation(
     async with slots.enqueue("another user"):
         assert (await operator.post("/api/jobs/copy", request)).status_code == 202
         await sync_to_async(remove_groups)()
-        assert (await wait_for_last_job())["state"] == "failed" and hub.batches == []
+        assert (await wait_for_last_job())["state"] == "failed"
+        assert hub.batches == []
 
 
 async def test_revoking_token_stops_its_job(anonymous: Browser, operator: SignedInUser, hub: FakeTree) -> None:
@@ -138,7 +141,9 @@ async def test_revoking_token_stops_its_job(anonymous: Browser, operator: Signed
     response = await anonymous.post("/api/jobs/delete", request, content_type="application/json", headers=headers)
     assert response.status_code == 202, response.content
     job = await wait_for_last_job()
-    assert job["state"] == "failed" and job["problem"]["code"] == "not-authenticated" and len(hub.batches) == 1
+    assert job["state"] == "failed"
+    assert job["problem"]["code"] == "not-authenticated"
+    assert len(hub.batches) == 1
 
 
 async def test_temporary_acl_entry_is_removed_after_revocation(operator: SignedInUser, hub: FakeTree) -> None:
@@ -152,7 +157,8 @@ async def test_temporary_acl_entry_is_removed_after_revocation(operator: SignedI
     run_during_batch(hub, 1, remove_groups)
     assert (await start_approved(operator, "/api/jobs/copy", {"path": "/a", "to": "/copy"})).status_code == 202
     assert (await wait_for_last_job())["state"] == "failed"
-    assert any(op.retain_access for op in operations) and hub.nodes["/copy/b"].acl == restrictive_acl
+    assert any(op.retain_access for op in operations)
+    assert hub.nodes["/copy/b"].acl == restrictive_acl
 
 
 async def test_slow_request_is_reauthorized_before_bridge_call(
@@ -167,7 +173,8 @@ async def test_slow_request_is_reauthorized_before_bridge_call(
 
     monkeypatch.setattr(permissions, "check", check_and_deactivate)
     response = await operator.post("/api/znodes", {"path": "/late"})
-    assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
+    assert (response.status_code, problem(response)) == (401, "not-authenticated")
+    assert hub.calls == []
 
 
 async def test_permissions_are_not_reloaded_while_the_revision_is_unchanged(
@@ -248,12 +255,14 @@ async def test_copying_digests_requires_export_permission(
     for existing in ("fail", "skip", "overwrite"):
         job = await apply_job(scoped_user, "/api/jobs/copy", {**body, "existing": existing})
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
-        assert "subtree.export" in job["problem"]["message"] and hub.batches == []
+        assert "subtree.export" in job["problem"]["message"]
+        assert hub.batches == []
     assert (await apply_job(scoped_user, "/api/jobs/copy", {**body, "acl": False}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "the ACL must not be copied if the request excludes ACLs"
     assert BOB_DIGEST.encode() not in await download_export(scoped_user, "/bob")
     job = await apply_job(scoped_user, "/api/jobs/copy", {**body, "existing": "overwrite"})
-    assert job["state"] == "failed" and hub.nodes["/bob/dig"].acl == list(OPEN_ACL)
+    assert job["state"] == "failed"
+    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL)
     assert (await apply_job(operator, "/api/jobs/copy", {**body, "existing": "overwrite"}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == acl, "an operator must be able to copy digests from any path"
 
@@ -286,7 +295,8 @@ async def test_acl_change_preserves_existing_digests(viewer: SignedInUser, hub: 
     hub.nodes["/a/e"].acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
     entry = {"scheme": "world", "id": "anyone", "perms": "r"}
     job = await apply_job(viewer, "/api/jobs/acl", {"path": "/a", "confirm": "/a", "acl": [entry], "mode": "add"})
-    assert job["state"] == "done" and AclEntry("digest", BOB_DIGEST, "cdrwa") in hub.nodes["/a/e"].acl
+    assert job["state"] == "done"
+    assert AclEntry("digest", BOB_DIGEST, "cdrwa") in hub.nodes["/a/e"].acl
 
 
 async def test_path_scoped_user_cannot_cancel_jobs_elsewhere(

@@ -71,7 +71,8 @@ async def test_token_needs_no_cookies_or_csrf_token(ann: Any, hub: FakeHub) -> N
     assert (await script.call("post", "/api/nodes/ceres/kill")).status_code == 200
     assert hub.calls == [("node.kill", {"id": "ceres"}, "ann")]
     entry = await AuditEntry.objects.aget(action="node.kill")
-    assert (entry.user, entry.api_token) == ("ann", f"{script.token[:8]}… backup") and not script.cookies
+    assert (entry.user, entry.api_token) == ("ann", f"{script.token[:8]}… backup")
+    assert not script.cookies
     rejected = await script.call("post", "/api/nodes/ceres/stop")
     assert (rejected.status_code, problem(rejected)) == (403, "not-permitted")
 
@@ -94,7 +95,8 @@ async def test_missing_scope_error_names_the_scope(ann: Any, hub: FakeHub) -> No
         (await script.call("get", "/api/audit"), "audit.read"),
     ):
         payload = response.json()["problem"]
-        assert f"{name} scope" in payload["message"] and "scope" in payload["hint"], payload
+        assert f"{name} scope" in payload["message"], payload
+        assert "scope" in payload["hint"], payload
 
 
 @pytest.mark.parametrize("reason", ["expired", "revoked", "deactivated", "deleted"])
@@ -115,14 +117,16 @@ async def test_inactive_token_is_rejected(ann: Any, hub: FakeHub, reason: str) -
         "not-authenticated",
         "Bearer",
     )
-    assert "token" in response.json()["problem"]["message"] and hub.calls == []
+    assert "token" in response.json()["problem"]["message"]
+    assert hub.calls == []
 
 
 @pytest.mark.parametrize("token", ["", "zs_", "x", "zs_" + "a" * 43, "zs_" + "a" * 5_000, "zs_\x7f", "eyJhbGci.e.x"])
 async def test_invalid_token_does_not_fall_back_to_session(operator: SignedInUser, hub: FakeHub, token: str) -> None:
     all_headers = {"Authorization": f"Bearer {token}", "X-CSRFToken": operator.csrf}
     response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=all_headers)
-    assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
+    assert (response.status_code, problem(response)) == (401, "not-authenticated")
+    assert hub.calls == []
 
 
 async def test_other_authorization_schemes_are_ignored(operator: SignedInUser) -> None:
@@ -137,7 +141,8 @@ async def test_token_does_not_use_session_permissions(operator: SignedInUser, an
     headers = {"Authorization": f"Bearer {secret}", "X-CSRFToken": operator.csrf}
     assert (await operator.browser.get("/api/me", headers=headers)).json()["user"] == "ann"
     response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=headers)
-    assert problem(response) == "not-permitted" and hub.calls == []
+    assert problem(response) == "not-permitted"
+    assert hub.calls == []
 
 
 async def test_only_invalid_tokens_are_rate_limited(ann: Any, hub: FakeHub) -> None:
@@ -148,7 +153,8 @@ async def test_only_invalid_tokens_are_rate_limited(ann: Any, hub: FakeHub) -> N
     response = await invalid_client.call("get", "/api/me")
     while response.status_code == 401:  # The rate limit recovers over time, so it may allow another attempt.
         response = await invalid_client.call("get", "/api/me")
-    assert (response.status_code, problem(response)) == (429, "rate-limited") and 0 < int(response["Retry-After"]) <= 10
+    assert (response.status_code, problem(response)) == (429, "rate-limited")
+    assert 0 < int(response["Retry-After"]) <= 10
     assert (await valid_client.call("get", "/api/me")).status_code == 200
 
 
@@ -158,7 +164,8 @@ async def test_last_use_is_recorded_once_a_minute(ann: Any, hub: FakeHub) -> Non
     await script.call("get", "/api/me")
     first = (await ApiToken.objects.aget()).last_used_at
     await script.call("get", "/api/me")
-    assert first is not None and (await ApiToken.objects.aget()).last_used_at == first
+    assert first is not None
+    assert (await ApiToken.objects.aget()).last_used_at == first
     await ApiToken.objects.aupdate(last_used_at=first - timedelta(minutes=2))
     await script.call("get", "/api/me")
     assert (await ApiToken.objects.aget()).last_used_at >= first  # type: ignore[operator]
@@ -169,13 +176,16 @@ async def test_tokens_are_created_listed_and_revoked(operator: SignedInUser, hub
     created = await operator.post("/api/tokens", body)
     assert created.status_code == 201
     payload = created.json()
-    assert api_tokens._TOKEN_PATTERN.fullmatch(payload["token"]) and payload["token"].startswith(payload["prefix"])
+    assert api_tokens._TOKEN_PATTERN.fullmatch(payload["token"])
+    assert payload["token"].startswith(payload["prefix"])
     [listed] = (await operator.browser.get("/api/tokens")).json()
-    assert listed == {key: value for key, value in payload.items() if key != "token"} and listed["state"] == "active"
+    assert listed == {key: value for key, value in payload.items() if key != "token"}
+    assert listed["state"] == "active"
     stored = str([entry async for entry in ApiToken.objects.values()]) + str(
         [entry async for entry in AuditEntry.objects.values()]
     )
-    assert payload["token"] not in stored and payload["token"][8:20] not in stored
+    assert payload["token"] not in stored
+    assert payload["token"][8:20] not in stored
     response = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
     assert response.json() == {"result": "ok"}
     assert (await TokenClient(hub, payload["token"]).call("get", "/api/me")).status_code == 401
@@ -255,7 +265,8 @@ async def test_new_session_deletes_expired_sessions(ann: Any) -> None:
 
 async def test_tokens_expire_within_a_day_for_users_signed_in_by_link(operator: SignedInUser) -> None:
     rejected = await operator.post("/api/tokens", {"name": "a", "days": 2})
-    assert problem(rejected) == "bad-request" and "signing in with a link" in rejected.json()["problem"]["message"]
+    assert problem(rejected) == "bad-request"
+    assert "signing in with a link" in rejected.json()["problem"]["message"]
     assert (await submit_form(operator, "/tokens", name="a", days="365")).status_code == 400
     for days in ({}, {"days": 1}):
         assert (await operator.post("/api/tokens", {"name": "a", **days})).status_code == 201
@@ -281,7 +292,8 @@ async def test_duplicate_request_with_token_is_applied_once(ann: Any, hub: FakeH
     script = TokenClient(hub, await create_token(ann, "node.add"))
     key = {"X-Request-Id": str(uuid4())}
     first, second = [await script.call("post", "/api/nodes", **key) for _ in range(2)]
-    assert first.status_code == second.status_code == 201 and len(hub.calls) == 1
+    assert first.status_code == second.status_code == 201
+    assert len(hub.calls) == 1
 
 
 async def submit_form(client: SignedInUser, url: str, **fields: Any) -> HttpResponse:
@@ -291,14 +303,18 @@ async def submit_form(client: SignedInUser, url: str, **fields: Any) -> HttpResp
 async def test_page_creates_and_revokes_token(operator: SignedInUser, hub: FakeHub) -> None:
     created = await submit_form(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
     secret = api_tokens._TOKEN_PATTERN.search(created.content.decode())
-    assert created.status_code == 200 and secret and b"<b>deploy" not in created.content
+    assert created.status_code == 200
+    assert secret
+    assert b"<b>deploy" not in created.content
     assert created["Cache-Control"] == "no-store"
     assert (await TokenClient(hub, secret[0]).call("get", "/api/me")).json()["permissions"] == [
         "node.kill",
         "znode.set",
     ]
     page = (await operator.browser.get("/tokens")).content.decode()
-    assert secret[0] not in page and "&lt;b&gt;deploy" in page and 'value="znode.set"' in page
+    assert secret[0] not in page
+    assert "&lt;b&gt;deploy" in page
+    assert 'value="znode.set"' in page
     token = await ApiToken.objects.aget()
     assert (await submit_form(operator, f"/tokens/{token.pk}/revoke")).status_code == 303
     assert (await TokenClient(hub, secret[0]).call("get", "/api/me")).status_code == 401
@@ -308,7 +324,8 @@ async def test_page_creates_and_revokes_token(operator: SignedInUser, hub: FakeH
 @pytest.mark.parametrize(("days", "name"), [("x", "a"), ("", "a"), ("0", "a"), ("1000", "a"), ("7", "")])
 async def test_page_reports_invalid_input(operator: SignedInUser, days: str, name: str) -> None:
     response = await submit_form(operator, "/tokens", name=name, days=days)
-    assert response.status_code == 400 and b'role="alert"' in response.content
+    assert response.status_code == 400
+    assert b'role="alert"' in response.content
     assert not await ApiToken.objects.aexists()
 
 
@@ -319,12 +336,15 @@ async def test_page_offers_only_the_users_permissions(ann: Any, anonymous: Brows
     await anonymous.aforce_login(ann)
     await anonymous.get("/tokens")  # The first response delivers the CSRF token.
     page = (await anonymous.get("/tokens")).content.decode()
-    assert page.count('name="scope"') == 1 and "under /&lt;a&gt;" in page and "/audit" not in page
+    assert page.count('name="scope"') == 1
+    assert "under /&lt;a&gt;" in page
+    assert "/audit" not in page
 
 
 async def test_anonymous_user_gets_login_form(anonymous: Browser) -> None:
     response = await anonymous.get("/tokens?a=b")
-    assert response.status_code == 401 and b'name="next" value="/tokens?a=b"' in response.content
+    assert response.status_code == 401
+    assert b'name="next" value="/tokens?a=b"' in response.content
 
 
 def test_tokens_are_masked_in_logs() -> None:
@@ -338,7 +358,8 @@ def test_tokens_are_masked_in_logs() -> None:
     ):
         record = logging.LogRecord("x", logging.INFO, "", 1, "%s", (message,), None)
         MaskTokens().filter(record)
-        assert secret[3:12] not in record.getMessage() and "zs_…" in record.getMessage()
+        assert secret[3:12] not in record.getMessage()
+        assert "zs_…" in record.getMessage()
 
 
 def test_path_with_the_token_prefix_is_not_masked() -> None:
@@ -351,7 +372,8 @@ def test_path_with_the_token_prefix_is_not_masked() -> None:
 def test_tokens_are_long_and_unique(database: None) -> None:
     user = get_user_model().objects.create(username="operator")
     created = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
-    assert len(created) == 20 and all(len(secret) == 46 for secret in created)
+    assert len(created) == 20
+    assert all(len(secret) == 46 for secret in created)
 
 
 def test_local_token_ends_with_its_file(database: None, settings: Any, tmp_path: Path) -> None:

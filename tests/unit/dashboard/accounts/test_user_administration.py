@@ -112,9 +112,11 @@ async def test_invalid_change_is_rejected_with_reason(
 ) -> None:
     before = await AuditEntry.objects.acount()
     response = await run_action(ann, action, **parameters)
-    assert problem(response) == "bad-request" and message in response.json()["problem"]["message"]
+    assert problem(response) == "bad-request"
+    assert message in response.json()["problem"]["message"]
     page = await submit(ann, action=action, **parameters)
-    assert page.status_code == 400 and message.replace("'", "&#x27;") in page.content.decode()
+    assert page.status_code == 400
+    assert message.replace("'", "&#x27;") in page.content.decode()
     assert await AuditEntry.objects.acount() == before
 
 
@@ -199,7 +201,8 @@ async def test_private_cluster_is_not_revealed(
     await grant(bob, "cluster.view", "/", "takeover", "a test")
     for url in ("/users", "/users?user=bob", "/api/users", "/audit", "/api/audit"):
         response = await ann.browser.get(url)
-        assert response.status_code == 200 and b"takeover" not in response.content, url
+        assert response.status_code == 200, url
+        assert b"takeover" not in response.content, url
     response = await run_action(ann, "grant", name="ann", permission="cluster.view", cluster="takeover")
     assert "inaccessible cluster" in response.text
     response = await run_action(ann, "password", name="bob", password=f"{PASSWORD} two")
@@ -228,7 +231,8 @@ async def test_removing_last_administrator_requires_force(
 ) -> None:
     assert problem(await run_action(ann, action, name="ann", **parameters)) == "last-administrator"
     page = await submit(ann, "/users?user=ann", action=action, name="ann", **parameters)
-    assert page.status_code == 409 and b"Proceed anyway" in page.content
+    assert page.status_code == 409
+    assert b"Proceed anyway" in page.content
     assert await get_role("ann") == "admin"
     await add("bob", PASSWORD, "admin", "a test")
     assert (await run_action(ann, action, name="bob", **parameters)).status_code == 200
@@ -261,7 +265,8 @@ async def test_revoking_link_revokes_its_api_tokens(ann: SignedInUser, hub: Fake
 async def test_used_link_is_not_listed_once_its_user_signs_out(ann: SignedInUser, hub: FakeHub) -> None:
     guest = await SignedInUser.from_link(hub, Role.OPERATOR)
     [link] = (await ann.browser.get("/api/users")).json()["links"]
-    assert link["signed_in"] and link["last_used_at"]
+    assert link["signed_in"]
+    assert link["last_used_at"]
     await guest.post("/logout")
     assert (await ann.browser.get("/api/users")).json()["links"] == []
 
@@ -277,7 +282,8 @@ async def test_administrator_can_revoke_token_of_another_user(ann: SignedInUser)
     bob = await add("bob", PASSWORD, "operator", "a test")
     token, text = await sync_to_async(api_tokens.create)(bob, "backup", [], None, "bob")
     page = (await ann.browser.get("/users?user=bob")).content.decode()
-    assert "backup" in page and text not in page
+    assert "backup" in page
+    assert text not in page
     assert (await submit(ann, "/users?user=bob", action="revoke-token", token=token.pk)).status_code == 303
     assert (await ApiToken.objects.aget()).revoked_at is not None
 
@@ -287,7 +293,8 @@ async def test_group_grants_can_be_added_and_revoked(ann: SignedInUser) -> None:
     assert (await submit(ann, "/users?group=viewers", action="grant", **parameters)).status_code == 303
     assert "/a" in (await ann.browser.get("/users?group=viewers")).text
     assert (await submit(ann, "/users?group=viewers", action="revoke", **parameters)).status_code == 303
-    assert not await Grant.objects.aexists() and permissions.ADMINS in (await ann.browser.get("/users")).text
+    assert not await Grant.objects.aexists()
+    assert permissions.ADMINS in (await ann.browser.get("/users")).text
 
 
 async def test_roles_that_come_from_sso_are_labeled(ann: SignedInUser, settings: Any) -> None:

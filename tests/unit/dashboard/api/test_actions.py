@@ -48,22 +48,26 @@ async def test_operator_action_is_called_once_and_audited(operator: SignedInUser
         "",
     )
     audit_target = "ceres and ensemble" if method.startswith("link.") else ""
-    assert entry.parameters == parameters and entry.target == parameters.get("id", audit_target)
-    assert entry.ended_at and entry.ended_at >= entry.at
+    assert entry.parameters == parameters
+    assert entry.target == parameters.get("id", audit_target)
+    assert entry.ended_at
+    assert entry.ended_at >= entry.at
 
 
 @pytest.mark.parametrize("method", LAB_METHODS)
 async def test_viewer_cannot_run_action(viewer: SignedInUser, hub: FakeHub, method: str) -> None:
     response = await viewer.post(ACTION_URLS[method], BODIES.get(method))
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize("method", LAB_METHODS)
 async def test_anonymous_user_cannot_run_action(anonymous: Browser, hub: FakeHub, method: str) -> None:
     response = await anonymous.post(ACTION_URLS[method], data=b"", content_type="")
     assert (response.status_code, problem(response)) == (401, "not-authenticated")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize(
@@ -74,7 +78,8 @@ async def test_anonymous_user_cannot_run_action(anonymous: Browser, hub: FakeHub
 async def test_cross_site_request_is_rejected(operator: SignedInUser, hub: FakeHub, headers: dict[str, str]) -> None:
     response = await operator.post("/api/nodes", headers=headers)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_own_origin_is_accepted(operator: SignedInUser) -> None:
@@ -172,8 +177,10 @@ async def test_invalid_id_is_rejected(operator: SignedInUser, hub: FakeHub, url:
     response = await operator.post(url.format(id))
     assert response.status_code in (400, 404)
     problem(response)
-    assert hub.calls == [] and await audit_entries() == []
-    assert b"<b>" not in response.content and b"aaaa" not in response.content
+    assert hub.calls == []
+    assert await audit_entries() == []
+    assert b"<b>" not in response.content
+    assert b"aaaa" not in response.content
 
 
 @pytest.mark.parametrize("id", ["ceres", "0x1000a2b3c4d50001"])
@@ -254,7 +261,8 @@ async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: Fa
     responses = [*await asyncio.gather(*requests), await operator.post("/api/nodes", headers=headers)]
     assert [response.status_code for response in responses] == [201] * 5
     assert [response.json() for response in responses] == [{"result": "ok", "id": "freya", "ids": []}] * 5
-    assert len(hub.calls) == 1 and len(await audit_entries()) == 1
+    assert len(hub.calls) == 1
+    assert len(await audit_entries()) == 1
 
 
 async def test_duplicate_request_replays_error(operator: SignedInUser, hub: FakeHub) -> None:
@@ -263,7 +271,8 @@ async def test_duplicate_request_replays_error(operator: SignedInUser, hub: Fake
     first = await operator.post("/api/nodes/ceres/pause", headers=headers)
     hub.outcome = {}
     second = await operator.post("/api/nodes/ceres/pause", headers=headers)
-    assert first.status_code == second.status_code == 409 and first.json() == second.json()
+    assert first.status_code == second.status_code == 409
+    assert first.json() == second.json()
     assert len(hub.calls) == 1
 
 
@@ -280,7 +289,8 @@ async def test_request_id_cannot_be_reused_for_another_action(operator: SignedIn
 async def test_requests_without_id_are_not_deduplicated(operator: SignedInUser, hub: FakeHub) -> None:
     await operator.post("/api/nodes")
     await operator.post("/api/nodes")
-    assert len(hub.calls) == 2 and len(await audit_entries()) == 2
+    assert len(hub.calls) == 2
+    assert len(await audit_entries()) == 2
 
 
 async def test_revoked_permission_applies_immediately(operator: SignedInUser, hub: FakeHub) -> None:
@@ -291,7 +301,8 @@ async def test_revoked_permission_applies_immediately(operator: SignedInUser, hu
     assert (await operator.post("/api/nodes/ceres/kill")).status_code == 403
     assert (await operator.post("/api/nodes/ceres/stop")).status_code == 200
     permission_names = (await operator.browser.get("/api/me")).json()["permissions"]
-    assert "node.kill" not in permission_names and "node.stop" in permission_names
+    assert "node.kill" not in permission_names
+    assert "node.stop" in permission_names
 
 
 async def test_audit_entries_are_immutable(operator: SignedInUser) -> None:
@@ -311,7 +322,8 @@ async def test_audit_entries_are_immutable(operator: SignedInUser) -> None:
 async def test_request_bodies_are_not_logged(operator: SignedInUser, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.DEBUG)
     await operator.post("/api/nodes", {"password": "hunter2"})
-    assert "hunter2" not in caplog.text and operator.csrf not in caplog.text
+    assert "hunter2" not in caplog.text
+    assert operator.csrf not in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -331,9 +343,11 @@ async def test_request_bodies_are_not_logged(operator: SignedInUser, caplog: pyt
 async def test_invalid_link_fault_is_rejected(operator: SignedInUser, hub: FakeHub, body: dict[str, object]) -> None:
     response = await operator.post("/api/links/slow", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_unknown_link_action_is_rejected(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/links/explode", BODIES["link.cut"])
-    assert (response.status_code, problem(response)) == (404, "not-found") and hub.calls == []
+    assert (response.status_code, problem(response)) == (404, "not-found")
+    assert hub.calls == []

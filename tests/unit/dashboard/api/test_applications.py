@@ -97,7 +97,8 @@ def test_metrics_report_state_and_leader() -> None:
         for item in families["zooscope_application_state"].samples
     }
     assert states[PATRONI_PATH, "warning"] == states["/election", "critical"] == states["/hive", "detected"] == 1
-    assert states[PATRONI_PATH, "detected"] == 0 and len(states) == 3 * 5
+    assert states[PATRONI_PATH, "detected"] == 0
+    assert len(states) == 3 * 5
     leaders = {
         item.labels["path"]: (item.labels["leader"], item.value)
         for item in families["zooscope_application_leader"].samples

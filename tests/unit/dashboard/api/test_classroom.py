@@ -27,7 +27,9 @@ async def test_viewer_can_join_leave_and_crash_without_audit_entry(
     response = await viewer.post(f"/api/phones{path}")
     assert (response.status_code, response.json()) == (200, {"name": "maple"})
     [(method, parameters, username)] = hub.calls
-    assert method == f"participant.{path[1:] or 'join'}" and parameters == {} and username.startswith("viewer-")
+    assert method == f"participant.{path[1:] or 'join'}"
+    assert parameters == {}
+    assert username.startswith("viewer-")
     assert not await AuditEntry.objects.aexists()
 
 
@@ -37,7 +39,8 @@ async def test_lecturer_actions_require_permission_and_are_audited(
 ) -> None:
     path = "/api/" + method.replace(".", "/")
     response = await viewer.post(path, LECTURER_CALLS[method])
-    assert (response.status_code, problem(response)) == (403, "not-permitted") and not hub.calls
+    assert (response.status_code, problem(response)) == (403, "not-permitted")
+    assert not hub.calls
     assert (await operator.post(path, LECTURER_CALLS[method])).json() == {"result": "ok", **complete_result(method)}
     assert [called for called, _, _ in hub.calls] == [method]
     entries = (await operator.browser.get("/api/audit", {"action": method})).json()["entries"]

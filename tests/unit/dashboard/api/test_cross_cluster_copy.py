@@ -62,10 +62,13 @@ async def test_copy_is_audited_on_both_clusters(
 ) -> None:
     assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
-    assert nonzero_counts(job["report"]) == {"create": 4} and destination_hub.list_subtree("/a") == []
+    assert nonzero_counts(job["report"]) == {"create": 4}
+    assert destination_hub.list_subtree("/a") == []
     job = await apply_job(operator, "/api/jobs/copy", COPY)
-    assert (job["state"], job["done"]) == ("done", 4) and "on there" in job["message"]
-    assert destination_hub.contents("/a") == hub.contents("/a") and hub.batches == []
+    assert (job["state"], job["done"]) == ("done", 4)
+    assert "on there" in job["message"]
+    assert destination_hub.contents("/a") == hub.contents("/a")
+    assert hub.batches == []
     entries = [entry async for entry in AuditEntry.objects.order_by("id")][-2:]
     assert [(entry.cluster, entry.target, entry.result) for entry in entries] == [
         (DEFAULT_CLUSTER, "/a", "ok"),
@@ -110,7 +113,8 @@ async def test_job_and_audit_log_do_not_name_private_cluster(operator: SignedInU
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     job = await apply_job(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
-    assert (job["state"], job["done"]) == ("done", 4) and "secret" not in job["message"]
+    assert (job["state"], job["done"]) == ("done", 4)
+    assert "secret" not in job["message"]
     entry = await AuditEntry.objects.filter(cluster=DEFAULT_CLUSTER).alatest("id")
     assert "secret" not in json.dumps([entry.parameters, entry.response, job])
     assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 2
@@ -146,7 +150,8 @@ async def test_copying_a_subtree_into_itself_through_a_cluster_alias_is_aborted(
         hub.add(f"/a/b/n{number}")
     monkeypatch.setattr("dashboard.jobs.applier.MAX_BATCH_OPERATIONS", 1)
     job = await apply_job(operator, "/api/jobs/copy", {**COPY, "to": "/a/d/x"})
-    assert job["state"] == "failed" and job["problem"]["code"] == "wrong-version"
+    assert job["state"] == "failed"
+    assert job["problem"]["code"] == "wrong-version"
     assert len(hub.nodes) < 40
 
 
@@ -170,7 +175,8 @@ async def test_delete_extra_applies_only_a_dry_run(
     dry_run = await run_job(operator, "/api/jobs/copy", {**request, "dry_run": True})
     assert nonzero_counts(dry_run["report"]) == {"same": 1, "create": 4, "delete": 1}
     job = await run_job(operator, "/api/jobs/copy", {**request, "dry_run_id": dry_run["id"]})
-    assert job["state"] == "done" and destination_hub.contents("/") == hub.contents("/")
+    assert job["state"] == "done"
+    assert destination_hub.contents("/") == hub.contents("/")
 
 
 async def test_delete_extra_refuses_a_source_that_hides_znodes(

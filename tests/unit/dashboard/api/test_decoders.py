@@ -42,12 +42,15 @@ async def test_viewer_can_decode_znode(viewer: SignedInUser, hub: FakeHub, decod
     result = response.json()
     assert [layer["name"] for layer in result["layers"]] == ["gzip", "json"]
     assert (result["path"], result["size"], result["version"], result["mzxid"]) == ("/a", len(GZIP), 7, "0x2f")
-    assert json.loads(result["text"]) == json.loads(PLAIN) and result["hex"] is None and result["language"] == "json"
+    assert json.loads(result["text"]) == json.loads(PLAIN)
+    assert result["hex"] is None
+    assert result["language"] == "json"
     [(method, parameters, username)] = hub.calls
     assert (method, parameters) == ("znode.read", {"path": "/a", "allow_stale": True})
     assert username.startswith("viewer-")
     raw = (await viewer.browser.get("/api/decoded?path=%2Fa&as=raw")).json()
-    assert raw["hex"] == GZIP.hex() and raw["text"] is None
+    assert raw["hex"] == GZIP.hex()
+    assert raw["text"] is None
 
 
 async def test_posted_bytes_are_decoded_like_znode_data(
@@ -57,7 +60,8 @@ async def test_posted_bytes_are_decoded_like_znode_data(
     from_znode = (await viewer.browser.get("/api/decoded?path=%2Fa")).json()
     body = {"data": {"encoding": "base64", "value": base64.b64encode(GZIP).decode()}, "path": "/a"}
     from_body = (await viewer.post("/api/decode", body)).json()
-    assert {**from_znode, **from_body} == from_znode and len(hub.calls) == 1
+    assert {**from_znode, **from_body} == from_znode
+    assert len(hub.calls) == 1
     forced = (await viewer.post("/api/decode", {**body, "as": "gzip"})).json()
     assert forced["decoder"] == "json"
 
@@ -91,7 +95,8 @@ async def test_invalid_path_is_rejected(
     viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, path: str
 ) -> None:
     response = await viewer.browser.get("/api/decoded", {"path": path})
-    assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request")
+    assert response.status_code == 400
+    assert problem(response) in ("bad-path", "bad-request")
     response = await viewer.post("/api/decode", {"data": TEXT_DATA, "path": path})
     assert response.status_code == 400
     assert hub.calls == []

@@ -61,7 +61,8 @@ async def test_finished_dry_run_tells_its_author_how_to_apply_it(
     else:
         job = await run_job(operator, f"/api/jobs/{endpoint}", {"path": "/a", "dry_run": True, **body})
     plan = job["plan"]
-    assert "secret" not in str((await Job.objects.aget()).report) and plan["needs_file"] == (body is None)
+    assert "secret" not in str((await Job.objects.aget()).report)
+    assert plan["needs_file"] == (body is None)
     for change in ({"user": "someone-else"}, {"ended_at": timezone.now() - timedelta(hours=2)}):
         await Job.objects.aupdate(**change)
         assert "plan" not in (await operator.browser.get(f"/api/jobs/{job['id']}")).json().get("job", {})
@@ -72,7 +73,8 @@ async def test_finished_dry_run_tells_its_author_how_to_apply_it(
     response = await (
         operator.post(plan["endpoint"], request) if body is not None else upload(operator, urlencode(request))
     )
-    assert (await wait_for_job(operator, response.json()["job"]["id"]))["state"] == "done" and hub.batches
+    assert (await wait_for_job(operator, response.json()["job"]["id"]))["state"] == "done"
+    assert hub.batches
     assert "plan" not in await wait_for_job(operator, job["id"])
 
 

@@ -36,7 +36,8 @@ async def audit_entries() -> list[AuditEntry]:
 async def test_operator_cannot_reconfigure(operator: SignedInUser, hub: FakeHub, url: str) -> None:
     response = await operator.post(url, REQUEST_BODY)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize("url", [PREVIEW_URL, RECONFIG_URL])
@@ -46,7 +47,8 @@ async def test_read_only_cluster_cannot_be_reconfigured(
     configure_cluster(monkeypatch, allow_changes=False)
     response = await admin.post(url, REQUEST_BODY)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert "--allow-changes" in response.json()["problem"]["message"] and hub.calls == []
+    assert "--allow-changes" in response.json()["problem"]["message"]
+    assert hub.calls == []
 
 
 async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None:
@@ -56,7 +58,8 @@ async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None
     [(method, parameters, _)] = hub.calls
     assert method == "ensemble.preview"
     assert parameters["add"] == [NEW_SERVER]
-    assert parameters["roles"] == {"2": "observer"} and await audit_entries() == []
+    assert parameters["roles"] == {"2": "observer"}
+    assert await audit_entries() == []
 
 
 async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
@@ -92,7 +95,8 @@ async def test_duplicate_reconfiguration_request_is_executed_and_audited_once(
 async def test_invalid_reconfiguration_is_rejected(admin: SignedInUser, hub: FakeHub, body: Any, code: str) -> None:
     response = await admin.post(RECONFIG_URL, body)
     assert (response.status_code, problem(response)) == (400, code)
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_operator_can_accept_state_of_read_only_cluster(

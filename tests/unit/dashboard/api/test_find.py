@@ -47,13 +47,15 @@ async def test_filters_select_znodes_and_count_what_they_cannot_check(
 async def test_missing_znode_returns_404(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"entries": []}
     response = await viewer.browser.get("/api/find?path=/a")
-    assert response.status_code == 404 and problem(response) == "no-znode"
+    assert response.status_code == 404
+    assert problem(response) == "no-znode"
 
 
 @pytest.mark.parametrize("query", ["path=a", "path=/a/", "path=/a&at=1&min_children=1", ""])
 async def test_invalid_query_is_rejected(viewer: SignedInUser, hub: FakeHub, query: str) -> None:
     response = await viewer.browser.get(f"/api/find?{query}")
-    assert response.status_code == 400 and not hub.calls
+    assert response.status_code == 400
+    assert not hub.calls
 
 
 STATUS = {"state": "live", "since": 1.0, "cluster": "demo", "epoch": 1}
@@ -64,7 +66,8 @@ async def test_time_in_a_gap_of_the_history_is_refused(operator: SignedInUser, h
     hub.topics["status"] = STATUS
     hub.outcome = {"changes": [{"id": "1-ffffffff", "zxid": "0x1", "kind": "gap", "since": 1_000, "at": 9_000}]}
     response = await operator.browser.get(f"/api/{endpoint}?path=/a&at=5000")
-    assert problem(response) == "no-recording" and not hub.get_calls("history.subtree")
+    assert problem(response) == "no-recording"
+    assert not hub.get_calls("history.subtree")
 
 
 async def test_time_in_the_current_outage_is_refused(viewer: SignedInUser, hub: FakeHub) -> None:

@@ -125,7 +125,8 @@ async def test_other_permissions_do_not_reveal_security_problems(operator: Signe
     assert (await operator.send("delete", "/api/silences/b")).status_code == 200
     for url in ("/api/silences", "/api/audit", "/metrics"):
         text = (await viewer.browser.get(url)).content.decode()
-        assert CRITICAL.check in text and SECURITY.check not in text
+        assert CRITICAL.check in text
+        assert SECURITY.check not in text
 
 
 async def test_metrics_count_the_problems_that_were_cut_from_the_list(operator: SignedInUser) -> None:

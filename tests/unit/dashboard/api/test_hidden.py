@@ -102,7 +102,9 @@ async def test_redacted_data_is_not_returned(operator: SignedInUser, hub: FakeHu
     }
     hub.outcome = {"path": "/a/keys", "exists": True, "stat": stat, "redacted": True, "zxid": "0x1"}
     znode = (await operator.browser.get("/api/znodes", {"path": "/a/keys"})).json()
-    assert znode["redacted"] is True and "data" not in znode and znode["length"] == 5
+    assert znode["redacted"] is True
+    assert "data" not in znode
+    assert znode["length"] == 5
     for url in ("/api/data", "/api/decoded"):
         response = await operator.browser.get(url, {"path": "/a/keys"})
         assert (response.status_code, problem(response)) == (403, "not-permitted")
@@ -148,7 +150,8 @@ async def test_audit_log_omits_entries_that_mention_hidden_paths(operator: Signe
     for url in ("/audit", "/api/audit.csv", "/api/audit.json"):
         response = await operator.browser.get(url)
         content = b"".join([part async for part in response]) if response.streaming else response.content
-        assert b"/a/hushed" in content and not re.search(rb"(?<![bx])/a/hush\b", content), url
+        assert b"/a/hushed" in content, url
+        assert not re.search(rb"(?<![bx])/a/hush\b", content), url
 
 
 @pytest.mark.parametrize("hidden_path", ["/größe", '/a"b', "/a\\b"])

@@ -31,7 +31,8 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
     )
     assert response.status_code == 200
     ((method, params, username),) = hub.calls
-    assert method == "history.read" and username
+    assert method == "history.read"
+    assert username
     assert params == {
         "path": "/a",
         "recursive": True,
@@ -90,15 +91,18 @@ async def test_stream_resumes_from_last_event_id_and_ends_on_bridge_error(
 ) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES[1:2]))
     response = await viewer.browser.get("/api/history/stream?path=/a&after=1-0", headers={"Last-Event-ID": "2-0"})
-    assert response.status_code == 200 and response["Content-Type"] == "text/event-stream"
+    assert response.status_code == 200
+    assert response["Content-Type"] == "text/event-stream"
     events = aiter(response.streaming_content)
     assert await anext(events) == b": changes\n\n"
     event_id, data, *_ = (await anext(events)).decode().splitlines()
-    assert event_id == "id: 12-0" and msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
+    assert event_id == "id: 12-0"
+    assert msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
     await anext(events)
     assert [params["after"] for params in hub.get_calls("history.read")] == ["2-0", "12-0"]
     hub.fail_with("bridge-unavailable")
-    assert [event async for event in events] == [] and open_streams.total == 0
+    assert [event async for event in events] == []
+    assert open_streams.total == 0
 
 
 async def test_streams_per_user_are_limited(
@@ -151,7 +155,8 @@ async def test_history_export_has_the_same_format_as_a_live_export(operator: Sig
     text = b"".join([chunk async for chunk in response.streaming_content])
     reader = ExportReader(text.splitlines(keepends=True))
     assert [(item.path, item.unreadable) for item in reader] == [("", False), ("b", False), ("b/c", True)]
-    assert reader.header.zxid == "0x11" and reader.header.partial
+    assert reader.header.zxid == "0x11"
+    assert reader.header.partial
     assert msgspec.json.decode(text.splitlines()[-1])["missing_acls"] == 1, "an unknown ACL must count as missing"
     params = [(call["before"], call.get("after", "")) for call in hub.get_calls("history.subtree")]
     assert params == [("15-0", ""), ("15-0", "/a/b")]

@@ -33,7 +33,8 @@ async def view_as(client: SignedInUser, password: str = SECRET, path: str = "/ap
 
 
 async def test_identity_view_requires_permission(viewer: SignedInUser, operator: SignedInUser, hub: FakeHub) -> None:
-    assert problem(await view_as(viewer)) == "not-permitted" and not hub.calls
+    assert problem(await view_as(viewer)) == "not-permitted"
+    assert not hub.calls
     result = (await view_as(operator)).json()
     assert result.pop("ticket")
     assert result == {
@@ -68,7 +69,8 @@ async def test_only_new_credentials_count_against_rate_limit(operator: SignedInU
         assert (await view_as(operator, "guess", ticket=ticket)).status_code == 200
     call_count = len(hub.calls)
     rejected = await view_as(operator, "guess", ticket=ticket)
-    assert (rejected.status_code, problem(rejected)) == (429, "rate-limited") and int(rejected["Retry-After"]) > 0
+    assert (rejected.status_code, problem(rejected)) == (429, "rate-limited")
+    assert int(rejected["Retry-After"]) > 0
     assert len(hub.calls) == call_count
     assert (await view_as(operator, ticket=ticket)).status_code == 200
     assert problem(await view_as(operator, ticket="x")) == "rate-limited"

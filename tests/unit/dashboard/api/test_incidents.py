@@ -53,9 +53,11 @@ async def test_incident_has_the_events_and_charts_around_it(viewer: SignedInUser
 async def test_flood_of_events_does_not_displace_those_of_the_ensemble(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["events.read"] = msgspec.to_builtins(Events(EVENTS, has_more=True))
     report = (await viewer.browser.get("/api/incidents/abc")).json()
-    assert report["has_more_events"] and len(report["events"]) == len(EVENTS)
+    assert report["has_more_events"]
+    assert len(report["events"]) == len(EVENTS)
     kinds = hub.get_calls("events.read")[-1]["kind"]
-    assert "leader-elected" in kinds and {"znodes-created", "member-left", "problem-started"}.isdisjoint(kinds)
+    assert "leader-elected" in kinds
+    assert {"znodes-created", "member-left", "problem-started"}.isdisjoint(kinds)
 
 
 async def test_unknown_incident_is_not_found(viewer: SignedInUser, hub: FakeHub) -> None:

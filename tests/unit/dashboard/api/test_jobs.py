@@ -77,17 +77,20 @@ async def test_operator_deletes_subtree(operator: SignedInUser, hub: FakeTree) -
     job = await apply_job(operator, "/api/jobs/delete", DELETE)
     assert (job["state"], job["message"]) == ("done", "Deleted all 8 znodes.")
     assert (job["done"], job["total"], job["kind"], job["user"]) == (8, 8, "subtree.delete", "operator")
-    assert job["ended_at"] >= job["started_at"] and hub.list_subtree("/a") == []
+    assert job["ended_at"] >= job["started_at"]
+    assert hub.list_subtree("/a") == []
     [entry] = await audit_entries()
     assert (entry.action, entry.target, entry.result, entry.code) == ("subtree.delete", "/a", "ok", "")
     assert entry.response == {"job": job["id"], "message": job["message"]}
-    assert entry.parameters == job["parameters"] and not await PlanPage.objects.aexists()
+    assert entry.parameters == job["parameters"]
+    assert not await PlanPage.objects.aexists()
 
 
 @pytest.mark.parametrize("kind", JOBS)
 async def test_job_completes_and_is_audited(operator: SignedInUser, hub: FakeTree, kind: str) -> None:
     job = await apply_job(operator, *JOBS[kind])
-    assert job["state"] == "done" and job["kind"] == kind, job
+    assert job["state"] == "done", job
+    assert job["kind"] == kind, job
     [entry] = await audit_entries()
     assert (entry.action, entry.result) == (kind, "ok")
 
@@ -103,7 +106,9 @@ async def test_jobs_require_permission(viewer: SignedInUser, anonymous: Browser,
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     response = await upload(viewer, "/api/jobs/import?path=/a", b"")
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.batches == [] and await audit_entries() == [] and not await Job.objects.aexists()
+    assert hub.batches == []
+    assert await audit_entries() == []
+    assert not await Job.objects.aexists()
 
 
 @pytest.mark.parametrize(
@@ -136,7 +141,9 @@ async def test_invalid_job_request_is_rejected(
 ) -> None:
     response = await operator.post(f"/api/jobs/{url}", body)
     assert problem(response) == code, response.content
-    assert hub.batches == [] and await audit_entries() == [] and not await Job.objects.aexists()
+    assert hub.batches == []
+    assert await audit_entries() == []
+    assert not await Job.objects.aexists()
 
 
 async def test_duplicate_request_returns_same_job(operator: SignedInUser, hub: FakeTree) -> None:
@@ -188,7 +195,8 @@ async def test_job_is_canceled_between_batches(
 async def test_job_state_is_unknown_if_the_reply_to_a_batch_is_lost(operator: SignedInUser, hub: FakeTree) -> None:
     hub.loses_result = lambda ops: len(hub.batches) == 2
     job = await apply_job(operator, "/api/jobs/delete", DELETE)
-    assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
+    assert job["state"] == "unknown"
+    assert job["problem"]["code"] == "unknown"
     assert (job["done"], job["total"]) == (2, 8)
     assert numbers_in(job["message"])[2:] == [2, 4], "the message must count the unconfirmed and the remaining znodes"
     [entry] = await audit_entries()
@@ -215,9 +223,11 @@ async def test_interrupted_job_reports_its_writes_and_temporary_acl_entries(
     hub.nodes["/a"].acl = [AclEntry("world", "anyone", "r")]
     hub.before_batch = disconnect
     job = await apply_job(operator, "/api/jobs/copy", COPY)
-    assert job["state"] == "failed" and len(hub.nodes["/copy"].acl) == 2
+    assert job["state"] == "failed"
+    assert len(hub.nodes["/copy"].acl) == 2
     assert "nothing" not in json.dumps(job).lower()
-    assert "temporary ACL entry" in job["message"] and job["message"].count("/copy") == 2
+    assert "temporary ACL entry" in job["message"]
+    assert job["message"].count("/copy") == 2
 
 
 async def test_abandoned_copy_warns_about_temporary_acl_entries(operator: SignedInUser, hub: FakeTree) -> None:
@@ -233,7 +243,8 @@ async def test_unexpected_error_ends_job_as_unknown(operator: SignedInUser, hub:
 
     hub.before_batch = explode
     job = await apply_job(operator, "/api/jobs/delete", DELETE)
-    assert job["state"] == "unknown" and "internal detail" not in json.dumps(job)
+    assert job["state"] == "unknown"
+    assert "internal detail" not in json.dumps(job)
 
 
 async def test_abandoned_job_is_marked_unknown(operator: SignedInUser, hub: FakeTree) -> None:
@@ -256,13 +267,10 @@ async def test_abandoned_job_is_marked_unknown(operator: SignedInUser, hub: Fake
     jobs_by_id = {
         listed_job["id"]: listed_job for listed_job in (await operator.browser.get("/api/jobs")).json()["jobs"]
     }
-    assert (
-        jobs_by_id[str(job.pk)]["state"] == "unknown" and jobs_by_id[str(job.pk)]["message"] == "Deleted 3 of 8 znodes"
-    )
-    assert (
-        jobs_by_id[str(job.pk)]["problem"]["code"] == "unknown"
-        and jobs_by_id[str(running_job.pk)]["state"] == "running"
-    )
+    assert jobs_by_id[str(job.pk)]["state"] == "unknown"
+    assert jobs_by_id[str(job.pk)]["message"] == "Deleted 3 of 8 znodes"
+    assert jobs_by_id[str(job.pk)]["problem"]["code"] == "unknown"
+    assert jobs_by_id[str(running_job.pk)]["state"] == "running"
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("unknown", "unknown")
     await store.close_abandoned()
@@ -293,7 +301,8 @@ async def test_job_is_rejected_if_queue_is_full(
     request = await approve(operator, "/api/jobs/delete", DELETE)
     monkeypatch.setattr(runner, "job_slots", WorkQueue(1, 0))
     response = await operator.post("/api/jobs/delete", request)
-    assert (response.status_code, problem(response)) == (409, "too-many") and hub.batches == []
+    assert (response.status_code, problem(response)) == (409, "too-many")
+    assert hub.batches == []
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("failed", "too-many")
     monkeypatch.setattr(runner, "job_slots", WorkQueue(1, 20))
@@ -357,9 +366,11 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
     await apply_job(operator, "/api/jobs/delete", DELETE)
     dry_run = await upload(operator, "/api/jobs/import?path=/a&dry_run=true", text)
     job = await wait_for_job(operator, dry_run.json()["job"]["id"])
-    assert job["message"].startswith("8 znodes would be created") and "/a" not in hub.nodes
+    assert job["message"].startswith("8 znodes would be created")
+    assert "/a" not in hub.nodes
     job = await apply_job(operator, "/api/jobs/import?path=/a", text)
-    assert job["state"] == "done" and hub.contents("/a") == before
+    assert job["state"] == "done"
+    assert hub.contents("/a") == before
     assert job["report"]["counts"] == {"create": 8, "overwrite": 0, "same": 0, "skip": 0, "conflict": 0}
     diff_job = await wait_for_job(
         operator, (await upload(operator, "/api/jobs/diff-file?path=/a", text)).json()["job"]["id"]
@@ -368,7 +379,8 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
     actions = [(entry.action, entry.result) for entry in await audit_entries()]
     assert actions == [("subtree.export", "ok"), ("subtree.delete", "ok"), ("subtree.import", "ok")]
     imported = (await audit_entries())[-1].parameters
-    assert imported["length"] == len(text) and len(imported["sha256"]) == 64
+    assert imported["length"] == len(text)
+    assert len(imported["sha256"]) == 64
 
 
 async def test_diff_does_not_reveal_password_digests(
@@ -449,9 +461,12 @@ async def test_creating_missing_parents_requires_permission(
 async def test_export_is_served_as_attachment(operator: SignedInUser, hub: FakeTree) -> None:
     response = await operator.browser.get("/api/export", {"path": "/a", "acl": "false"})
     assert response["Content-Disposition"].startswith(f'attachment; filename="{DEFAULT_CLUSTER}-a-20')
-    assert response["Content-Type"] == "application/x-ndjson" and "sandbox" in response["Content-Security-Policy"]
+    assert response["Content-Type"] == "application/x-ndjson"
+    assert "sandbox" in response["Content-Security-Policy"]
     lines = [json.loads(line) for line in b"".join([p async for p in response.streaming_content]).splitlines()]  # type: ignore[attr-defined]
-    assert lines[0]["zooscope"] == "export" and lines[0]["acl"] is False and lines[-1]["znodes"] == 8
+    assert lines[0]["zooscope"] == "export"
+    assert lines[0]["acl"] is False
+    assert lines[-1]["znodes"] == 8
     assert all("acl" not in line for line in lines[1:-1])
     response = await operator.browser.get("/api/export", {"path": "/nowhere"})
     assert (response.status_code, problem(response)) == (404, "no-znode")
@@ -487,7 +502,8 @@ async def test_import_requires_ndjson_content_type(operator: SignedInUser, hub: 
     response = await operator.browser.post(
         "/api/jobs/import?path=/a", data=b"{}", content_type=kind, headers={"X-CSRFToken": operator.csrf}
     )
-    assert problem(response) == "bad-request" and await audit_entries() == []
+    assert problem(response) == "bad-request"
+    assert await audit_entries() == []
 
 
 async def test_import_defaults_to_original_path(operator: SignedInUser, viewer: SignedInUser, hub: FakeTree) -> None:
@@ -497,19 +513,24 @@ async def test_import_defaults_to_original_path(operator: SignedInUser, viewer: 
     await sync_to_async(Grant.objects.create)(
         group=await Group.objects.aget(name=VIEWERS), permission="subtree.import", prefix="/other"
     )
-    assert problem(await upload(viewer, "/api/jobs/import", text)) == "not-permitted" and "/a/b" not in hub.nodes
+    assert problem(await upload(viewer, "/api/jobs/import", text)) == "not-permitted"
+    assert "/a/b" not in hub.nodes
     job = await apply_job(operator, "/api/jobs/import", text)
-    assert (job["state"], job["path"], job["parameters"]["path"]) == ("done", "/a/b", "/a/b") and "/a/b/c" in hub.nodes
+    assert (job["state"], job["path"], job["parameters"]["path"]) == ("done", "/a/b", "/a/b")
+    assert "/a/b/c" in hub.nodes
     response = await upload(operator, "/api/jobs/import", b"/a=b=c\n")
-    assert problem(response) == "bad-request" and "original path" in response.json()["problem"]["message"]
+    assert problem(response) == "bad-request"
+    assert "original path" in response.json()["problem"]["message"]
     assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["message"]
 
 
 async def test_invalid_file_fails_job_with_line_number(operator: SignedInUser, hub: FakeTree) -> None:
     response = await upload(operator, "/api/jobs/import?path=/a&dry_run=true", b'{"zooscope":"export"}\n')
     job = await wait_for_job(operator, response.json()["job"]["id"])
-    assert job["state"] == "failed" and job["problem"]["code"] == "bad-request"
-    assert "Line 1: " in job["problem"]["message"] and hub.batches == []
+    assert job["state"] == "failed"
+    assert job["problem"]["code"] == "bad-request"
+    assert "Line 1: " in job["problem"]["message"]
+    assert hub.batches == []
 
 
 async def test_oversized_upload_is_rejected(operator: SignedInUser, hub: FakeTree, settings: Any) -> None:
@@ -539,7 +560,8 @@ async def test_full_disk_is_reported(operator: SignedInUser, hub: FakeTree, monk
     monkeypatch.setattr("tempfile.TemporaryFile", fail_disk_full)
     response = await upload(operator, "/api/jobs/import?path=/a", b"{}\n")
     assert (response.status_code, problem(response)) == (500, "failed")
-    assert "No space left" in response.json()["problem"]["message"] and await audit_entries() == []
+    assert "No space left" in response.json()["problem"]["message"]
+    assert await audit_entries() == []
 
 
 async def test_subtree_is_counted(viewer: SignedInUser, hub: FakeTree) -> None:
@@ -566,6 +588,8 @@ async def test_masked_digest_is_restored_from_the_acl_of_the_subtree_root(
     hub.respond = serve_root_acl  # type: ignore[method-assign]
     entry = {"scheme": "digest", "id": "bob:•••", "perms": "rw"}
     job = await apply_job(operator, "/api/jobs/acl", {**ACL, "acl": [entry], "mode": "replace"})
-    assert job["state"] == "done" and hub.nodes["/a/b/c"].acl == [AclEntry("digest", digest, "rw")]
+    assert job["state"] == "done"
+    assert hub.nodes["/a/b/c"].acl == [AclEntry("digest", digest, "rw")]
     [row] = await audit_entries()
-    assert digest not in str(row.parameters) and "bob" in str(row.parameters)
+    assert digest not in str(row.parameters)
+    assert "bob" in str(row.parameters)

@@ -31,9 +31,11 @@ async def test_every_operation_documents_security_and_responses(anonymous: Brows
             assert responses.keys() >= {str(status) for status in HTTP_STATUS.values()} - {"500"}, (
                 f"{http_method} {path}"
             )
-            assert "500" not in responses and operation["security"] == [{"token": []}, {"session": []}]
+            assert "500" not in responses
+            assert operation["security"] == [{"token": []}, {"session": []}]
             successes = [response for status, response in responses.items() if status < "300"]
-            assert successes and all(response.get("content") for response in successes), (
+            assert successes, f"{http_method} {path} has no documented response"
+            assert all(response.get("content") for response in successes), (
                 f"{http_method} {path} has no documented response"
             )
 
@@ -69,7 +71,8 @@ async def test_validation_error_identifies_the_body_field(
     operator: SignedInUser, hub: FakeHub, body: Any, location: str
 ) -> None:
     response = await operator.post("/api/znodes", body)
-    assert problem(response) == "bad-request" and not hub.calls
+    assert problem(response) == "bad-request"
+    assert not hub.calls
     assert re.search(rf"[`.]{location}`", response.json()["problem"]["message"])
 
 
@@ -85,7 +88,8 @@ async def test_validation_error_identifies_the_body_field(
 async def test_body_cannot_set_internal_or_path_parameter(
     operator: SignedInUser, hub: FakeHub, url: str, body: dict[str, Any]
 ) -> None:
-    assert problem(await operator.post(url, body)) == "bad-request" and not hub.calls
+    assert problem(await operator.post(url, body)) == "bad-request"
+    assert not hub.calls
 
 
 LONE_SURROGATE = "\ud800"
@@ -109,7 +113,8 @@ async def test_lone_surrogate_in_acl_is_rejected(operator: SignedInUser, hub: Fa
     ]
     for http_method, url, body in requests:
         response = await operator.send(http_method, url, {**body, "acl": [{**entry, "perms": "r"}]})
-        assert response.status_code == 400 and problem(response) == "bad-request", url
+        assert response.status_code == 400, url
+        assert problem(response) == "bad-request", url
     assert not hub.calls
 
 

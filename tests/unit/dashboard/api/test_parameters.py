@@ -29,7 +29,8 @@ async def test_write_rejects_unused_parameter(
 ) -> None:
     response = await operator.send(verb, url, body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert message in response.json()["problem"]["message"] and not hub.calls
+    assert message in response.json()["problem"]["message"]
+    assert not hub.calls
 
 
 def test_every_request_schema_forbids_unknown_fields() -> None:

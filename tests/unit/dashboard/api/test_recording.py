@@ -22,7 +22,8 @@ async def test_concurrent_segment_requests_share_one_bridge_call(viewer: SignedI
     hub.gate.set()
     assert all(response.content == BODY for response in await asyncio.gather(*requests))
     compressed = await viewer.browser.get("/api/recording?at=19", headers={"Accept-Encoding": "br, gzip"})
-    assert compressed["Content-Encoding"] == "gzip" and gzip.decompress(compressed.content) == BODY
+    assert compressed["Content-Encoding"] == "gzip"
+    assert gzip.decompress(compressed.content) == BODY
     assert len(hub.calls) == 1
     await viewer.browser.get("/api/recording?at=20")
     hub.run_id = "another"  # A restarted bridge may hide more paths, so its segments are fetched again.

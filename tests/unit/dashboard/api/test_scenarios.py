@@ -35,7 +35,8 @@ async def test_operator_runs_advances_and_resets_scenario(operator: SignedInUser
 async def test_viewer_cannot_control_scenarios(viewer: SignedInUser, hub: FakeHub, verb: str) -> None:
     response = await viewer.post(f"/api/scenarios/kill-leader/{verb}", BODIES[verb])
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize("name", ["Kill", "a--b", "x" * 41, "1"])
@@ -59,7 +60,8 @@ async def test_scenario_is_rejected_while_job_is_running(operator: SignedInUser,
     )
     response = await operator.post("/api/scenarios/kinds/run")
     assert (response.status_code, problem(response)) == (409, "invalid-state")
-    assert "A subtree job is running" in response.json()["problem"]["message"] and hub.calls == []
+    assert "A subtree job is running" in response.json()["problem"]["message"]
+    assert hub.calls == []
     await sync_to_async(Job.objects.filter(pk=job.pk).update)(state=Job.State.DONE)
     hub.outcome = {"run": "abc"}
     assert (await operator.post("/api/scenarios/kinds/run")).status_code == 202

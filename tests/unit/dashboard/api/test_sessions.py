@@ -21,7 +21,8 @@ async def test_operator_expires_session(operator: SignedInUser, hub: FakeHub, mo
     configure_cluster(monkeypatch, allow_changes=True, protected=("/kept",))
     hub.outcome = {"id": SESSION_ID, "server": "zk1:2181", "duration_ms": 17.0, "ephemeral_count": 2}
     response = await operator.post(EXPIRE_URL, {"ephemeral_count": 2})
-    assert response.status_code == 200 and response.json() == {"result": "ok", **hub.outcome}
+    assert response.status_code == 200
+    assert response.json() == {"result": "ok", **hub.outcome}
     assert hub.calls == [
         (
             "session.expire",
@@ -55,7 +56,8 @@ async def test_ephemeral_count_and_fingerprint_are_forwarded_to_the_bridge(
 )
 async def test_invalid_body_is_rejected(operator: SignedInUser, hub: FakeHub, body: dict[str, Any]) -> None:
     response = await operator.post(EXPIRE_URL, body)
-    assert (response.status_code, problem(response)) == (400, "bad-request") and hub.calls == []
+    assert (response.status_code, problem(response)) == (400, "bad-request")
+    assert hub.calls == []
 
 
 @pytest.mark.parametrize("session_id", ["7", "0x", "0xZZ", "0x" + "1" * 17, "0x1%0a"])
@@ -66,7 +68,8 @@ async def test_invalid_session_id_is_rejected(operator: SignedInUser, hub: FakeH
         await operator.browser.get(f"/api/watches?session={session_id}"),
     ):
         assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_expiry_and_watches_require_permission(viewer: SignedInUser, anonymous: Browser, hub: FakeHub) -> None:
@@ -74,7 +77,8 @@ async def test_expiry_and_watches_require_permission(viewer: SignedInUser, anony
     assert problem(await anonymous.post(EXPIRE_URL, data=b"", content_type="")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/watches")) == "not-permitted"
     assert problem(await anonymous.get("/api/watches")) == "not-authenticated"
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_read_only_cluster_rejects_expiry(
@@ -82,15 +86,18 @@ async def test_read_only_cluster_rejects_expiry(
 ) -> None:
     configure_cluster(monkeypatch, allow_changes=False)
     response = await operator.post(EXPIRE_URL)
-    assert problem(response) == "not-permitted" and "--allow-changes" in response.json()["problem"]["message"]
-    assert hub.calls == [] and await audit_entries() == []
+    assert problem(response) == "not-permitted"
+    assert "--allow-changes" in response.json()["problem"]["message"]
+    assert hub.calls == []
+    assert await audit_entries() == []
     assert (await operator.browser.get("/api/watches")).status_code == 200, (
         "a read-only cluster must still allow listing watches"
     )
 
 
 async def test_expiry_requires_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
-    assert problem(await operator.post(EXPIRE_URL, headers={"X-CSRFToken": ""})) == "not-permitted" and hub.calls == []
+    assert problem(await operator.post(EXPIRE_URL, headers={"X-CSRFToken": ""})) == "not-permitted"
+    assert hub.calls == []
 
 
 async def test_viewer_can_preview_expiry(viewer: SignedInUser, hub: FakeHub) -> None:

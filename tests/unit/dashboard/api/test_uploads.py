@@ -65,7 +65,8 @@ async def test_one_user_can_use_at_most_half_of_the_quota(space: UploadSpace) ->
     uploads = [await upload(space, "ann"), await upload(space, "ann")]
     with pytest.raises(RequestError, match="too-many"):
         await upload(space, "ann", 1)
-    assert len(uploads) == 2 and await upload(space, "bob")
+    assert len(uploads) == 2
+    assert await upload(space, "bob")
 
 
 async def test_upload_uses_quota_until_it_is_closed(space: UploadSpace) -> None:

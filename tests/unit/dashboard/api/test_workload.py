@@ -49,7 +49,8 @@ async def test_workload_requires_permission(
     assert "workload.run" in response.json()["problem"]["message"]
     response = await anonymous.post(WORKLOAD_URLS[method], data=b"", content_type="")
     assert (response.status_code, problem(response)) == (401, "not-authenticated")
-    assert hub.calls == [] and not await AuditEntry.objects.aexists()
+    assert hub.calls == []
+    assert not await AuditEntry.objects.aexists()
 
 
 @pytest.mark.parametrize("invalid", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]"])

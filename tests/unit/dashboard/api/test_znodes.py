@@ -93,7 +93,8 @@ async def test_viewer_cannot_modify_znode(viewer: SignedInUser, hub: FakeHub, me
     http_method, url, body = REQUESTS[method]
     response = await viewer.send(http_method, url, body)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize("method", REQUESTS)
@@ -109,14 +110,17 @@ async def test_zookeeper_subtree_is_protected(operator: SignedInUser, hub: FakeH
     response = await operator.send("delete", f"/api/znodes?path={path}&version=-1")
     assert (response.status_code, problem(response)) == (403, "protected")
     response = await operator.post("/api/znodes", {"path": path})
-    assert problem(response) == "protected" and hub.calls == []
+    assert problem(response) == "protected"
+    assert hub.calls == []
 
 
 @pytest.mark.parametrize("path", ["", "a", "//", "/a/", "/a//b", "/a/../zookeeper", "/./a", "/a\0", "/\ud800", "/😀"])
 async def test_invalid_path_is_rejected(operator: SignedInUser, hub: FakeHub, path: str) -> None:
     response = await operator.post("/api/znodes", {"path": path})
-    assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request")
-    assert hub.calls == [] and await audit_entries() == []
+    assert response.status_code == 400
+    assert problem(response) in ("bad-path", "bad-request")
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.usefixtures("readable_parent")
@@ -143,7 +147,8 @@ async def test_sequential_znode_is_authorized_with_its_suffix(
 
     monkeypatch.setattr(permissions, "check", check)
     await operator.post("/api/znodes", {"path": "/a/", "sequential": True})
-    assert checked_paths == ["/a/0000000000"] and hub.calls[-1][1]["path"] == "/a/"
+    assert checked_paths == ["/a/0000000000"]
+    assert hub.calls[-1][1]["path"] == "/a/"
 
 
 @pytest.mark.usefixtures("readable_parent")
@@ -197,7 +202,8 @@ async def test_invalid_data_is_rejected(operator: SignedInUser, hub: FakeHub, en
     body = json.dumps({"path": "/a", "data": {"encoding": encoding, "value": value}})
     response = await operator.post("/api/znodes", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert hub.calls == [] and await audit_entries() == []
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 @pytest.mark.parametrize(
@@ -225,7 +231,8 @@ async def test_json_data_is_stored_verbatim(operator: SignedInUser, hub: FakeHub
 @pytest.mark.parametrize("value", ["NaN", "-Infinity", "[1,]", "", "[" * 100_000])
 async def test_invalid_json_data_is_rejected(operator: SignedInUser, hub: FakeHub, value: str) -> None:
     response = await operator.post("/api/znodes", f'{{"path": "/a", "data": {{"encoding": "json", "value": {value}}}}}')
-    assert problem(response) == "bad-request" and hub.calls == []
+    assert problem(response) == "bad-request"
+    assert hub.calls == []
 
 
 @pytest.mark.usefixtures("readable_parent")
@@ -242,14 +249,16 @@ async def test_data_size_is_limited_only_by_body_size(operator: SignedInUser, hu
 async def test_invalid_text_data_is_rejected(operator: SignedInUser, hub: FakeHub, value: bytes, padding: int) -> None:
     body = b'{"path": "/a", "data": {"encoding": "text", "value": %s}}' % (value % (b"a" * padding))
     response = await operator.post("/api/znodes", body)
-    assert (response.status_code, problem(response)) == (400, "bad-request") and hub.calls == []
+    assert (response.status_code, problem(response)) == (400, "bad-request")
+    assert hub.calls == []
 
 
 @pytest.mark.parametrize("version", ["x", "1.5", "-2147483649", "2147483648", ""])
 async def test_invalid_version_is_rejected(operator: SignedInUser, hub: FakeHub, version: str) -> None:
     response = await operator.send("delete", f"{ZNODE_URL}&version={version}")
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert (await operator.send("delete", ZNODE_URL)).status_code == 400 and hub.calls == []
+    assert (await operator.send("delete", ZNODE_URL)).status_code == 400
+    assert hub.calls == []
 
 
 async def test_expected_zxids_are_validated_forwarded_and_audited(operator: SignedInUser, hub: FakeHub) -> None:
@@ -268,10 +277,12 @@ async def test_conflict_returns_current_data_without_auditing_it(operator: Signe
     headers = {"X-Request-Id": str(uuid4())}
     responses = [await operator.send(*REQUESTS["znode.set"], headers=headers) for _ in range(2)]
     for response in responses:
-        assert response.status_code == 409 and problem(response) == "wrong-version"
+        assert response.status_code == 409
+        assert problem(response) == "wrong-version"
         assert response.json()["current"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
     [audit_entry] = await audit_entries()
-    assert "aGk=" not in str(audit_entry.response) and (audit_entry.result, audit_entry.code) == (
+    assert "aGk=" not in str(audit_entry.response)
+    assert (audit_entry.result, audit_entry.code) == (
         "failed",
         "wrong-version",
     )
@@ -286,7 +297,8 @@ async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: Fa
     responses.append(await operator.send(*REQUESTS[method], headers=headers))
     assert len({response.status_code for response in responses}) == 1
     assert [response.json() for response in responses] == [responses[0].json()] * 4
-    assert len(hub.get_calls(method)) == 1 and len(await audit_entries()) == 1
+    assert len(hub.get_calls(method)) == 1
+    assert len(await audit_entries()) == 1
 
 
 async def test_request_id_cannot_be_reused_for_another_change_or_cluster(
@@ -326,8 +338,10 @@ async def test_read_masks_password_digests(viewer: SignedInUser, hub: FakeHub) -
     assert (znode["data"], znode["length"], znode["stat"], znode["zxid"]) == ("aGk=", 2, STAT, "0x9")
     assert [entry["id"] for entry in znode["acl"]] == ["anyone", "bob:•••"]
     acl = (await viewer.browser.get("/api/acl?path=%2Fa")).json()
-    assert acl["aversion"] == 1 and acl["acl"] == znode["acl"]
-    assert "bob" in acl["acl"][1]["description"] and ":" not in acl["acl"][1]["description"]
+    assert acl["aversion"] == 1
+    assert acl["acl"] == znode["acl"]
+    assert "bob" in acl["acl"][1]["description"]
+    assert ":" not in acl["acl"][1]["description"]
 
 
 async def test_missing_znode_is_reported(viewer: SignedInUser, hub: FakeHub) -> None:
@@ -341,7 +355,10 @@ async def test_missing_znode_is_reported(viewer: SignedInUser, hub: FakeHub) -> 
 async def test_unreadable_znode_is_reported_without_data(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = {"path": "/a", "exists": True, "unreadable": True, "stat": STAT, "zxid": "0x9"}
     znode = (await viewer.browser.get(ZNODE_URL)).json()
-    assert znode["unreadable"] and "data" not in znode and "acl" not in znode and znode["length"] == 2
+    assert znode["unreadable"]
+    assert "data" not in znode
+    assert "acl" not in znode
+    assert znode["length"] == 2
     for url in ("/api/acl?path=%2Fa", "/api/data?path=%2Fa"):
         response = await viewer.browser.get(url)
         assert (response.status_code, problem(response)) == (403, "acl-denied")
@@ -351,9 +368,11 @@ async def test_data_is_served_as_attachment(viewer: SignedInUser, hub: FakeHub) 
     page = b"<script>alert(1)</script>"
     hub.outcomes["znode.read"] = ZNODE | {"path": "/a.html", "data": base64.b64encode(page).decode()}
     response = await viewer.browser.get("/api/data?path=%2Fa.html")
-    assert response.content == page and response["Content-Type"] == "application/octet-stream"
+    assert response.content == page
+    assert response["Content-Type"] == "application/octet-stream"
     assert response["Content-Disposition"] == 'attachment; filename="znode-0x2.bin"'
-    assert response["X-Content-Type-Options"] == "nosniff" and response["Cache-Control"] == "no-store"
+    assert response["X-Content-Type-Options"] == "nosniff"
+    assert response["Cache-Control"] == "no-store"
 
 
 @pytest.mark.parametrize("code", ["unknown", "bridge-unavailable", "not-live"])
@@ -380,11 +399,9 @@ async def test_passwords_are_hashed_and_not_stored(
     assert hub.get_calls("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB_DIGEST, "perms": "cr"}]
     for audit_entry in await audit_entries():
         for secret in ("hunter2", BOB_DIGEST):
-            assert (
-                secret not in str(audit_entry.parameters)
-                and secret not in str(audit_entry.response)
-                and secret not in caplog.text
-            )
+            assert secret not in str(audit_entry.parameters)
+            assert secret not in str(audit_entry.response)
+            assert secret not in caplog.text
             assert secret.encode() not in response.content
         assert audit_entry.parameters["acl"][0]["id"] == "bob:•••"
 
@@ -411,26 +428,32 @@ async def test_invalid_acl_is_rejected(operator: SignedInUser, hub: FakeHub, ent
     hub.outcomes["znode.read"] = ZNODE
     response = await set_acl(operator, entry)
     assert (response.status_code, problem(response)) == (400, "bad-acl")
-    assert hub.get_calls("znode.acl") == [] and await audit_entries() == []
+    assert hub.get_calls("znode.acl") == []
+    assert await audit_entries() == []
 
 
 async def test_create_rejects_masked_digest(operator: SignedInUser, hub: FakeHub) -> None:
     entry = {"scheme": "digest", "id": "bob:•••", "perms": "r"}
     assert problem(await operator.post("/api/znodes", {"path": "/a", "acl": [entry]})) == "bad-acl"
-    assert (await set_acl(operator)).status_code == 400 and hub.calls == []
+    assert (await set_acl(operator)).status_code == 400
+    assert hub.calls == []
 
 
 async def test_create_rejects_empty_acl(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/znodes", {"path": "/a", "acl": []})
     assert (response.status_code, problem(response)) == (400, "bad-request")
-    assert "acl" in response.json()["problem"]["message"] and hub.calls == [] and await audit_entries() == []
+    assert "acl" in response.json()["problem"]["message"]
+    assert hub.calls == []
+    assert await audit_entries() == []
 
 
 async def test_create_rejects_path_too_long_for_a_url(operator: SignedInUser, hub: FakeHub) -> None:
     for path in ("/" + "a" * 60_000, "/" + "ü" * 2_667, "/" + "a" * 15_998):
         response = await operator.post("/api/znodes", {"path": path})
         assert (response.status_code, problem(response)) == (400, "bad-path"), path[:9]
-        assert "16,000" in response.json()["problem"]["message"] and len(response.content) < 1_000
-    assert hub.calls == [] and await audit_entries() == []
+        assert "16,000" in response.json()["problem"]["message"]
+        assert len(response.content) < 1_000
+    assert hub.calls == []
+    assert await audit_entries() == []
     sequential = {"path": "/" + "a" * 15_988, "sequential": True}
     assert problem(await operator.post("/api/znodes", sequential)) == "bad-path"

@@ -135,9 +135,8 @@ async def test_path_filter_matches_copy_and_move_destinations(database: None, op
 
     await sync_to_async(create_entries)()
     assert await list_entry_numbers(operator, path="/w3") == [1, 0] == await list_entry_numbers(operator, path="/w3/")
-    assert await list_entry_numbers(operator, path="/w3ü") == [5] and await list_entry_numbers(
-        operator, path="/a/2"
-    ) == [2]
+    assert await list_entry_numbers(operator, path="/w3ü") == [5]
+    assert await list_entry_numbers(operator, path="/a/2") == [2]
     page = (await operator.browser.get("/audit", {"path": "/w3/a"})).content.decode()
     assert "<code>/a/1</code> to <code>/w3/a</code>" in page
 
@@ -147,7 +146,8 @@ async def test_page_does_not_repeat_the_endpoints_of_a_network_link(operator: Si
     create_entries = sync_to_async(create_entry)
     await create_entries(1, action="link.cut", target="ceres and ensemble", parameters=endpoints)
     page = (await operator.browser.get("/audit")).content.decode()
-    assert "<code>ceres and ensemble</code></div>" in page and "to <code>ensemble" not in page
+    assert "<code>ceres and ensemble</code></div>" in page
+    assert "to <code>ensemble" not in page
 
 
 async def test_pagination_returns_each_entry_once(sample_entries: None, operator: SignedInUser) -> None:
@@ -159,13 +159,15 @@ async def test_pagination_returns_each_entry_once(sample_entries: None, operator
         if response["next"] is None:
             break
         cursor = {"before": response["next"]}
-    assert len(entry_ids) == len(set(entry_ids)) == 8 and entry_ids == sorted(entry_ids, reverse=True)
+    assert len(entry_ids) == len(set(entry_ids)) == 8
+    assert entry_ids == sorted(entry_ids, reverse=True)
 
 
 async def test_audit_log_requires_permission(sample_entries: None, viewer: SignedInUser) -> None:
     for url in ("/api/audit", "/api/audit.csv", "/api/audit.json", "/audit"):
         response = await viewer.browser.get(url)
-        assert response.status_code == 403 and b"/a/1" not in response.content
+        assert response.status_code == 403
+        assert b"/a/1" not in response.content
     assert b'href="/audit"' not in (await viewer.browser.get("/tokens")).content
 
 
@@ -177,7 +179,8 @@ async def test_revoked_permission_applies_immediately(sample_entries: None, oper
 
 async def download(client: SignedInUser, url: str, **filters: str) -> str:
     response = await client.browser.get(url, filters)
-    assert response.status_code == 200 and "attachment" in response["Content-Disposition"]
+    assert response.status_code == 200
+    assert "attachment" in response["Content-Disposition"]
     return b"".join([part async for part in response.streaming_content]).decode()
 
 
@@ -221,7 +224,9 @@ async def test_page_renders_and_escapes_entries(sample_entries: None, operator: 
     )
     page = (await operator.browser.get("/audit")).content.decode()
     assert "pg1, <code>0x7</code>" in page
-    assert "<script>alert" not in page and "<b>&quot;" not in page and "&lt;i&gt;" in page
+    assert "<script>alert" not in page
+    assert "<b>&quot;" not in page
+    assert "&lt;i&gt;" in page
     assert page.index("&lt;script") < page.index("/A/1") < page.index("/a/0")
     assert '"audit-error-code">unknown<' in page
     assert (await operator.browser.get("/audit", {"user": "nobody"})).content.count(b"<tr>") == 0
@@ -231,10 +236,14 @@ async def test_page_is_paginated(database: None, operator: SignedInUser, monkeyp
     monkeypatch.setattr("dashboard.pages.audit.PAGE_SIZE", 2)
     await sync_to_async(lambda: [create_entry(number) for number in range(3)])()
     first = (await operator.browser.get("/audit", {"path": "/a"})).content.decode()
-    assert "/a/2" in first and "/a/0" not in first and "path=%2Fa&amp;before=" in first
+    assert "/a/2" in first
+    assert "/a/0" not in first
+    assert "path=%2Fa&amp;before=" in first
     oldest = await AuditEntry.objects.order_by("id").afirst()
     second = (await operator.browser.get("/audit", {"before": str((oldest.pk if oldest else 0) + 1)})).content.decode()
-    assert "/a/0" in second and "Newest" in second and "No older entries" in second
+    assert "/a/0" in second
+    assert "Newest" in second
+    assert "No older entries" in second
 
 
 @pytest.fixture
@@ -340,4 +349,5 @@ def test_prune_command_deletes_old_entries_and_is_audited(triggers: None, monkey
 def test_audit_command_escapes_control_characters(database: None) -> None:
     AuditEntry.objects.create(user="eve\x1b[2J", action="znode.set", target="/a\nforged\u202e", parameters={})
     output = invoke("audit").stdout
-    assert "forged" in output and output.removesuffix("\n").isprintable()
+    assert "forged" in output
+    assert output.removesuffix("\n").isprintable()

@@ -39,8 +39,10 @@ def test_client_loads_no_heavy_packages_and_exits_with_2_if_unreachable() -> Non
     command = [sys.executable, "-X", "importtime", "-m", "dashboard", "status"]
     result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
     packages = set(re.findall(r"^import time:.*\| +(\w+)", result.stderr, re.MULTILINE))
-    assert "urllib3" in packages and not packages & HEAVY_PACKAGES
-    assert (result.returncode, result.stdout) == (2, "") and "Traceback" not in result.stderr
+    assert "urllib3" in packages
+    assert not packages & HEAVY_PACKAGES
+    assert (result.returncode, result.stdout) == (2, "")
+    assert "Traceback" not in result.stderr
 
 
 def test_unknown_status_is_acceptable_only_on_demand_with_a_quorum() -> None:
@@ -57,7 +59,8 @@ def test_status_labels_a_held_problem_and_its_application(capsys: pytest.Capture
     with click.Context(zooscope):
         _write_cluster(cluster, [], [application | {"is_unconfirmed": True}])
     output = " ".join(capsys.readouterr().out.split())
-    assert "/db unconfirmed pg1" in output and "Last known: No primary." in output
+    assert "/db unconfirmed pg1" in output
+    assert "Last known: No primary." in output
 
 
 def test_times_are_relative_or_absolute() -> None:
@@ -179,5 +182,6 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
 def test_role_labels_match_the_pages() -> None:
     labels = (ROOT / "static/src/format/servers.ts").read_text().split("const ROLE_LABELS")[1].split("}")[0]
     roles = dict(re.findall(r'([\w-]+)"?: "(.*)"', labels))
-    assert "leading" in roles and all(format_role({"role": role}) in label.split() for role, label in roles.items())
+    assert "leading" in roles
+    assert all(format_role({"role": role}) in label.split() for role, label in roles.items())
     assert format_role({"role": "down", "contact": "refused"}) == "unreachable"

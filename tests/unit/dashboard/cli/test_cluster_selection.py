@@ -154,7 +154,8 @@ def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path
     reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
     accepted_reasons = (reason, "not a directory")
     error_message = get_config_error(zookeeper="zk", history_dir=directory)
-    assert error_message.startswith("--history-dir: ") and f"{directory}: " in error_message
+    assert error_message.startswith("--history-dir: ")
+    assert f"{directory}: " in error_message
     assert any(message in error_message for message in accepted_reasons)
     file = tmp_path / "z.toml"
     file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{directory}'")
@@ -287,7 +288,8 @@ def test_backup_uses_only_the_connection_of_its_cluster(monkeypatch: pytest.Monk
     monkeypatch.setattr("dashboard.cli.backup.interrupt_on_termination", lambda: None)
     with mock.patch("dashboard.cli.backup._run"), mock.patch("dashboard.cli.backup.QuorumPort") as source:
         invoke("backup", "--learner=plain", "--output=out", *options)
-    assert source.call_args.args[0].zookeeper == "zk2:2181" and source.call_args.args[0].digest_env == "LOGIN"
+    assert source.call_args.args[0].zookeeper == "zk2:2181"
+    assert source.call_args.args[0].digest_env == "LOGIN"
     with pytest.raises(click.ClickException, match=r"\[clusters.a\], digest_file"):
         invoke("doctor", "--cluster=a", *options)
 

@@ -75,7 +75,8 @@ def test_every_health_check_has_the_section_that_doctor_names() -> None:
 def test_section_includes_subsections_and_comments_in_code() -> None:
     lines = read_page("clusters", "authenticate-to-zookeeper").splitlines()
     assert [line for line in lines if line.startswith("## ")] == [lines[0]] == ["## Authenticate to ZooKeeper"]
-    assert "### TLS" in lines and any(line.startswith("# ") for line in lines)
+    assert "### TLS" in lines
+    assert any(line.startswith("# ") for line in lines)
 
 
 @pytest.mark.parametrize(("page", "section"), [("../README", ""), ("*", ""), ("clusters", "nothing")])

@@ -91,7 +91,8 @@ def test_commands_in_messages_parse() -> None:
                 text = ast.unparse(node).replace("{CLI_COMMAND}", "zooscope").replace("\\'", "'")
                 commands += re.findall(r"(?<= )['`]zooscope ([^'`{]+)['`]", text)
     errors = {command: find_error(shlex.split(command), is_complete=False) for command in commands}
-    assert len(errors) > 10 and not any(errors.values()), errors
+    assert len(errors) > 10, errors
+    assert not any(errors.values()), errors
 
 
 @pytest.mark.parametrize(

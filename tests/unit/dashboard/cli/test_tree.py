@@ -39,14 +39,17 @@ def complete(line: str) -> set[str]:
 def test_command_has_help_examples_completion_and_a_reference(name: str) -> None:
     arguments = name.split()
     help_text = invoke("help", *arguments).stdout
-    assert help_text == invoke(*arguments, "-h").stdout and help_text.startswith(f"Usage: zooscope {name} ")
+    assert help_text == invoke(*arguments, "-h").stdout
+    assert help_text.startswith(f"Usage: zooscope {name} ")
     examples = list(list_commands(f"```{help_text.split('Examples:')[1]}```"))
-    assert examples and not any(find_error(*example) for example in examples)
+    assert examples
+    assert not any(find_error(*example) for example in examples)
     assert run(zooscope, [*arguments, "--nope"]) == 2
 
     options = [option for option in COMMANDS[name].params if isinstance(option, click.Option) and not option.hidden]
     flags = {flag for option in options for flag in option.opts if flag.startswith("--")}
-    assert arguments[-1] in complete(name) and flags <= complete(f"{name} --")
+    assert arguments[-1] in complete(name)
+    assert flags <= complete(f"{name} --")
     reference = (ROOT / "docs/reference/cli.md").read_text()
     titles = {"Client commands", arguments[0], name, "serve" if name in ("adopt", "bridge") else name}
     sections = [section for section in re.split(r"\n#+ ", reference) if section.partition("\n")[0] in titles]

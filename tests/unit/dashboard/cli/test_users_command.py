@@ -55,7 +55,8 @@ def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
         "ok",
         {"role": "operator"},
     )
-    assert entry.user.endswith(" (CLI)") and PASSWORD not in str(list(AuditEntry.objects.values()))
+    assert entry.user.endswith(" (CLI)")
+    assert PASSWORD not in str(list(AuditEntry.objects.values()))
 
 
 @pytest.mark.parametrize(
@@ -74,7 +75,8 @@ def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
 )
 def test_invalid_username_or_password_is_rejected(name: str, password: str, message: str) -> None:
     error_message = run_users_expecting_error("add", name, stdin=password)
-    assert message in error_message and (len(password) < 10 or password not in error_message)
+    assert message in error_message
+    assert len(password) < 10 or password not in error_message
     assert not get_user_model().objects.exists()
 
 
@@ -155,7 +157,8 @@ def test_token_is_created_and_listed() -> None:
 def test_write_scope_has_the_permissions_of_a_write_grant() -> None:
     run_users("add", "ann", stdin=PASSWORD)
     token = api_tokens.authenticate(run_users("token", "ann", "--scope", "write", "--scope", "znode.set").strip())
-    assert token is not None and token.scopes == ["znode.create", "znode.set", "znode.delete", "subtree.delete"]
+    assert token is not None
+    assert token.scopes == ["znode.create", "znode.set", "znode.delete", "subtree.delete"]
 
 
 def test_shared_operator_account_is_listed_once_it_has_a_token() -> None:
@@ -172,7 +175,8 @@ def test_deactivation_and_password_reset_revoke_tokens(command: tuple[str, ...])
     ann_token, bob_token = (run_users("token", name).strip() for name in ("ann", "bob"))
     assert "API tokens were revoked" in run_users(*command, stdin=f"{PASSWORD} two")
     run_users("activate", "ann")
-    assert api_tokens.authenticate(ann_token) is None and api_tokens.authenticate(bob_token) is not None
+    assert api_tokens.authenticate(ann_token) is None
+    assert api_tokens.authenticate(bob_token) is not None
     assert run_users("list").count("token zs_") == 1
     assert AuditEntry.objects.get(action="token.revoke").target == f"{ann_token[:8]}… created with the CLI"
 
@@ -189,7 +193,8 @@ def test_password_can_be_removed_for_sso() -> None:
     run_users("add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n")
     assert "Removed the password of ann" in run_users("password", "ann", "--remove")
     ann = get_user_model().objects.get(username="ann")
-    assert not ann.has_usable_password() and ann.groups.get().name == "operators"
+    assert not ann.has_usable_password()
+    assert ann.groups.get().name == "operators"
 
 
 def test_deactivation_and_password_reset_end_sessions() -> None:
@@ -197,7 +202,8 @@ def test_deactivation_and_password_reset_end_sessions() -> None:
         run_users("add", name, stdin=PASSWORD)
         Client().force_login(get_user_model().objects.get(username=name))
     run_users("deactivate", "ann")
-    assert Session.objects.count() == 1 and "deactivated" in run_users("list")
+    assert Session.objects.count() == 1
+    assert "deactivated" in run_users("list")
     run_users("activate", "ann")
     assert "deactivated" not in run_users("list")
     run_users("password", "bob", stdin=f"{PASSWORD} two")

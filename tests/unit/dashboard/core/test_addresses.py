@@ -55,11 +55,13 @@ async def test_untrusted_proxy_is_ignored_and_logged_once(caplog: pytest.LogCapt
         await ReverseProxyMiddleware(application)(scope, None, None)
     assert clients == [("192.0.2.77", 50123)] * 2
     (line,) = caplog.messages
-    assert line.startswith("Ignoring X-Forwarded-For from 192.0.2.77,") and "ZOOSCOPE_TRUSTED_PROXIES" in line
+    assert line.startswith("Ignoring X-Forwarded-For from 192.0.2.77,")
+    assert "ZOOSCOPE_TRUSTED_PROXIES" in line
 
 
 async def test_unknown_host_error_names_the_setting(caplog: pytest.LogCaptureFixture) -> None:
     response = await AsyncClient().get("/", headers={"host": "other.example"})
-    assert response.status_code == 400 and "ZOOSCOPE_URL" in response.content.decode()
+    assert response.status_code == 400
+    assert "ZOOSCOPE_URL" in response.content.decode()
     assert [line for line in caplog.messages if "other.example" in line and "ZOOSCOPE_URL" in line]
     assert "ALLOWED_HOSTS" not in caplog.text

@@ -50,7 +50,8 @@ def test_error_for_unreadable_config_file_includes_its_path(
         (tmp_path / name).write_bytes(content)
     with pytest.raises(ConfigError) as caught:
         configuration.read_config_file(tmp_path / name)
-    assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(message)
+    assert str(caught.value).startswith(str(tmp_path / name))
+    assert str(caught.value).endswith(message)
 
 
 def test_request_without_a_cluster_uses_the_first_cluster() -> None:

@@ -35,7 +35,8 @@ def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
         "HOST": "db.example",
         "PORT": 5433,
     }
-    assert config["OPTIONS"]["sslmode"] == "verify-full" and config["OPTIONS"]["connect_timeout"] == 5
+    assert config["OPTIONS"]["sslmode"] == "verify-full"
+    assert config["OPTIONS"]["connect_timeout"] == 5
     (tmp_path / "password").write_text("of the file\n")
     config = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), STATE_DIR)
     assert (config["HOST"], config["PORT"], config["PASSWORD"]) == ("/var/run/postgresql", "", "of the file")
@@ -58,7 +59,8 @@ def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
 def test_invalid_url_is_rejected_without_echoing_it(url: str, message: str) -> None:
     with pytest.raises(ConfigError) as caught:
         configure_database(url, "", STATE_DIR)
-    assert message in str(caught.value) and "s3cret" not in str(caught.value)
+    assert message in str(caught.value)
+    assert "s3cret" not in str(caught.value)
 
 
 @pytest.mark.parametrize(("content", "message"), [(None, "No such file"), (b" \n", "one line"), (b"a\nb", "one line")])
@@ -114,7 +116,8 @@ def test_commands_and_database_specific_tests_pass_on_postgresql(tmp_path: Path)
         def finish(command: subprocess.Popen[str], code: int = 0) -> str:
             stdout, stderr = command.communicate()
             assert command.returncode == code, stderr + stdout[-3000:]
-            assert "Traceback" not in stderr and (code == 0 or "zooscope migrate'" in stderr)
+            assert "Traceback" not in stderr
+            assert code == 0 or "zooscope migrate'" in stderr
             return stdout
 
         finish(start("manage.py", "links"), code=2)

@@ -34,7 +34,8 @@ async def test_free_slot_goes_to_the_user_with_the_least_work_running() -> None:
     first, *_, waiting = [queue.enqueue(user) for user in ("ann", "ann", "bob", "bob", "ann")]
     newcomer = queue.enqueue("eve")
     queue.release(first)
-    assert newcomer.admitted.done() and not waiting.admitted.done()
+    assert newcomer.admitted.done()
+    assert not waiting.admitted.done()
 
 
 async def test_canceled_wait_frees_its_place() -> None:

@@ -33,10 +33,12 @@ MAX_BOMB_CPU_SECONDS = 3.0
 
 def assert_within_bounds(data: bytes, result: Decoded) -> None:
     output = result.text.encode() if result.text is not None else bytes.fromhex(result.hex or "")
-    assert len(output) <= max(get_output_limit(len(data)), len(data)) and len(output) <= MAX_OUTPUT_BYTES
+    assert len(output) <= max(get_output_limit(len(data)), len(data))
+    assert len(output) <= MAX_OUTPUT_BYTES
     assert (result.text is None) != (result.hex is None)
     assert len(result.layers) <= MAX_LAYERS + 1
-    assert result.choices and result.choices[-1].name == "raw"
+    assert result.choices
+    assert result.choices[-1].name == "raw"
 
 
 hostile_bytes = st.binary(max_size=200) | st.builds(
@@ -162,16 +164,21 @@ def test_bombs_stay_within_time_and_size_limits(bomb: str, is_explicit: bool) ->
 
 def test_truncation_is_reported() -> None:
     result = LayeredDecoder(BUILTIN_DECODERS, BOMBS["gzip: zeros"], "/a").decode()
-    assert result.truncated and "Only the first 1,000,000 bytes" in result.warning
+    assert result.truncated
+    assert "Only the first 1,000,000 bytes" in result.warning
 
 
 def test_output_is_limited_by_the_expansion_ratio() -> None:
     data = gzip.compress(b"a " * 400_000)
     result = LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode()
     limit = max(MIN_OUTPUT_LIMIT_BYTES, MAX_EXPANSION_RATIO * len(data))
-    assert limit < 800_000 and len(result.text or "") == limit and result.truncated
+    assert limit < 800_000
+    assert len(result.text or "") == limit
+    assert result.truncated
 
 
 def test_truncation_does_not_split_a_character() -> None:
     result = LayeredDecoder(BUILTIN_DECODERS, gzip.compress(b"a" + "ä".encode() * 400_000), "/a").decode()
-    assert result.truncated and (result.text or "").endswith("ä") and result.decoder == "text"
+    assert result.truncated
+    assert (result.text or "").endswith("ä")
+    assert result.decoder == "text"

@@ -44,7 +44,8 @@ def test_chosen_encoding_combines_with_other_layers(encoding: Encoding) -> None:
 @pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
 def test_guessed_encoding_is_suggested_but_not_applied(encoding: Encoding) -> None:
     result = decode(encoding.encode(TEXTS[encoding.name]))
-    assert result.decoder == "raw" and result.text is None
+    assert result.decoder == "raw"
+    assert result.text is None
     assert result.guess is None or result.guess.name in TEXTS
 
 
@@ -52,7 +53,8 @@ def test_unambiguous_encodings_are_guessed_correctly() -> None:
     for name in ("text-utf-16le", "text-utf-16be", "text-big5", "text-shift_jis", "text-euc-kr"):
         encoding = next(item for item in ENCODINGS if item.name == name)
         guess = decode(encoding.encode(TEXTS[name])).guess
-        assert guess is not None and guess.name == name
+        assert guess is not None
+        assert guess.name == name
 
 
 def test_binary_data_is_rejected_by_every_encoding() -> None:
@@ -60,10 +62,12 @@ def test_binary_data_is_rejected_by_every_encoding() -> None:
         assert decode(data).guess is None
         for encoding in ENCODINGS[2:]:  # Skip the two UTF-16 encodings, in which almost any bytes are valid.
             result = decode(data, encoding.name)
-            assert result.hex == data.hex() and encoding.label in result.warning
+            assert result.hex == data.hex()
+            assert encoding.label in result.warning
 
 
 def test_decoding_valid_utf8_as_another_encoding_warns() -> None:
     result = decode("é".encode(), "text-latin1")
-    assert result.text == "Ã©" and "also valid UTF-8" in result.warning
+    assert result.text == "Ã©"
+    assert "also valid UTF-8" in result.warning
     assert decode(b"ascii", "text-latin1").warning == ""

@@ -27,16 +27,20 @@ def layer_names(result: Decoded) -> list[str]:
 def test_format_is_detected(sample: str) -> None:
     data, layers, excerpt = SAMPLES[sample]
     result = decode(data)
-    assert layer_names(result) == layers and result.decoder == layers[-1]
-    assert result.text is not None and excerpt in result.text
-    assert result.hex is None and not result.truncated
+    assert layer_names(result) == layers
+    assert result.decoder == layers[-1]
+    assert result.text is not None
+    assert excerpt in result.text
+    assert result.hex is None
+    assert not result.truncated
 
 
 @pytest.mark.parametrize("sample", [name for name, (_, layers, _) in SAMPLES.items() if layers == ["json"]])
 def test_json_formatting_changes_only_whitespace(sample: str) -> None:
     data = SAMPLES[sample][0]
     text = decode(data).text or ""
-    assert "".join(text.split()) == "".join(data.decode().split()) and json.loads(text) == json.loads(data)
+    assert "".join(text.split()) == "".join(data.decode().split())
+    assert json.loads(text) == json.loads(data)
 
 
 def test_msgpack_is_displayed_as_json_if_possible() -> None:
@@ -47,7 +51,8 @@ def test_msgpack_is_displayed_as_json_if_possible() -> None:
 def test_byte_order_mark_is_stripped(encoding: str) -> None:
     for data, decoder in (("hello", "text"), ("[1]", "json"), ("a: 1\nb: 2\n", "yaml"), ("a=1\nb=2\n", "properties")):
         result = decode(("\ufeff" + data).encode(encoding))
-        assert result.decoder == decoder and "".join((result.text or "").split()) == "".join(data.split())
+        assert result.decoder == decoder
+        assert "".join((result.text or "").split()) == "".join(data.split())
 
 
 def test_unknown_format_falls_back_to_raw() -> None:
@@ -58,13 +63,15 @@ def test_unknown_format_falls_back_to_raw() -> None:
 def test_raw_decoder_is_always_available() -> None:
     for data, _, _ in SAMPLES.values():
         result = decode(data, "raw")
-        assert result.hex == data.hex() and layer_names(result) == ["raw"]
+        assert result.hex == data.hex()
+        assert layer_names(result) == ["raw"]
         assert "raw" in [choice.name for choice in result.choices]
 
 
 def test_explicit_decoder_is_applied_after_decompression() -> None:
     result = decode(gzip.compress(gzip.compress(msgpack.packb({"a": 1}))), "msgpack")
-    assert layer_names(result) == ["gzip", "gzip", "msgpack"] and result.text == '{\n  "a": 1\n}'
+    assert layer_names(result) == ["gzip", "gzip", "msgpack"]
+    assert result.text == '{\n  "a": 1\n}'
 
 
 def test_format_detection_continues_after_explicit_decoder() -> None:
@@ -76,9 +83,11 @@ def test_format_detection_continues_after_explicit_decoder() -> None:
 )
 def test_failed_explicit_decoder_falls_back_with_a_warning(decoder_name: str) -> None:
     result = decode(b"a b\x00", decoder_name)
-    assert result.hex == b"a b\x00".hex() and result.warning.startswith("Cannot decode as ")
+    assert result.hex == b"a b\x00".hex()
+    assert result.warning.startswith("Cannot decode as ")
     result = decode(b"two words!", decoder_name)
-    assert result.text == "two words!" and result.warning.startswith("Cannot decode as ")
+    assert result.text == "two words!"
+    assert result.warning.startswith("Cannot decode as ")
 
 
 def test_syntax_errors_report_line_and_column() -> None:
@@ -96,7 +105,8 @@ def test_decoding_stops_at_the_layer_limit() -> None:
     for _ in range(5):
         data = base64.b64encode(data)
     result = decode(data)
-    assert layer_names(result) == ["base64"] * 4 + ["text"] and "limit of 4 layers" in result.warning
+    assert layer_names(result) == ["base64"] * 4 + ["text"]
+    assert "limit of 4 layers" in result.warning
 
 
 def test_trailing_bytes_after_gzip_cause_a_warning() -> None:
@@ -110,7 +120,8 @@ def test_truncated_gzip_falls_back_to_raw() -> None:
 def test_xml_doctype_is_rejected() -> None:
     data = b'<!DOCTYPE a [<!ENTITY f SYSTEM "file:///etc/passwd">]><a>&f;</a>'
     result = decode(data, "xml")
-    assert result.text == data.decode() and "document type declaration" in result.warning
+    assert result.text == data.decode()
+    assert "document type declaration" in result.warning
 
 
 def test_xml_preserves_significant_whitespace() -> None:
@@ -124,7 +135,8 @@ def test_cheap_only_never_runs_expensive_decoders() -> None:
             result = LayeredDecoder(BUILTIN_DECODERS, data, "/a", cheap_only=True).decode()
         except WorkerRequiredError:
             continue
-        assert layer_names(result) == layers and excerpt in (result.text or "")
+        assert layer_names(result) == layers
+        assert excerpt in (result.text or "")
     with pytest.raises(WorkerRequiredError):
         LayeredDecoder(BUILTIN_DECODERS, GZIP, "/a", cheap_only=True).decode()
 
@@ -171,16 +183,19 @@ def test_broken_decoder_is_skipped_without_leaking_its_error(broken: FakeDecoder
 
 def test_broken_decoder_is_named_in_the_warning() -> None:
     result = LayeredDecoder([FakeDecoder(output=KeyError()), *BUILTIN_DECODERS], PLAIN, "/a").decode()
-    assert "broken" in result.warning and "KeyError" in result.warning
+    assert "broken" in result.warning
+    assert "KeyError" in result.warning
 
 
 def test_oversized_output_is_truncated() -> None:
     result = LayeredDecoder([FakeDecoder(output=Text("ä" * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a").decode()
-    assert result.truncated and result.text == "ä" * (MAX_OUTPUT_BYTES // 2)
+    assert result.truncated
+    assert result.text == "ä" * (MAX_OUTPUT_BYTES // 2)
     result = LayeredDecoder(
         [FakeDecoder(0.0, output=Bytes(b"\xff" * 3 * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a"
     ).decode("broken")
-    assert result.truncated and len(result.hex or "") == MAX_OUTPUT_BYTES
+    assert result.truncated
+    assert len(result.hex or "") == MAX_OUTPUT_BYTES
 
 
 def test_lone_surrogate_is_escaped() -> None:

@@ -25,7 +25,8 @@ async def test_acl_job_updates_subtree_and_reports_failures() -> None:
     tree.is_denied = lambda op: op.path == "/a/e"
     job = PlannedJob(tree, AclChange, "/a", READ_ONLY, "replace")
     assert await failure_code(job.run()) == "acl-denied"
-    assert nonzero_counts(job.report) == {"overwrite": 7, "refused": 1} and "superuser" in job.dry_run.message
+    assert nonzero_counts(job.report) == {"overwrite": 7, "refused": 1}
+    assert "superuser" in job.dry_run.message
     tree.is_denied = lambda op: False
     job = PlannedJob(tree, AclChange, "/a", READ_ONLY, "remove")
     assert await failure_code(job.run()) == "bad-acl", "an empty ACL must be rejected"
@@ -35,7 +36,8 @@ async def test_removing_last_admin_entry_requires_force() -> None:
     tree = FakeTree(*SMALL_TREE)
     admin = [AclEntry("world", "anyone", "a")]
     job = PlannedJob(tree, AclChange, "/a", admin, "remove")
-    assert await failure_code(job.run()) == "bad-acl" and "force" in job.dry_run.message
+    assert await failure_code(job.run()) == "bad-acl"
+    assert "force" in job.dry_run.message
     assert job.report["counts"] == {"overwrite": 0, "same": 0, "refused": 8}
     assert tree.nodes["/a"].acl == list(OPEN_ACL)
     outcome = await PlannedJob(tree, AclChange, "/a", admin, "remove", force=True).run()
@@ -47,13 +49,15 @@ async def test_acl_job_reports_unlistable_znodes() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.nodes["/a/b"].unlisted = 2
     outcome = await PlannedJob(tree, AclChange, "/a", [AclEntry("digest", "bob:hash", "r")], "add").run()
-    assert "cannot list" in outcome.message and numbers_in(outcome.message)[-1] == 2
+    assert "cannot list" in outcome.message
+    assert numbers_in(outcome.message)[-1] == 2
 
 
 async def test_dry_run_warns_if_zooscope_may_lose_admin_access() -> None:
     acl = [AclEntry("digest", "bob:hash", "ra")]
     outcome = await PlannedJob(FakeTree(*SMALL_TREE), AclChange, "/a", acl, "replace").plan()
-    assert "admin access" in outcome.message and numbers_in(outcome.message)[-1] == 8
+    assert "admin access" in outcome.message
+    assert numbers_in(outcome.message)[-1] == 8
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,8 @@ async def test_copy_is_identical_and_idempotent() -> None:
     assert tree.contents("/copy") == tree.contents("/a")
     tree.batches.clear()
     outcome = await make_copy(tree).run()
-    assert nonzero_counts(outcome.report) == {"same": 8} and tree.batches == []
+    assert nonzero_counts(outcome.report) == {"same": 8}
+    assert tree.batches == []
 
 
 async def test_copy_distinguishes_null_from_empty_data() -> None:
@@ -43,7 +44,8 @@ async def test_copy_rejects_oversized_znode_before_writing() -> None:
     tree.set("/a/f/g/h", bytes(tree.max_data_bytes + 1))
     with pytest.raises(JobFailedError) as error:
         await make_copy(tree).run()
-    assert error.value.problem.code == "too-large" and "/copy/f/g/h" in error.value.problem.message
+    assert error.value.problem.code == "too-large"
+    assert "/copy/f/g/h" in error.value.problem.message
     assert tree.batches == []
 
 
@@ -71,10 +73,12 @@ async def test_ephemerals_are_skipped_or_made_persistent() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/live", b"1", kind="ephemeral", owner=SESSION)
     outcome = await make_copy(tree).run()
-    assert nonzero_counts(outcome.report) == {"create": 8, "skip": 1} and "1 ephemeral" in outcome.message
+    assert nonzero_counts(outcome.report) == {"create": 8, "skip": 1}
+    assert "1 ephemeral" in outcome.message
     assert "/copy/live" not in tree.nodes
     await make_copy(tree, "/kept", ephemerals="persistent").run()
-    assert tree.nodes["/kept/live"].kind == "persistent" and tree.nodes["/kept/live"].data == b"1"
+    assert tree.nodes["/kept/live"].kind == "persistent"
+    assert tree.nodes["/kept/live"].data == b"1"
 
 
 async def test_existing_option_controls_how_conflicts_are_handled() -> None:
@@ -85,10 +89,12 @@ async def test_existing_option_controls_how_conflicts_are_handled() -> None:
     tree.nodes.pop("/copy/b/c")
     tree.add("/copy/extra")
     tree.batches.clear()
-    assert await failure_code(make_copy(tree).run()) == "exists" and tree.batches == []
+    assert await failure_code(make_copy(tree).run()) == "exists"
+    assert tree.batches == []
     outcome = await make_copy(tree, existing="skip").run()
     assert outcome.report["counts"] == {"create": 1, "overwrite": 0, "same": 5, "skip": 2, "conflict": 0, "extra": 1}
-    assert tree.nodes["/copy/e"].data == b"mine" and "/copy/b/c" in tree.nodes
+    assert tree.nodes["/copy/e"].data == b"mine"
+    assert "/copy/b/c" in tree.nodes
     outcome = await make_copy(tree, existing="overwrite").run()
     assert outcome.message.startswith("Copied 2 of 2 znodes")
     copied = {path: znode for path, znode in tree.contents("/copy").items() if path != "/extra"}
@@ -127,7 +133,8 @@ async def test_unreadable_znode_is_skipped_with_descendants() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.nodes["/a/f"].unreadable = True
     outcome = await make_copy(tree).run()
-    assert outcome.report["counts"]["skip"] == 3 and "/copy/f" not in tree.nodes
+    assert outcome.report["counts"]["skip"] == 3
+    assert "/copy/f" not in tree.nodes
     assert {"path": "f", "status": "skip", "differs": ["unreadable"]} in outcome.report["differences"]
 
 
@@ -142,7 +149,8 @@ async def test_copy_requires_source_and_valid_destination_parent() -> None:
 async def test_copy_rejects_overlong_destination_path() -> None:
     tree = FakeTree("/a/" + "b" * 15_000)
     assert await failure_code(make_copy(tree, "/" + "c" * 1_000).run()) == "bad-path"
-    assert tree.batches == [] and (await make_copy(tree, "/" + "c" * 900).run()).state == "done"
+    assert tree.batches == []
+    assert (await make_copy(tree, "/" + "c" * 900).run()).state == "done"
 
 
 async def test_copy_reports_lost_reply_and_can_be_resumed() -> None:
@@ -168,7 +176,8 @@ async def test_temporary_acl_entries_are_removed_or_reported_after_lost_reply(re
     with pytest.raises(ResultLostError):
         await job.run()
     state = await job.operation.describe_current_state()
-    assert bool(job.context.temporary_acl_paths) is not reconnects and "Delete them before you retry" in state
+    assert bool(job.context.temporary_acl_paths) is not reconnects
+    assert "Delete them before you retry" in state
     assert tree.nodes["/copy"].acl == READ_ONLY
 
 
@@ -179,7 +188,8 @@ async def test_missing_parents_inherit_acl_of_nearest_ancestor() -> None:
     assert await failure_code(make_copy(tree, "/other/x/y/z", topmost_parent="/other/x/y").run()) == "not-permitted"
     assert tree.batches == []
     message = (await make_copy(tree, "/other/x/y/z", topmost_parent="/other").plan()).message
-    assert "/other/x, /other/x/y." in message and tree.batches == []
+    assert "/other/x, /other/x/y." in message
+    assert tree.batches == []
     assert "/other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in message
     outcome = await make_copy(tree, "/other/x/y/z", topmost_parent="/other").run()
     assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"create": 8})
@@ -225,7 +235,8 @@ async def test_delete_extra_keeps_a_source_that_is_inside_the_destination() -> N
     """This can happen if two clusters are the same ensemble with different chroots."""
     tree = FakeTree("/chroot/app/x", "/old")
     await synchronize(tree, "/", source="/chroot", existing="skip")
-    assert {"/chroot/app/x", "/app/x"} <= tree.nodes.keys() and "/old" not in tree.nodes
+    assert {"/chroot/app/x", "/app/x"} <= tree.nodes.keys()
+    assert "/old" not in tree.nodes
 
 
 async def test_deletions_and_overwrites_are_listed_first_and_cannot_displace_each_other(
@@ -250,7 +261,8 @@ async def test_changed_source_is_a_conflict_unless_changes_are_included(include_
         await job.run()
         assert tree.contents("/copy") == tree.contents("/a")
     else:
-        assert await failure_code(job.run()) == "wrong-version" and tree.batches == []
+        assert await failure_code(job.run()) == "wrong-version"
+        assert tree.batches == []
         assert job.conflicts == {"b/d": "deleted", "e": "changed", "f/new": "created"}
 
 

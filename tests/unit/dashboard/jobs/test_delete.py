@@ -44,7 +44,8 @@ async def test_recursive_delete_aborts_if_children_keep_appearing() -> None:
     tree.before_batch = lambda ops: tree.add(f"/a/b/n{next(numbers)}")
     job = PlannedJob(tree, Deletion, "/a", include_changes=True)
     assert await failure_code(job.run()) == "not-empty"
-    assert tree.batches and "/a" in tree.nodes
+    assert tree.batches
+    assert "/a" in tree.nodes
     assert job.context.done > 0
 
 
@@ -55,7 +56,8 @@ async def test_nothing_is_deleted_if_the_subtree_has_changed_since_the_dry_run()
     tree.add("/a/b/new")
     tree.add("/a/e")
     tree.nodes["/a/f"].aversion += 1
-    assert await failure_code(job.run()) == "wrong-version" and tree.batches == []
+    assert await failure_code(job.run()) == "wrong-version"
+    assert tree.batches == []
     assert job.conflicts == {"b/new": "created", "e": "recreated", "f": "acl-changed"}
     assert nonzero_counts(job.report) == {"conflict": 3}
 
@@ -65,7 +67,8 @@ async def test_znode_whose_acl_changes_during_an_earlier_batch_is_kept() -> None
     tree.before_batch = lambda ops: setattr(tree.nodes["/a/b"], "aversion", 1)
     job = PlannedJob(tree, Deletion, "/a")
     assert await failure_code(job.run()) == "wrong-version"
-    assert job.conflicts == {"b": "acl-changed"} and "/a/b" in tree.nodes
+    assert job.conflicts == {"b": "acl-changed"}
+    assert "/a/b" in tree.nodes
 
 
 async def test_znode_whose_revision_is_unreadable_is_deleted_only_if_changes_are_included() -> None:
@@ -82,7 +85,8 @@ async def test_canceled_delete_reports_progress() -> None:
     job = PlannedJob(tree, Deletion, "/a")
     with pytest.raises(JobCanceledError):
         await job.run()
-    assert job.operation.format_progress() == "Deleted 4 of 8 znodes" and len(tree.list_subtree("/a")) == 4
+    assert job.operation.format_progress() == "Deleted 4 of 8 znodes"
+    assert len(tree.list_subtree("/a")) == 4
 
 
 async def test_lost_batch_result_stops_the_delete_and_reports_confirmed_progress() -> None:
@@ -100,7 +104,8 @@ async def test_znode_that_cannot_be_deleted_stops_the_job() -> None:
     tree.is_denied = lambda op: op.path == "/a/b/d"
     job = PlannedJob(tree, Deletion, "/a")
     assert await failure_code(job.run()) == "acl-denied"
-    assert tree.list_subtree("/a") == ["/a", "/a/b", "/a/b/c", "/a/b/d"] and job.context.done == 4
+    assert tree.list_subtree("/a") == ["/a", "/a/b", "/a/b/c", "/a/b/d"]
+    assert job.context.done == 4
 
 
 async def test_delete_of_missing_znode_fails() -> None:

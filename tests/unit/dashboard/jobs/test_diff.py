@@ -82,12 +82,14 @@ def test_history_diff_does_not_treat_unknown_values_as_changes() -> None:
     def classify(**changes: object) -> tuple[str, list[str]]:
         return classify_change(znode, replace(znode, **changes))
 
-    assert classify_change(None, znode) == ("created", []) and classify_change(znode, None) == ("deleted", [])
+    assert classify_change(None, znode) == ("created", [])
+    assert classify_change(znode, None) == ("deleted", [])
     assert classify(mzxid=6) == ("", []), "rewriting the same data must not count as a change"
     assert classify(mzxid=6, data=b"2") == ("changed", ["data"])
     assert classify(mzxid=6, data=None, acl=None, unreadable=True) == ("changed", ["written"])
     assert classify(data=None, acl=None, unreadable=True) == ("", []), "becoming unreadable must not count as a change"
-    assert classify(acl=list(UNKNOWN_ACL)) == ("", []) and classify(acl=READ_ONLY) == ("changed", ["acl"])
+    assert classify(acl=list(UNKNOWN_ACL)) == ("", [])
+    assert classify(acl=READ_ONLY) == ("changed", ["acl"])
 
 
 async def test_history_diff_reads_all_pages_and_reports_gaps() -> None:
@@ -104,7 +106,8 @@ async def test_history_diff_reads_all_pages_and_reports_gaps() -> None:
             return serialized
 
     outcome = await HistoryDiff(make_context(Hub()), "/a", 1, 2).run()
-    assert nonzero_counts(outcome.report) == {"created": 1, "deleted": 1} and outcome.report["incomplete"]
+    assert nonzero_counts(outcome.report) == {"created": 1, "deleted": 1}
+    assert outcome.report["incomplete"]
     assert outcome.report["differences"] == [{"path": "b", "status": "deleted"}, {"path": "c", "status": "created"}]
 
     pages[""] = DiffPage([])

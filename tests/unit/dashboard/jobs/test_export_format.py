@@ -96,7 +96,9 @@ def test_text_is_stored_as_text_and_binary_as_base64() -> None:
     assert lines[1] == {"path": "", "text": '{"a": "é"}\n'}
     assert [line.get("base64") for line in lines[2:4]] == ["/w==", "AA=="]
     assert lines[4:6] == [{"path": "d", "text": ""}, {"path": "e"}]
-    assert lines[6]["end"] is True and lines[6]["znodes"] == 5 and len(lines[6]["sha256"]) == 64
+    assert lines[6]["end"] is True
+    assert lines[6]["znodes"] == 5
+    assert len(lines[6]["sha256"]) == 64
 
 
 VALID_LINES = [

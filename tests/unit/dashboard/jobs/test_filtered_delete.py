@@ -45,7 +45,8 @@ def ago(seconds: int) -> int:
 async def test_pattern_matches_whole_names_of_children() -> None:
     tree = make_tree("lock-1", "lock-2", "lock-3", "a-lock-4", "dir/lock-5")
     job = await perform_dry_run(tree, "lock-*")
-    assert nonzero_counts(job.dry_run.report) == {"delete": 3} and "History is disabled" in job.dry_run.message
+    assert nonzero_counts(job.dry_run.report) == {"delete": 3}
+    assert "History is disabled" in job.dry_run.message
     outcome = await job.run()
     assert outcome.message == "Deleted 3 of 3 znodes."
     assert outcome.report["differences"] == job.dry_run.report["differences"]
@@ -237,7 +238,8 @@ async def test_dry_run_without_recorded_acls_reads_no_acls() -> None:
     tree = make_tree(*"abcdefghij")
     await perform_dry_run(tree)
     pages = [params for method, params, _ in tree.calls if method == "subtree.page"]
-    assert pages and all(page["stat"] and not page["acl"] for page in pages)
+    assert pages
+    assert all(page["stat"] and not page["acl"] for page in pages)
 
 
 async def test_acl_that_differs_from_the_recorded_one_is_not_restorable(monkeypatch: pytest.MonkeyPatch) -> None:

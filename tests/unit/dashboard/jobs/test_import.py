@@ -25,7 +25,8 @@ async def test_import_restores_exported_subtree() -> None:
     before = tree.contents("/a")
     await PlannedJob(tree, Deletion, "/a").run()
     outcome = await make_import(tree, text, "/a").run()
-    assert nonzero_counts(outcome.report) == {"create": 8} and tree.contents("/a") == before
+    assert nonzero_counts(outcome.report) == {"create": 8}
+    assert tree.contents("/a") == before
 
 
 async def test_absent_data_in_format_1_matches_both_null_and_empty_data() -> None:
@@ -50,8 +51,10 @@ async def test_dry_run_reports_plan_without_writing() -> None:
     tree.nodes.pop("/a/b/c")
     tree.batches.clear()
     outcome = await make_import(tree, text, "/a").plan()
-    assert tree.batches == [] and outcome.state == "done"
-    assert nonzero_counts(outcome.report) == {"create": 1, "same": 6, "conflict": 1} and "/a/b/c" in outcome.message
+    assert tree.batches == []
+    assert outcome.state == "done"
+    assert nonzero_counts(outcome.report) == {"create": 1, "same": 6, "conflict": 1}
+    assert "/a/b/c" in outcome.message
     assert outcome.report["differences"] == [
         {"path": "e", "status": "conflict", "differs": ["data"]},
         {"path": "b/c", "status": "create"},
@@ -65,12 +68,14 @@ async def test_truncated_file_is_rejected_before_writing() -> None:
     text = await export_subtree(tree, "/a")
     for corrupted in (text[:-30], text.rpartition(b"{")[0], b"", text.replace(b'"e"', b'"E"')):
         assert await failure_code(make_import(tree, corrupted, "/new").run()) == "bad-request"
-    assert tree.batches == [] and "/new" not in tree.nodes
+    assert tree.batches == []
+    assert "/new" not in tree.nodes
 
 
 async def test_root_export_excludes_zookeeper_subtree() -> None:
     text = await export_subtree(FakeTree(*SMALL_TREE), "/")
-    assert b"other" in text and b"zookeeper" not in text
+    assert b"other" in text
+    assert b"zookeeper" not in text
 
 
 async def test_znodes_of_a_file_without_acls_inherit_that_of_their_parent() -> None:

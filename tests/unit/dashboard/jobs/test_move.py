@@ -34,14 +34,17 @@ async def test_move_preserves_contents(move_mode: str) -> None:
     is_atomic = move_mode == "atomic"
     assert (outcome.state, numbers_in(outcome.message)) == ("done", [8])
     assert ("one transaction" in outcome.message) == is_atomic
-    assert tree.contents("/moved") == before and tree.list_subtree("/a") == []
+    assert tree.contents("/moved") == before
+    assert tree.list_subtree("/a") == []
     assert (len(tree.batches) == 1) == is_atomic
 
 
 async def test_move_creates_missing_parents(move_mode: str) -> None:
     tree = FakeTree(*SMALL_TREE)
     outcome = await PlannedJob(tree, Move, "/a", "/new/place/a", TransferRules(), "/new").run()
-    assert outcome.state == "done" and len(tree.list_subtree("/new/place/a")) == 8 and tree.list_subtree("/a") == []
+    assert outcome.state == "done"
+    assert len(tree.list_subtree("/new/place/a")) == 8
+    assert tree.list_subtree("/a") == []
 
 
 async def test_move_falls_back_to_batches_if_transaction_is_too_large() -> None:
@@ -51,8 +54,10 @@ async def test_move_falls_back_to_batches_if_transaction_is_too_large() -> None:
     tree.max_data_bytes = 100
     before = tree.contents("/a")
     outcome = await make_move(tree).run()
-    assert outcome.state == "done" and "one transaction" not in outcome.message
-    assert tree.contents("/moved") == before and tree.list_subtree("/a") == []
+    assert outcome.state == "done"
+    assert "one transaction" not in outcome.message
+    assert tree.contents("/moved") == before
+    assert tree.list_subtree("/a") == []
 
 
 async def test_concurrent_write_fails_the_move_and_is_preserved(move_mode: str) -> None:
@@ -66,7 +71,8 @@ async def test_concurrent_write_fails_the_move_and_is_preserved(move_mode: str) 
     assert await failure_code(make_move(tree).run()) == "wrong-version"
     assert tree.nodes["/a/e"].data == b"news"
     if move_mode == "atomic":
-        assert "/moved" not in tree.nodes and len(tree.list_subtree("/a")) == 8
+        assert "/moved" not in tree.nodes
+        assert len(tree.list_subtree("/a")) == 8
     else:
         assert tree.list_subtree("/a") == ["/a", "/a/e", "/a/f", "/a/f/g", "/a/f/g/h"]
 
@@ -98,7 +104,8 @@ async def test_change_before_verification_aborts_move(monkeypatch: pytest.Monkey
     tree.before_batch = lambda ops: tree.set("/a/b", b"late") if len(tree.batches) == 4 else None
     job = make_move(tree)
     assert await failure_code(job.run()) == "wrong-version"
-    assert len(tree.list_subtree("/a")) == 8 and len(tree.list_subtree("/moved")) == 8
+    assert len(tree.list_subtree("/a")) == 8
+    assert len(tree.list_subtree("/moved")) == 8
     assert numbers_in(job.operation.format_progress()) == [8, 8, 0]
 
 
@@ -106,14 +113,15 @@ async def test_ephemerals_remain_or_become_persistent() -> None:
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await make_move(tree).run()
-    assert nonzero_counts(outcome.report) == {"create": 8, "delete": 6, "skip": 1} and "1 ephemeral" in outcome.message
+    assert nonzero_counts(outcome.report) == {"create": 8, "delete": 6, "skip": 1}
+    assert "1 ephemeral" in outcome.message
     assert tree.list_subtree("/a") == ["/a", "/a/b", "/a/b/live"]
     tree = FakeTree(*SMALL_TREE)
     tree.add("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await make_move(tree, ephemerals="persistent").run()
-    assert (
-        "one transaction" in outcome.message and len(tree.list_subtree("/moved")) == 9 and tree.list_subtree("/a") == []
-    )
+    assert "one transaction" in outcome.message
+    assert len(tree.list_subtree("/moved")) == 9
+    assert tree.list_subtree("/a") == []
 
 
 async def test_move_falls_back_to_batches_if_acl_blocks_transaction() -> None:
@@ -121,4 +129,6 @@ async def test_move_falls_back_to_batches_if_acl_blocks_transaction() -> None:
     tree.nodes["/a/f"].acl = READ_ONLY
     before = tree.contents("/a")
     outcome = await make_move(tree).run()
-    assert outcome.state == "done" and "one transaction" not in outcome.message and tree.contents("/moved") == before
+    assert outcome.state == "done"
+    assert "one transaction" not in outcome.message
+    assert tree.contents("/moved") == before

@@ -129,7 +129,8 @@ async def test_source_is_kept_if_its_copy_is_deleted_after_the_verification(
     tree.before_batch = interfere
     job = make_move(tree)
     assert await failure_code(job.run()) == "wrong-version"
-    assert job.conflicts == {"b": "deleted"} and "/from/b" in tree.nodes
+    assert job.conflicts == {"b": "deleted"}
+    assert "/from/b" in tree.nodes
     assert all(is_atomic for _, is_atomic in tree.batches)
 
 

@@ -50,7 +50,8 @@ async def get_import_error(text: bytes) -> str:
     tree = FakeTree()
     with pytest.raises(JobFailedError) as error:
         await make_import(tree, text, "/new").run()
-    assert tree.batches == [] and error.value.problem.code == "bad-request"
+    assert tree.batches == []
+    assert error.value.problem.code == "bad-request"
     return error.value.problem.message
 
 

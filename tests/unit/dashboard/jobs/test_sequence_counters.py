@@ -70,8 +70,10 @@ async def test_truncated_report_lists_order_breaking_resets_first() -> None:
     for number in range(30):
         add_queue(tree, f"/a/drained-{number}", (), 5)
     outcome = await make_copy(add_queue(tree, "/a/z", [7], 8)).plan()
-    assert len(list_resets(outcome)) == MAX_LISTED and list_resets(outcome)[0][0] == "/copy/z"
-    assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.message
+    assert len(list_resets(outcome)) == MAX_LISTED
+    assert list_resets(outcome)[0][0] == "/copy/z"
+    assert outcome.report["counter_reset_count"] == 31
+    assert "and 28 more" in outcome.message
 
 
 async def test_import_warns_about_a_drained_queue() -> None:

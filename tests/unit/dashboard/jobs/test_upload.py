@@ -96,7 +96,8 @@ async def test_upload_ignores_dot_files_and_keeps_data_of_directories() -> None:
     names = ["./conf/a/b", "conf/empty/", "conf/.env", "conf/.git/config", "conf/__MACOSX/a/._b", "README"]
     outcome = await upload(tree, make_zip(dict.fromkeys(names, b"")), directory="conf/")
     assert read_data(tree) == {"": b"trusted", "/a": None, "/a/b": b"", "/empty": None}
-    assert nonzero_counts(outcome.report) == {"create": 3, "same": 1} and "3 dot files" in outcome.message
+    assert nonzero_counts(outcome.report) == {"create": 3, "same": 1}
+    assert "3 dot files" in outcome.message
 
 
 async def test_delete_extra_keeps_znodes_that_changed_after_the_dry_run() -> None:
@@ -107,7 +108,8 @@ async def test_delete_extra_keeps_znodes_that_changed_after_the_dry_run() -> Non
     tree.add("/c/new")
     tree.set("/c/written", b"x")
     assert await failure_code(approved.run()) == "wrong-version"
-    assert approved.conflicts == {"new": "created", "written": "changed"} and tree.batches == []
+    assert approved.conflicts == {"new": "created", "written": "changed"}
+    assert tree.batches == []
 
 
 async def test_upload_does_not_overwrite_a_change_made_after_the_dry_run() -> None:

@@ -307,7 +307,8 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
         await until("the oldest connections are closed", lambda: count_closed() >= 20)
         # Once the handshake timeout has passed, the bridge closes the remaining connections too.
         if time.monotonic() - start_time < server_module.HANDSHAKE_TIMEOUT_SECONDS:
-            assert count_closed() == 20 and all(reader.at_eof() for reader, _ in idle_clients[:20])
+            assert count_closed() == 20
+            assert all(reader.at_eof() for reader, _ in idle_clients[:20])
         hubs[1].start()
         await until("a second web process is connected", lambda: hubs[1].get_bridge_state() == "up")
         assert hubs[0].get_bridge_state() == "up"

@@ -77,7 +77,8 @@ async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> Non
     hello = browser.get_frames("hello")[0]
     assert hello["name"] == "one"
     first, second = hello["clusters"]
-    assert first == {"name": "one", "title": "One", "label": "production"} and second == {"name": "two", "title": "Two"}
+    assert first == {"name": "one", "title": "One", "label": "production"}
+    assert second == {"name": "two", "title": "Two"}
     await until(
         "each bridge has one subscription", lambda: first_bridge.subscribed == second_bridge.subscribed == ["status"]
     )
@@ -109,7 +110,8 @@ async def test_cluster_switcher_data_is_omitted_if_there_is_only_one_cluster(hub
     browser = FakeBrowser()
     hub.join(browser.connection)
     await until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
-    assert "clusters" not in browser.get_frames("hello")[0] and "states" not in browser.get_frames("heartbeat")[-1]
+    assert "clusters" not in browser.get_frames("hello")[0]
+    assert "states" not in browser.get_frames("heartbeat")[-1]
     assert bridge.subscribed == []
     hub.leave(browser.connection)
 
@@ -120,7 +122,8 @@ async def test_websocket_url_selects_cluster(site: TwoClusters, path: str, clust
     socket = LiveSocket(site.hubs[0], await sign_in(), path=path, app=site.app)
     assert (await socket.connect())[0]
     hello = await socket.receive_frame("hello")
-    assert hello["name"] == cluster and hello.get("read_only", False) == (cluster == "two")
+    assert hello["name"] == cluster
+    assert hello.get("read_only", False) == (cluster == "two")
     await socket.disconnect()
 
 
@@ -148,7 +151,8 @@ async def test_cluster_requires_view_permission(site: TwoClusters) -> None:
     for path, status in (("/znodes", 302), ("/c/one/znodes", 403), ("/api/me", 403), ("/c/two/api/me", 200)):
         assert (await get(site.app, path, cookie))[0] == status, path
     rejected = LiveSocket(site.hubs[0], cookie, app=site.app)
-    assert (await rejected.connect())[0] and await rejected.receive_close_code() == CLOSE_FORBIDDEN
+    assert (await rejected.connect())[0]
+    assert await rejected.receive_close_code() == CLOSE_FORBIDDEN
     accepted = LiveSocket(site.hubs[0], cookie, path="/c/two/live", app=site.app)
     assert (await accepted.connect())[0]
     assert "clusters" not in await accepted.receive_frame("hello")
@@ -162,13 +166,16 @@ async def test_request_url_selects_cluster(site: TwoClusters) -> None:
     for path, protected in (("/api/me", False), ("/c/one/api/me", False), ("/c/two/api/me", True)):
         status, body = await get(site.app, path, cookie)
         me = msgspec.json.decode(body)
-        assert status == 200 and ("/kafka" in me["protected"]) is protected and me["read_only"] is protected
+        assert status == 200
+        assert ("/kafka" in me["protected"]) is protected
+        assert me["read_only"] is protected
     for path, title in (("/", "One"), ("/znodes", "One"), ("/c/two/", "Two"), ("/c/two/znodes", "Two")):
         status, body = await get(site.app, path, cookie)
         if status == 503:
             pytest.skip("the page has not been built")
         base = "/c/two" if title == "Two" else ""
-        assert status == 200 and f"<title>{title} ·".encode() in body
+        assert status == 200
+        assert f"<title>{title} ·".encode() in body
         assert f'data-base="{base}"'.encode() in body
 
 
@@ -210,7 +217,8 @@ async def test_health_check_passes_while_any_bridge_is_up(site: TwoClusters) -> 
         (200, "up"),
     ]
     status, body = await get(site.app, "/readyz")
-    assert status == 200 and msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
+    assert status == 200
+    assert msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
     await site.bridges[1].stop()
     await until("the bridge is down", lambda: site.hubs[1].get_bridge_state() == "down")
     assert await health() == (503, "down")
@@ -241,7 +249,8 @@ async def test_bridge_is_reported_as_unresponsive_if_it_accepts_a_connection_but
 )
 async def test_unknown_url_under_cluster_returns_404(site: TwoClusters, path: str, is_json_problem: bool) -> None:
     status, body = await get(site.app, path, await sign_in())
-    assert status == 404 and body.startswith(b'{"problem"') is is_json_problem
+    assert status == 404
+    assert body.startswith(b'{"problem"') is is_json_problem
 
 
 @pytest.mark.usefixtures("database")

@@ -97,7 +97,8 @@ async def test_hello_lists_operator_permissions(hub: Hub, bridge: FakeBridge) ->
     socket = LiveSocket(hub, await sign_in(operator=True))
     await socket.connect()
     hello = await socket.receive_frame()
-    assert hello["role"] == "operator" and set(hello["permissions"]) == set(LAB_METHODS)
+    assert hello["role"] == "operator"
+    assert set(hello["permissions"]) == set(LAB_METHODS)
     await socket.disconnect()
 
 
@@ -215,8 +216,10 @@ async def test_malformed_frame_is_rejected_without_closing_socket(
     assert (await live_socket.receive_frame())["problem"]["code"] == "bad-frame"
     await live_socket.send_text('{"op":"subscribe","topic":"nonsense"}')
     error_frame = await live_socket.receive_frame()
-    assert error_frame["problem"]["code"] == "unknown-topic" and error_frame["topic"] == "nonsense"
-    assert bridge.calls == [] and bridge.subscribed == []
+    assert error_frame["problem"]["code"] == "unknown-topic"
+    assert error_frame["topic"] == "nonsense"
+    assert bridge.calls == []
+    assert bridge.subscribed == []
 
 
 async def test_longest_allowed_path_can_be_subscribed_to(live_socket: LiveSocket, bridge: FakeBridge) -> None:
@@ -233,7 +236,8 @@ async def test_error_for_overlong_topic_contains_full_key(live_socket: LiveSocke
     await live_socket.receive_frame()
     await live_socket.send_text(f'{{"op":"subscribe","topic":"{topic}"}}')
     error_frame = await live_socket.receive_frame()
-    assert error_frame["topic"] == topic and "The limit is 20,000" in error_frame["problem"]["message"]
+    assert error_frame["topic"] == topic
+    assert "The limit is 20,000" in error_frame["problem"]["message"]
     assert bridge.subscribed == []
 
 

@@ -67,9 +67,13 @@ async def test_browser_receives_hello_then_heartbeat(bridge: FakeBridge, hub: Hu
     hub.join(browser.connection)
     await until("two frames arrive", lambda: len(browser.frames) >= 2)
     hello, heartbeat = browser.frames[:2]
-    assert hello["type"] == "hello" and hello["run"] == "run-1" and hello["lab"]
+    assert hello["type"] == "hello"
+    assert hello["run"] == "run-1"
+    assert hello["lab"]
     assert (hello["role"], hello["user"], hello["permissions"]) == ("operator", "ann", ["node.kill"])
-    assert heartbeat["type"] == "heartbeat" and heartbeat["viewers"] == 1 and "bridge" not in heartbeat
+    assert heartbeat["type"] == "heartbeat"
+    assert heartbeat["viewers"] == 1
+    assert "bridge" not in heartbeat
 
 
 async def test_frames_are_forwarded_unchanged(bridge: FakeBridge, hub: Hub) -> None:
@@ -171,7 +175,8 @@ async def test_unresponsive_browser_is_closed_even_if_its_topics_are_idle(bridge
     responsive.connection.ack(len(responsive.frames), start_time + ACK_TIMEOUT_SECONDS - 1)
     hub.tick(start_time + ACK_TIMEOUT_SECONDS + 1)
     await until("the browser is closed", lambda: unresponsive.close_code == CLOSE_TOO_SLOW)
-    assert not unresponsive.connection.is_behind and responsive.close_code is None
+    assert not unresponsive.connection.is_behind
+    assert responsive.close_code is None
 
 
 async def test_frames_keep_their_order_while_sending_blocks() -> None:
@@ -256,8 +261,10 @@ async def test_first_heartbeat_reports_bridge_down(hub: Hub) -> None:
     hub.join(browser.connection)
     hub.subscribe(browser.connection, "status")
     await until("two frames arrive", lambda: len(browser.frames) >= 2)
-    assert browser.frames[0]["type"] == "hello" and browser.frames[0]["cluster"] == "here"
-    assert browser.frames[1]["bridge"] == "down" and browser.frames[1]["since"] > 0
+    assert browser.frames[0]["type"] == "hello"
+    assert browser.frames[0]["cluster"] == "here"
+    assert browser.frames[1]["bridge"] == "down"
+    assert browser.frames[1]["since"] > 0
 
 
 async def test_first_browser_sees_no_false_outage_at_startup(bridge: FakeBridge, hub: Hub) -> None:
@@ -329,7 +336,8 @@ async def test_topic_error_reaches_only_its_subscribers(bridge: FakeBridge, hub:
     await until("deltas continue", lambda: browser.values["status"] == {"a": 2})
     await bridge.send(ErrorFrame(ErrorInfo("too-many", "Too many topics."), "status"))
     await until("the topic is closed", lambda: "status" not in hub._cache)
-    assert browser.connection.topics == set() and other.get_frames("error") == []
+    assert browser.connection.topics == set()
+    assert other.get_frames("error") == []
 
 
 async def test_call_returns_result_or_raises_problem(bridge: FakeBridge, hub: Hub) -> None:
@@ -351,8 +359,10 @@ async def test_call_fails_if_bridge_is_unavailable(hub: Hub) -> None:
 async def test_oversized_call_is_rejected_without_dropping_connection(bridge: FakeBridge, hub: Hub) -> None:
     with pytest.raises(CallError) as raised:
         await hub.call(calls.SUBTREE_APPLY, ApplyBatch([Operation("set", "/a", b"x" * MAX_HUB_FRAME_BYTES)]), "ann")
-    assert raised.value.problem.code == "too-large" and "nothing was done" in raised.value.problem.message
-    assert await hub.call(calls.NODE_KILL, Target("atlas"), "ann") == Message() and len(bridge.calls) == 1
+    assert raised.value.problem.code == "too-large"
+    assert "nothing was done" in raised.value.problem.message
+    assert await hub.call(calls.NODE_KILL, Target("atlas"), "ann") == Message()
+    assert len(bridge.calls) == 1
 
 
 async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(bridge: FakeBridge, hub: Hub) -> None:

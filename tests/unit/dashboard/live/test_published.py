@@ -103,7 +103,8 @@ async def test_each_change_is_published_once_for_all_web_processes(deployment: R
         await until("both have the value", lambda number=number: all_show(browsers, number))
     assert delta_count == [5]
     texts = [[text for text in browser.texts if '"delta"' in text][-5:] for browser in browsers]
-    assert len(texts[0]) == 5 and texts[0] == texts[1]
+    assert len(texts[0]) == 5
+    assert texts[0] == texts[1]
 
 
 async def test_lost_message_is_recovered_even_if_no_further_change_follows(deployment: RedisDeployment) -> None:

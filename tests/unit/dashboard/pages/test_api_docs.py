@@ -17,7 +17,8 @@ from tests.unit.dashboard.support import Browser, SignedInUser
 
 async def test_api_docs_require_sign_in(anonymous: Browser) -> None:
     response = await anonymous.get("/api/docs")
-    assert response.status_code == 401 and b'value="/api/docs"' in response.content
+    assert response.status_code == 401
+    assert b'value="/api/docs"' in response.content
 
 
 async def test_api_docs_use_bundled_assets_under_prefix(viewer: SignedInUser, settings: Any, tmp_path: Path) -> None:

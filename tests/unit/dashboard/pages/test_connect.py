@@ -27,7 +27,8 @@ async def test_clusters_of_a_given_file_are_read_only(database: None, hub: FakeH
     settings.CONFIG_FILE = "/etc/zooscope.toml"
     admin = await create_and_sign_in(hub, "ann", "admin")
     page = (await admin.browser.get("/connect")).content.decode()
-    assert "/etc/zooscope.toml" in page and "connect-form" not in page
+    assert "/etc/zooscope.toml" in page
+    assert "connect-form" not in page
     assert problem(await submit(admin, "/connect", action="test", zookeeper="zk")) == "not-found"
 
 
@@ -67,7 +68,8 @@ def test_invalid_field_is_rejected(field: str, value: str) -> None:
 
 def test_setting_from_the_advice_can_be_pasted_among_the_redacted_paths() -> None:
     form = ConnectForm({"zookeeper": "zk", "redacted": '/a\n\nredacted = ["/a", "/config/users"]'})
-    assert form.is_valid() and form.cleaned_data["redacted"] == ("/a", "/config/users")
+    assert form.is_valid()
+    assert form.cleaned_data["redacted"] == ("/a", "/config/users")
 
 
 def test_different_titles_get_different_names(settings: Any) -> None:
@@ -93,4 +95,5 @@ async def test_removal_with_an_unknown_outcome_revokes_the_grants(database: None
 def test_only_a_default_title_follows_the_connect_string(title: str, expected: str) -> None:
     request = RequestFactory().post("/connect", {"action": "save", "title": title, "zookeeper": "new:2181"})
     action = _parse_action(request, Entry(Connection("a", title, "old:2181")))
-    assert isinstance(action, EditConnection) and action.connection.title == expected
+    assert isinstance(action, EditConnection)
+    assert action.connection.title == expected

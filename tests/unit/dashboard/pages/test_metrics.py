@@ -97,7 +97,8 @@ def parse_samples(response: HttpResponse) -> dict[tuple[str, tuple[tuple[str, st
     text = response.content.decode()
     samples = {}
     for family in text_string_to_metric_families(text):
-        assert family.documentation and family.type in ("gauge", "counter"), family.name
+        assert family.documentation, family.name
+        assert family.type in ("gauge", "counter"), family.name
         assert re.fullmatch(r"(zooscope|process)_[a-z0-9_]+", family.name)
         for sample in family.samples:
             key = (sample.name, tuple(sorted(sample.labels.items())))
@@ -257,7 +258,8 @@ def test_number_of_server_labels_is_bounded() -> None:
 
 async def get_error(browser: Browser, **options: Any) -> tuple[int, str]:
     response = await browser.get("/metrics", **options)
-    assert response["Content-Type"].startswith("text/plain") and b"zooscope_" not in response.content
+    assert response["Content-Type"].startswith("text/plain")
+    assert b"zooscope_" not in response.content
     return response.status_code, response.content.decode()
 
 
@@ -265,14 +267,16 @@ async def test_metrics_require_permission(
     anonymous: Browser, viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
 ) -> None:
     response = await anonymous.get("/metrics")
-    assert response.status_code == 401 and response["WWW-Authenticate"] == "Bearer"
+    assert response.status_code == 401
+    assert response["WWW-Authenticate"] == "Bearer"
     assert (await get_error(viewer.browser))[0] == 403
     created = await operator.post("/api/tokens", {"name": "prometheus", "scopes": ["metrics.read"]})
     unscoped = await operator.post("/api/tokens", {"name": "bare"})
     script = Browser(hub)
     assert get_sample(parse_samples(await script.get("/metrics", headers=bearer(created))), "zooscope_bridge_up") == 1
     status, message = await get_error(script, headers=bearer(unscoped))
-    assert status == 403 and "metrics.read scope" in message
+    assert status == 403
+    assert "metrics.read scope" in message
     assert (await get_error(script, headers={"Authorization": "Bearer zs_" + "x" * 43}))[0] == 401
 
 

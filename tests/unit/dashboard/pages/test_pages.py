@@ -119,7 +119,8 @@ async def test_every_route_rejects_anonymous_users(anonymous: Browser, hub: Fake
         if route not in PUBLIC_ROUTES:
             assert response.status_code in (401, 403, 404, 405), f"{method} {route}"
         assert response.status_code < 500 or response.status_code == 503, f"{method} {route}"
-        assert hub.calls == [] and not any("csrf" not in name for name in anonymous.cookies), f"{method} {route}"
+        assert hub.calls == [], f"{method} {route}"
+        assert not any("csrf" not in name for name in anonymous.cookies), f"{method} {route}"
 
 
 async def test_every_write_route_rejects_cookies_without_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
@@ -135,13 +136,15 @@ async def test_every_write_route_rejects_cookies_without_csrf_token(operator: Si
         is_public = route in ("invite", "login")
         expected_statuses = (400, 401, 405) if is_public else (403, 405)
         assert response.status_code in expected_statuses, f"{method} {route}"
-        assert hub.calls == [] and (await permissions.get_session_user(session)).is_authenticated, f"{method} {route}"
+        assert hub.calls == [], f"{method} {route}"
+        assert (await permissions.get_session_user(session)).is_authenticated, f"{method} {route}"
 
 
 async def test_csrf_token_is_not_in_pages_or_cookies(operator: SignedInUser, viewer: SignedInUser) -> None:
     data = viewer.browser.cookies[settings.SESSION_COOKIE_NAME].value.split(":")[0]
     session_data = signing.b64_decode(data.encode()).decode()
-    assert csrf.SEED_SESSION_KEY in session_data and viewer.csrf not in session_data
+    assert csrf.SEED_SESSION_KEY in session_data
+    assert viewer.csrf not in session_data
     for route, url in get_sample_urls().items():
         response = await operator.browser.get(url)
         if not response.streaming:
@@ -165,7 +168,8 @@ async def test_cookies_alone_cannot_create_token_or_change_password(operator: Si
     forged = {"csrfmiddlewaretoken": operator.browser.cookies[settings.CSRF_COOKIE_NAME].value}
     for url in ("/tokens", "/password"):
         response = await operator.browser.post(url, {"name": "a", "days": "1", **forged})
-        assert response.status_code == 403 and b"sign in again or open a new link" in response.content
+        assert response.status_code == 403
+        assert b"sign in again or open a new link" in response.content
     assert problem(await operator.browser.post("/api/tokens", {"name": "a"}, "application/json")) == "not-permitted"
     assert not await ApiToken.objects.aexists()
 
@@ -213,7 +217,8 @@ async def test_viewer_cannot_write_through_any_api_route(viewer: SignedInUser, h
     routes = [route for route in get_sample_urls() if route.startswith("api/") and route not in excluded]
     for method, route in product(WRITE_METHODS, routes):
         response = await viewer.send(method, get_sample_urls()[route])
-        assert 400 <= response.status_code < 500 and hub.calls == [], f"{method} {route}"
+        assert 400 <= response.status_code < 500, f"{method} {route}"
+        assert hub.calls == [], f"{method} {route}"
 
 
 async def test_token_without_scopes_cannot_write(operator: SignedInUser, hub: FakeHub) -> None:
@@ -257,14 +262,18 @@ async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUs
     for browser in (anonymous, operator.browser):
         response = await browser.get(url)
         policy = dict(part.strip().partition(" ")[::2] for part in response["Content-Security-Policy"].split(";"))
-        assert policy["default-src"] == "'self'" and policy["frame-ancestors"] == policy["base-uri"] == "'none'"
-        assert policy["form-action"] == "'self'" and "script-src" not in policy and "style-src" not in policy
+        assert policy["default-src"] == "'self'"
+        assert policy["frame-ancestors"] == policy["base-uri"] == "'none'"
+        assert policy["form-action"] == "'self'"
+        assert "script-src" not in policy
+        assert "style-src" not in policy
         assert not re.search(r"unsafe|\*|https?:", response["Content-Security-Policy"])
         assert response["X-Content-Type-Options"] == "nosniff"
         assert response["Referrer-Policy"] in ("same-origin", "no-referrer")
         assert "camera=()" in response["Permissions-Policy"]
         assert "no-store" in response["Cache-Control"].split(", ")
-        assert "Server" not in response and b"Traceback" not in response.content
+        assert "Server" not in response
+        assert b"Traceback" not in response.content
 
 
 async def test_error_responses_have_security_headers(
@@ -286,7 +295,8 @@ async def test_error_responses_have_security_headers(
     for response, status in expected:
         assert response.status_code == status
         assert "default-src 'self'" in response["Content-Security-Policy"]
-        assert b"hunter2" not in response.content and b"evil" not in response.content
+        assert b"hunter2" not in response.content
+        assert b"evil" not in response.content
     assert in_api.json()["problem"]["code"] == "failed"
     assert http_method["Allow"] == "GET, HEAD"
 
@@ -345,13 +355,16 @@ async def test_app_page_references_built_assets(
     monkeypatch.setattr(settings, "STATIC_ROOT", tmp_path)
     configure_cluster(monkeypatch, title='"><script>alert(1)</script>')
     response = await operator.browser.get("/")
-    assert response.status_code == 503 and b"make demo" in response.content
+    assert response.status_code == 503
+    assert b"make demo" in response.content
     manifest = {"src/main.ts": {"file": "assets/main-1.js", "css": ["assets/main-2.css"], "isEntry": True}}
     (tmp_path / "main.json").write_text(json.dumps(manifest))
     for client, role in ((operator, "operator"), (viewer, "viewer")):
         page = (await client.browser.get("/znodes")).content.decode()
-        assert 'src="/static/assets/main-1.js"' in page and 'href="/static/assets/main-2.css"' in page
-        assert f'data-role="{role}"' in page and 'data-base=""' in page
+        assert 'src="/static/assets/main-1.js"' in page
+        assert 'href="/static/assets/main-2.css"' in page
+        assert f'data-role="{role}"' in page
+        assert 'data-base=""' in page
         assert "<script>alert" not in page
 
 
@@ -369,7 +382,8 @@ async def test_readiness_reports_bridge_states_without_addresses(
 ) -> None:
     hub.bridges = {"a:7400": "up", "b:7400": "down"}
     response = await anonymous.get("/readyz")
-    assert response.json()["addresses"] == {DEFAULT_CLUSTER: ["up", "down"]} and "7400" not in response.content.decode()
+    assert response.json()["addresses"] == {DEFAULT_CLUSTER: ["up", "down"]}
+    assert "7400" not in response.content.decode()
 
 
 async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
@@ -508,9 +522,11 @@ async def test_static_files_are_served_before_django(tmp_path: Path) -> None:
         return sent[0]["status"], dict(sent[0]["headers"]), sent[-1].get("body", b"")
 
     status, headers, body = await fetch("/static/assets/main-Ab12Cd34.js")
-    assert (status, body) == (200, b"1") and b"immutable" in headers[b"cache-control"]
+    assert (status, body) == (200, b"1")
+    assert b"immutable" in headers[b"cache-control"]
     assert headers[b"x-content-type-options"] == b"nosniff"
     status, headers, body = await fetch("/static/mark.svg")
-    assert b"immutable" not in headers[b"cache-control"] and b"sandbox" in headers[b"content-security-policy"]
+    assert b"immutable" not in headers[b"cache-control"]
+    assert b"sandbox" in headers[b"content-security-policy"]
     assert (await fetch("/static/mark.svg", if_none_match=headers[b"etag"].decode()))[0] == 304
     assert (await fetch("/static/../manage.py"))[0] == 404

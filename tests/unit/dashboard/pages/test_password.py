@@ -93,12 +93,12 @@ async def test_password_change_revokes_tokens_unless_user_keeps_them(
     assert b"<fieldset" not in (await browser.get("/password")).content
     _, secret = await sync_to_async(api_tokens.create)(ann, "<backup>", [], 30, "ann")
     page = (await browser.get("/password")).content.decode()
-    assert f"&lt;backup&gt; (<code>{secret[:8]}…" in page and 'value="revoke" checked' in page
+    assert f"&lt;backup&gt; (<code>{secret[:8]}…" in page
+    assert 'value="revoke" checked' in page
     form_html = (await change_password(browser, WRONG_PASSWORD, **choice)).content.decode()
     chosen = choice.get("tokens", "revoke")
-    assert f'value="{chosen}" checked' in form_html and form_html.count(" checked") == 1, (
-        "the redisplayed form must preserve the user's choice"
-    )
+    assert f'value="{chosen}" checked' in form_html, "the redisplayed form must preserve the user's choice"
+    assert form_html.count(" checked") == 1, "the redisplayed form must preserve the user's choice"
     assert await sync_to_async(api_tokens.authenticate)(secret), "a failed password change must not revoke tokens"
     assert (await change_password(browser, **choice)).status_code == 303
     is_token_active = await sync_to_async(api_tokens.authenticate)(secret) is not None
@@ -142,8 +142,10 @@ async def test_invalid_change_keeps_old_password(
     browser = await sign_in(hub)
     other_browser = await sign_in(hub)
     response = await change_password(browser, current, new, confirmation)
-    assert response.status_code == 400 and message in response.content.decode()
-    assert await aauthenticate(username="ann", password=OLD_PASSWORD) == ann and await get_audit_entries() == []
+    assert response.status_code == 400
+    assert message in response.content.decode()
+    assert await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
+    assert await get_audit_entries() == []
     for client in (browser, other_browser):
         assert (await client.get("/api/me")).status_code == 200
 
@@ -162,7 +164,8 @@ async def test_password_form_shares_rate_limit_with_login_form(ann: Any, hub: Fa
     limited = await change_password(browser)
     assert limited.status_code == 429
     assert 1 <= int(limited["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
-    assert b"Try again in" in limited.content and await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
+    assert b"Try again in" in limited.content
+    assert await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
     await browser.get("/login")
     form = {"username": "ann", "password": OLD_PASSWORD, "csrfmiddlewaretoken": csrf(browser)}
     assert (await browser.post("/login", form)).status_code == 429, (
@@ -173,7 +176,9 @@ async def test_password_form_shares_rate_limit_with_login_form(ann: Any, hub: Fa
 async def test_users_signed_in_by_link_cannot_set_a_password(operator: SignedInUser, viewer: SignedInUser) -> None:
     for client in (operator, viewer):
         page = (await client.browser.get("/password")).content.decode()
-        assert "so you have no password" in page and 'type="password"' not in page and "Change password" not in page
+        assert "so you have no password" in page
+        assert 'type="password"' not in page
+        assert "Change password" not in page
         form = {
             "old_password": "",
             "new_password1": NEW_PASSWORD,
@@ -186,7 +191,8 @@ async def test_users_signed_in_by_link_cannot_set_a_password(operator: SignedInU
 
 async def test_anonymous_user_gets_login_form(ann: Any, anonymous: Browser) -> None:
     response = await anonymous.get("/password")
-    assert response.status_code == 401 and b'value="/password"' in response.content
+    assert response.status_code == 401
+    assert b'value="/password"' in response.content
 
 
 async def test_password_change_requires_csrf_token(ann: Any, hub: FakeHub) -> None:
@@ -194,7 +200,8 @@ async def test_password_change_requires_csrf_token(ann: Any, hub: FakeHub) -> No
     response = await browser.post(
         "/password", {"old_password": OLD_PASSWORD, "new_password1": NEW_PASSWORD, "new_password2": NEW_PASSWORD}
     )
-    assert response.status_code == 403 and await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
+    assert response.status_code == 403
+    assert await aauthenticate(username="ann", password=OLD_PASSWORD) == ann
 
 
 async def test_passwords_are_not_logged_or_echoed(ann: Any, hub: FakeHub, caplog: pytest.LogCaptureFixture) -> None:
@@ -205,5 +212,6 @@ async def test_passwords_are_not_logged_or_echoed(ann: Any, hub: FakeHub, caplog
     pages = "".join(response.content.decode() for response in responses)
     await change_password(browser)
     for secret in (OLD_PASSWORD, NEW_PASSWORD, WRONG_PASSWORD, 'short"'):
-        assert secret not in caplog.text and secret not in pages
+        assert secret not in caplog.text
+        assert secret not in pages
     assert "ann changed their password" in caplog.text

@@ -95,7 +95,8 @@ def get_parse_error(text: str) -> str:
     with pytest.raises(ConfigError) as raised:
         parse_clusters(tomllib.loads(text), "z.toml", "/")
     message = str(raised.value)
-    assert message.startswith("z.toml") and "\n" not in message
+    assert message.startswith("z.toml")
+    assert "\n" not in message
     return message
 
 
@@ -166,7 +167,8 @@ def test_error_for_invalid_value_includes_the_key(line: str, expected_message: s
 )
 def test_inline_secret_is_rejected_without_being_echoed(line: str, expected_advice: str) -> None:
     message = get_parse_error(f"[clusters.a]\nzookeeper = 'zk'\n{line}")
-    assert expected_advice in message and "s3cret" not in message
+    assert expected_advice in message
+    assert "s3cret" not in message
 
 
 @pytest.mark.parametrize(
@@ -210,7 +212,8 @@ def test_environment_variables_configure_one_cluster() -> None:
         protected=("/a", "/b"),
         preview_bytes=2048,
     )
-    assert from_variables({}, "Ärger", "/").name == "rger" and from_variables({}, "名", "/").name == "cluster"
+    assert from_variables({}, "Ärger", "/").name == "rger"
+    assert from_variables({}, "名", "/").name == "cluster"
 
 
 def test_config_stores_the_names_of_secret_variables_instead_of_their_values() -> None:
@@ -218,9 +221,12 @@ def test_config_stores_the_names_of_secret_variables_instead_of_their_values() -
     assert from_variables(environ, "a", "/") == Cluster("a", title="a", digest_env="ZOOSCOPE_DIGEST")
     sasl = {"ZOOSCOPE_SASL_MECHANISM": "DIGEST-MD5", "ZOOSCOPE_SASL_USER": "ann"}
     sasl_config = from_variables(environ | sasl, "a", "/").sasl
-    assert sasl_config is not None and sasl_config.password_env == "ZOOSCOPE_SASL_PASSWORD"  # noqa: S105
+    assert sasl_config is not None
+    assert sasl_config.password_env == "ZOOSCOPE_SASL_PASSWORD"  # noqa: S105
     other = from_variables(environ | sasl | {"ZOOSCOPE_DIGEST_FILE": "d", "ZOOSCOPE_SASL_PASSWORD_FILE": "p"}, "a", "/")
-    assert other.digest_env == "" and other.sasl is not None and other.sasl.password_env == ""
+    assert other.digest_env == ""
+    assert other.sasl is not None
+    assert other.sasl.password_env == ""
 
 
 @pytest.mark.parametrize(
@@ -237,7 +243,8 @@ def test_config_stores_the_names_of_secret_variables_instead_of_their_values() -
 def test_error_for_invalid_variable_includes_its_name_but_not_its_value(variable: str, value: str) -> None:
     with pytest.raises(ConfigError, match=r"^ZOOSCOPE_\w+: ") as raised:
         from_variables({variable: value}, "a", "/")
-    assert variable.rpartition("_")[0] in str(raised.value) and value not in str(raised.value)
+    assert variable.rpartition("_")[0] in str(raised.value)
+    assert value not in str(raised.value)
 
 
 RULES = """
@@ -278,8 +285,10 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
         "slow": Rule("latency", "critical", 60, 0, 50, 20.5),
         "few workers": Rule("members", path="/workers", below=3),
     }
-    assert cluster.webhook == Webhook(url_env="HOOK") and cluster.history_dir == "/etc/zoo/history"
-    assert cluster.notifications == Notifications("/etc/zoo/receivers") and cluster.election_path == "/zooscope"
+    assert cluster.webhook == Webhook(url_env="HOOK")
+    assert cluster.history_dir == "/etc/zoo/history"
+    assert cluster.notifications == Notifications("/etc/zoo/receivers")
+    assert cluster.election_path == "/zooscope"
     assert (
         cluster.alerts["slow"].clear_threshold,
         cluster.alerts["few workers"].clear_threshold,
@@ -287,7 +296,8 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
     ) == (20.5, 3, 80)
     assert cluster.routes == (Route(("webhook",), "critical", ("slow", "quota")),)
     (default_cluster,) = parse_clusters({"clusters": {"a": {"zookeeper": "zk"}}}, "z.toml", "/")
-    assert default_cluster.alerts == {} and default_cluster.webhook is None
+    assert default_cluster.alerts == {}
+    assert default_cluster.webhook is None
 
 
 @pytest.mark.parametrize(
@@ -378,7 +388,8 @@ def test_invalid_receiver_or_history_setting_is_rejected(lines: str, expected_me
 def test_config_stores_the_name_of_the_webhook_url_variable() -> None:
     environ = {"ZOOSCOPE_WEBHOOK_URL": "https://h/s3cret", "ZOOSCOPE_HISTORY_DIR": "history"}
     cluster = from_variables(environ, "one", "/here")
-    assert cluster.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL") and cluster.history_dir == "/here/history"
+    assert cluster.webhook == Webhook(url_env="ZOOSCOPE_WEBHOOK_URL")
+    assert cluster.history_dir == "/here/history"
     assert from_variables({}, "one", "/").webhook is None
 
 
@@ -386,7 +397,8 @@ def test_config_stores_the_name_of_the_redis_url_variable() -> None:
     names = ("CA", "CERTIFICATE", "KEY", "REDIS_URL")
     environ = {f"ZOOSCOPE_BRIDGES_{name}": "redis://:s3cret@h" for name in names} | {"ZOOSCOPE_BRIDGES_LISTEN": "h:1"}
     bridges = from_variables(environ, "one", "/").bridges
-    assert bridges is not None and (bridges.redis_url, bridges.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")
+    assert bridges is not None
+    assert (bridges.redis_url, bridges.redis_url_env) == ("", "ZOOSCOPE_BRIDGES_REDIS_URL")
 
 
 @pytest.mark.parametrize("zookeeper", ["zk", "zk/chroot"])

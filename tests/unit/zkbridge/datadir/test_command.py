@@ -196,7 +196,9 @@ def test_malformed_file_is_reported_by_check_and_skipped_by_recover(kind: str, r
     name, content = HOSTILE_FILES[kind]()
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), name: content})
     output = run("check", data_dir).output
-    assert name.partition("\x1b")[0] in output and "Remedy:" in output and output.isprintable()
+    assert name.partition("\x1b")[0] in output
+    assert "Remedy:" in output
+    assert output.isprintable()
     assert run("recover", data_dir, "--output", tmp_path / "new").status == 0
     assert list_recovered(tmp_path / "new") == ["/n1"]
 
@@ -221,7 +223,8 @@ def test_decompression_bomb_stops_at_the_memory_limit(run: Run, tmp_path: Path) 
     write_data_dir(tmp_path, {"snapshot.1.gz": start + b"".join(znodes)})
     limit_mb = psutil.Process().memory_info().rss // 1_000_000 + 100
     result = run("check", tmp_path, "--max-memory-mb", str(limit_mb))
-    assert result.status == 2 and "raise --max-memory-mb" in result.error
+    assert result.status == 2
+    assert "raise --max-memory-mb" in result.error
 
 
 def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tmp_path: Path) -> None:
@@ -229,13 +232,15 @@ def test_recovery_stops_at_a_gap_and_lists_the_omitted_transactions(run: Run, tm
     data_dir = write_data_dir(tmp_path / "data", files)
     assert run("recover", data_dir, "--output", tmp_path / "new").status == 2  # ZooKeeper 3.8 reads past the gap.
     result = run("recover", data_dir, "--output", tmp_path / "new", "--allow-data-loss")
-    assert "Stopped early" in result.output and "between 0x2 and 0x5" in result.output
+    assert "Stopped early" in result.output
+    assert "between 0x2 and 0x5" in result.output
     assert list_recovered(tmp_path / "new") == ["/n1", "/n2"]
     entries = map(json.loads, (tmp_path / "new/left-out.jsonl").read_text().splitlines())
     assert [(entry["zxid"], entry["changes"][0]["path"]) for entry in entries] == [("0x5", "/n5"), ("0x6", "/n6")]
     for point in (("--zxid", "0x5"), ("--time", format_time(START_TIME_MS + 3_000))):
         result = run("recover", data_dir, "--output", tmp_path / "refused", *point)
-        assert result.status == 2 and "are missing" in result.error
+        assert result.status == 2
+        assert "are missing" in result.error
     assert {path.name for path in tmp_path.iterdir()} == {"data", "new"}
 
 
@@ -247,10 +252,13 @@ def test_recovery_needs_consent_to_write_less_than_a_server_loads(
     fuzzy_snapshot = encode_snapshot(*(encode_znode(f"/n{zxid}", zxid=zxid) for zxid in (1, 2, 3)), end_zxid=end_zxid)
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "snapshot.2": fuzzy_snapshot, **logs})
     result = run("recover", data_dir, "--output", tmp_path / "new")
-    assert result.status == 2 and "reaches 7 znodes" in result.error and "--allow-data-loss" in result.error
+    assert result.status == 2
+    assert "reaches 7 znodes" in result.error
+    assert "--allow-data-loss" in result.error
     assert list(tmp_path.iterdir()) == [data_dir]
     result = run("recover", data_dir, "--output", tmp_path / "new", "--allow-data-loss")
-    assert result.status == 0 and "reaches 7 znodes" in result.output
+    assert result.status == 0
+    assert "reaches 7 znodes" in result.output
     assert list_recovered(tmp_path / "new") == (["/n1", "/n2"] if logs else [])
     assert run("recover", data_dir, "--output", tmp_path / "chosen", "--zxid", "0x0").status == 0
 
@@ -268,7 +276,8 @@ def test_recovery_to_a_point_within_a_fuzzy_snapshot_requires_an_older_snapshot(
     data_dir = write_data_dir(tmp_path / "data", files)
     os.utime(list_files(data_dir, "snapshot")[0], (0, START_TIME_MS / 1000 + 4.5))
     result = run("recover", data_dir, "--output", tmp_path / "early", "--zxid", "0x3")
-    assert result.status == 2 and "Cannot reproduce 0x3 exactly" in result.error
+    assert result.status == 2
+    assert "Cannot reproduce 0x3 exactly" in result.error
     assert run("recover", data_dir, "--output", tmp_path / "late", "--zxid", "0x5").status == 0
     (data_dir / "version-2/snapshot.1").write_bytes(encode_snapshot(end_zxid=1))
     assert run("recover", data_dir, "--output", tmp_path / "early", "--time", "2023-11-14T23:13:23+01:00").status == 0
@@ -359,7 +368,8 @@ def test_damage_that_can_hide_transactions_stops_recovery(
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, **files})
     assert f"Stopped early {damaged_name}, offset" in run("recover", data_dir, "--output", tmp_path / "new").output
     first_entry = json.loads((tmp_path / "new/left-out.jsonl").read_text().splitlines()[0])
-    assert first_entry["file"] == damaged_name and "damage" in first_entry
+    assert first_entry["file"] == damaged_name
+    assert "damage" in first_entry
 
 
 @pytest.mark.parametrize("is_same_epoch", [True, False], ids=["next zxid", "next epoch with a digest"])
@@ -373,7 +383,8 @@ def test_log_damage_before_the_snapshot_does_not_stop_recovery(is_same_epoch: bo
         f"log.{zxid:x}": LOG_HEADER + encode_session(zxid, digest),
     }
     output = run("recover", write_data_dir(tmp_path / "data", files), "--output", tmp_path / "new").output
-    assert f"at zxid {zxid:#x} " in output and "Left out Nothing" in output
+    assert f"at zxid {zxid:#x} " in output
+    assert "Left out Nothing" in output
 
 
 def test_directory_with_a_digest_mismatch_is_not_chosen_as_the_best_copy(run: Run, tmp_path: Path) -> None:
@@ -390,7 +401,8 @@ def test_invalid_output_directory_is_rejected(run: Run, tmp_path: Path) -> None:
     (tmp_path / "loop").symlink_to("loop")
     for name, message in (("logs", "never modified"), ("link", "never modified"), ("loop", "does not exist")):
         result = run("recover", data_dir, "--log-dir", log_dir, "--output", tmp_path / name / "new")
-        assert result.status == 2 and message in result.error
+        assert result.status == 2
+        assert message in result.error
 
 
 def test_file_name_cannot_add_a_line_to_the_report(tmp_path: Path) -> None:

@@ -139,7 +139,8 @@ class CommandHarness:
 
     async def expect_problem(self, method: str, **params: Any) -> ErrorInfo:
         result = await self.call(method, **params)
-        assert result.problem is not None and result.id == 7
+        assert result.problem is not None
+        assert result.id == 7
         return result.problem
 
 
@@ -189,14 +190,16 @@ async def test_server_fault_that_would_lose_quorum_requires_force(harness: Comma
     assert (await harness.call(f"server.{action}", id="3", seconds=20)).problem is None
     assert harness.actions_log[-1] == (f"server.{action}", TakeDownServer("3", "ann", seconds=20))
     problem = await harness.expect_problem(f"server.{action}", id="2")
-    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message
+    assert problem.code == "would-lose-quorum"
+    assert "only 1 of 3" in problem.message
     assert (await harness.call(f"server.{action}", id="2", force=True)).problem is None
 
 
 async def test_paused_server_can_be_resumed(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "paused")
     problem = await harness.expect_problem("server.pause", id="3")
-    assert problem.code == "invalid-state" and "is paused" in problem.message
+    assert problem.code == "invalid-state"
+    assert "is paused" in problem.message
     assert (await harness.call("server.resume", id="3")).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-3", "requested", action="server.resume", actor="ann"),
@@ -234,7 +237,8 @@ async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
     ],
 )
 async def test_invalid_link_parameters_are_rejected(harness: CommandHarness, params: dict[str, Any]) -> None:
-    assert (await harness.expect_problem("link.cut", **params)).code == "bad-request" and harness.actions_log == []
+    assert (await harness.expect_problem("link.cut", **params)).code == "bad-request"
+    assert harness.actions_log == []
 
 
 async def test_only_dead_nodes_can_be_dismissed(harness: CommandHarness) -> None:
@@ -273,13 +277,16 @@ async def test_invalid_call_is_refused_without_side_effects(
 
 async def test_refusal_explains_the_node_state(harness: CommandHarness) -> None:
     problem = await harness.expect_problem("node.kill", id="boreas")
-    assert problem.code == "invalid-state" and "exited (kill -9)" in problem.message
+    assert problem.code == "invalid-state"
+    assert "exited (kill -9)" in problem.message
 
 
 async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "killed")
     problem = await harness.expect_problem("server.kill", id="2")
-    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message and harness.actions_log == []
+    assert problem.code == "would-lose-quorum"
+    assert "only 1 of 3" in problem.message
+    assert harness.actions_log == []
     assert (await harness.call("server.kill", id="2", force=True)).problem is None
     assert harness.actions_log[-1] == ("server.kill", TakeDownServer("2", "ann", force=True))
 
@@ -297,7 +304,8 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
     ):
         harness.actions_log.clear()
         problem = await harness.expect_problem("link.cut", **link)
-        assert problem.code == "would-lose-quorum" and harness.actions_log == []
+        assert problem.code == "would-lose-quorum"
+        assert harness.actions_log == []
         assert numbers_in(problem.message) == [1, 3, 2]
         assert (await harness.call("link.cut", **link, force=True)).problem is None
     for link in ({"from": "server-2", "to": "server-3"}, {"from": "atlas", "to": "ensemble"}):
@@ -314,7 +322,8 @@ async def test_kill_needs_force_if_another_server_is_partitioned(harness: Comman
     harness.cluster_state.partitions = [("server-3", "server-1"), ("server-3", "server-2")]
     problem = await harness.expect_problem("server.kill", id="2")
     assert problem.code == "would-lose-quorum"
-    assert "1 of 3 servers" in problem.message and "connected" in problem.message
+    assert "1 of 3 servers" in problem.message
+    assert "connected" in problem.message
     assert harness.actions_log == []
     assert (await harness.call("server.kill", id="3")).problem is None, (
         "killing the partitioned server must not require force"
@@ -373,7 +382,9 @@ async def test_action_is_refused_if_it_cannot_be_recorded(harness: CommandHarnes
 
     harness.build_dispatcher(harness.lab, fail_to_write)
     problem = await harness.expect_problem("node.kill", id="atlas")
-    assert problem.code == "failed" and "No space left" in problem.message and harness.actions_log == []
+    assert problem.code == "failed"
+    assert "No space left" in problem.message
+    assert harness.actions_log == []
 
 
 async def test_supervisor_error_is_propagated(harness: CommandHarness) -> None:

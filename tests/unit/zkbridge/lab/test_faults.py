@@ -123,13 +123,15 @@ async def test_one_way_partition_affects_one_direction(supervisor: FakeSuperviso
     await supervisor.faults.cut("server-2", ENSEMBLE, bidirectional=False, seconds=None, actor="ann")
     assert set(supervisor.network.states) == {"server-2>server-1", "server-2>server-3"}
     await supervisor.faults.cut(ENSEMBLE, "boreas", bidirectional=False, seconds=None, actor="ann")
-    assert "server-1>boreas" in supervisor.network.states and "boreas>server-1" not in supervisor.network.states
+    assert "server-1>boreas" in supervisor.network.states
+    assert "boreas>server-1" not in supervisor.network.states
 
 
 async def test_link_fault_expires(supervisor: FakeSupervisor) -> None:
     await supervisor.faults.cut("atlas", "server-1", bidirectional=True, seconds=1, actor="ann")
     await wait_for_expiry(supervisor)
-    assert supervisor.network.states == {} and supervisor.faults.active == []
+    assert supervisor.network.states == {}
+    assert supervisor.faults.active == []
     assert supervisor.summarize_records() == [("fault", "atlas", "ann"), ("healed", "atlas", TIME_LIMIT)]
 
 
@@ -154,7 +156,8 @@ async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervi
     await supervisor.faults.cut("atlas", ENSEMBLE, bidirectional=True, seconds=30, actor="ann")
     until = supervisor.faults.active[0].until_ms
     await supervisor.faults.heal("atlas", "server-2", bidirectional=True, actor="ann")
-    assert not any("server-2" in key for key in supervisor.network.states) and len(supervisor.network.states) == 4
+    assert not any("server-2" in key for key in supervisor.network.states)
+    assert len(supervisor.network.states) == 4
     assert {(fault.to, fault.bidirectional, fault.until_ms) for fault in supervisor.faults.active} == {
         ("server-1", True, until),
         ("server-3", True, until),
@@ -178,7 +181,8 @@ async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervi
 async def test_invalid_link_is_rejected(supervisor: FakeSupervisor, origin: str, to: str, code: str) -> None:
     with pytest.raises(CommandError) as refused:
         await supervisor.faults.cut(origin, to, bidirectional=True, seconds=None, actor="ann")
-    assert refused.value.problem.code == code and supervisor.records == []
+    assert refused.value.problem.code == code
+    assert supervisor.records == []
 
 
 async def test_link_faults_need_a_network() -> None:
@@ -191,7 +195,8 @@ async def test_link_faults_need_a_network() -> None:
 async def test_pause_expires(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_paused("atlas", seconds=1, actor="ann")
     await wait_for_expiry(supervisor)
-    assert supervisor.signals == [("atlas", signal.SIGCONT)] and supervisor.faults.active == []
+    assert supervisor.signals == [("atlas", signal.SIGCONT)]
+    assert supervisor.faults.active == []
     assert [(record.kind, record.action, record.actor) for record in supervisor.records] == [
         ("fault", "node.pause", "ann"),
         ("requested", "node.resume", TIME_LIMIT),
@@ -205,7 +210,8 @@ async def test_stopped_server_restarts_when_the_fault_expires(supervisor: FakeSu
     supervisor.faults.on_exited("server-2")
     assert len(supervisor.faults.active) == 1
     await wait_for_expiry(supervisor)
-    assert "server-2" in supervisor.running and supervisor.faults.active == []
+    assert "server-2" in supervisor.running
+    assert supervisor.faults.active == []
     supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="ann")
     assert supervisor.faults.active[0].until_ms is None
 
@@ -219,7 +225,8 @@ async def test_restart_waits_for_the_server_to_exit_if_the_fault_expires_first(s
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
     await asyncio.sleep(0)
-    assert "server-2" in supervisor.running and supervisor.faults.active == []
+    assert "server-2" in supervisor.running
+    assert supervisor.faults.active == []
     assert supervisor.summarize_records()[1:] == [("requested", "server-2", TIME_LIMIT), ("healed", "server-2", "")]
 
 
@@ -235,7 +242,8 @@ async def test_failed_restart_is_retried(supervisor: FakeSupervisor, monkeypatch
     async def is_healed() -> bool:
         return not supervisor.faults.active
 
-    assert await poll_until(is_healed, TIMEOUT_SECONDS) and "server-2" in supervisor.running
+    assert await poll_until(is_healed, TIMEOUT_SECONDS)
+    assert "server-2" in supervisor.running
 
 
 async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSupervisor) -> None:
@@ -264,7 +272,9 @@ async def test_node_exit_clears_its_faults(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_exited("atlas")
     await asyncio.sleep(0)
     await asyncio.sleep(0)
-    assert supervisor.faults.active == [] and supervisor.network.states == {} and supervisor.network.removed == [1]
+    assert supervisor.faults.active == []
+    assert supervisor.network.states == {}
+    assert supervisor.network.removed == [1]
 
 
 async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
@@ -276,7 +286,9 @@ async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
     supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="ann")
     supervisor.running.discard("server-2")
     assert await supervisor.faults.heal_all("bob") == {"links": 2, "resumed": 1, "started": 1}
-    assert supervisor.faults.active == [] and supervisor.network.states == {} and supervisor.running >= {"server-2"}
+    assert supervisor.faults.active == []
+    assert supervisor.network.states == {}
+    assert supervisor.running >= {"server-2"}
     assert supervisor.signals == [("server-3", signal.SIGCONT)]
     assert await supervisor.faults.heal_all("bob") == {"links": 0, "resumed": 0, "started": 0}
 
@@ -291,8 +303,10 @@ async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) ->
         await supervisor.faults.heal_all("bob")
     problem = refused.value.problem
     assert problem.code == "unknown"
-    assert "relay" in problem.message and "1 more" in problem.message
-    assert supervisor.signals == [("boreas", signal.SIGCONT)] and "server-3" in supervisor.running
+    assert "relay" in problem.message
+    assert "1 more" in problem.message
+    assert supervisor.signals == [("boreas", signal.SIGCONT)]
+    assert "server-3" in supervisor.running
 
 
 async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor: FakeSupervisor) -> None:
@@ -301,7 +315,8 @@ async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
     await asyncio.sleep(0)
-    assert "server-2" in supervisor.running and supervisor.faults.active == []
+    assert "server-2" in supervisor.running
+    assert supervisor.faults.active == []
 
 
 async def test_only_some_kinds_of_fault_expire_by_default(supervisor: FakeSupervisor) -> None:

@@ -24,10 +24,12 @@ def test_exited_nodes_are_listed_until_restarted_or_dismissed() -> None:
         "boreas": "kill -9",
         "ceres": "exit code 1",
     }
-    assert all(node.at == cluster.now for node in exited_nodes.values()) and cluster.value("lab").nodes == 1
+    assert all(node.at == cluster.now for node in exited_nodes.values())
+    assert cluster.value("lab").nodes == 1
     cluster.report("atlas", "spawned", pid=2000)
     cluster.report("boreas", "requested", action="node.dismiss", actor="ann")
-    assert list(cluster.value("lab").ended) == ["ceres"] and cluster.value("lab").nodes == 2
+    assert list(cluster.value("lab").ended) == ["ceres"]
+    assert cluster.value("lab").nodes == 2
 
 
 def test_only_the_latest_exited_nodes_are_listed() -> None:
@@ -43,13 +45,15 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     old_znode = cluster.candidates["boreas"]
     cluster.report("boreas", "exited", pid=1001, signal=9)
-    assert cluster.diagram.nodes["boreas"].state == "unresponsive" and cluster.diagram.nodes["boreas"].lab.actions == []
+    assert cluster.diagram.nodes["boreas"].state == "unresponsive"
+    assert cluster.diagram.nodes["boreas"].lab.actions == []
     cluster.advance(3_000)
     cluster.expire("boreas")
     assert cluster.diagram.nodes["boreas"].lab.actions == ["start", "dismiss"]
     cluster.advance(1_000)
     cluster.report("boreas", "spawned", pid=3000)
-    assert cluster.diagram.nodes["boreas"].state == "starting" and cluster.diagram.nodes["boreas"].cause == ""
+    assert cluster.diagram.nodes["boreas"].state == "starting"
+    assert cluster.diagram.nodes["boreas"].cause == ""
     cluster.connect("boreas", is_new_session=True)
     new_znode = cluster.join("boreas")
     cluster.advance(2_000)
@@ -59,7 +63,8 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
         len(cluster.diagram.nodes) - 1,
         new_znode,
         3000,
-    ) and new_znode != old_znode
+    )
+    assert new_znode != old_znode
 
 
 def test_no_warning_while_other_servers_form_a_quorum() -> None:

@@ -44,7 +44,8 @@ def test_malformed_announcement_is_rejected(listener: LeaderListener, announceme
     address = listener.address.removeprefix("http://")
     connection = http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)
     connection.request("PUT", "/leader", body, {SIGNATURE_HEADER: sign("", address, body)})
-    assert connection.getresponse().status == 400 and announcements == []
+    assert connection.getresponse().status == 400
+    assert announcements == []
     connection.close()
 
 
@@ -58,7 +59,8 @@ def test_announcement_must_be_signed_for_the_receiving_worker(announcements: lis
         assert (
             listener.handle_announcement(NEW_LEADER.encode(), sign("secret", "127.0.0.1:1", NEW_LEADER.encode())) == 403
         )
-        assert announce_leader(listener.address, NEW_LEADER, "secret") and announcements == [NEW_LEADER]
+        assert announce_leader(listener.address, NEW_LEADER, "secret")
+        assert announcements == [NEW_LEADER]
     finally:
         listener.close()
 

@@ -10,7 +10,9 @@ from zkbridge.lab.node_names import NODE_NAMES, get_node_name, get_node_number, 
 def test_every_number_has_its_own_name_without_digits() -> None:
     for number in range(1, MAX_NODE_NUMBER + 1):
         name = get_node_name(number)
-        assert is_node(name) and get_node_number(name) == number and name.replace("-", "").isalpha()
+        assert is_node(name)
+        assert get_node_number(name) == number
+        assert name.replace("-", "").isalpha()
 
 
 def test_names_differ_from_other_processes_and_from_nicknames() -> None:

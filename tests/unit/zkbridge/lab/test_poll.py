@@ -27,7 +27,8 @@ def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_sep
         poll.answer(AnswerQuestion(question_id, option, login))
     question = get_question(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
-    assert poll.get_answer("ann") == (question_id, "b") and poll.get_answer("cem") == ("", "")
+    assert poll.get_answer("ann") == (question_id, "b")
+    assert poll.get_answer("cem") == ("", "")
 
     poll.close(CloseVoting())
     with pytest.raises(CommandError, match="closed"):
@@ -41,7 +42,8 @@ def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_sep
     )
 
     poll.ask(AskQuestion("And now?", ["Yes", "No"]))
-    assert not get_question(poll).answers and not get_question(poll).correct
+    assert not get_question(poll).answers
+    assert not get_question(poll).correct
     with pytest.raises(CommandError, match="closed"):
         poll.answer(AnswerQuestion(question_id, "a", "ben"))
     poll.skip()
@@ -93,8 +95,10 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
     assert can_vote("visitor")
 
     election.is_open = False
-    assert can_vote("ann") and can_vote("ben")
-    assert not can_vote("visitor") and not can_vote("newcomer")
+    assert can_vote("ann")
+    assert can_vote("ben")
+    assert not can_vote("visitor")
+    assert not can_vote("newcomer")
 
     await election.end()
     assert not can_vote("ann")
@@ -102,5 +106,6 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
     election.is_open = True
     election.join("ann")
     election.is_open = False
-    assert can_vote("ann") and not can_vote("ben")
+    assert can_vote("ann")
+    assert not can_vote("ben")
     await election.close()

@@ -222,7 +222,8 @@ async def test_latency_is_added_each_way(harness: RelayHarness) -> None:
     server.send(b"pong")
     await client.expect(b"pong")
     round_trip = time.monotonic() - started_at
-    assert upstream >= 0.119 and round_trip >= 0.179
+    assert upstream >= 0.119
+    assert round_trip >= 0.179
 
 
 async def test_healing_a_link_releases_delayed_data(harness: RelayHarness) -> None:
@@ -331,7 +332,9 @@ def test_data_other_than_an_election_handshake_is_not_rewritten() -> None:
 def test_addresses_are_unique() -> None:
     nodes = {node_address(node, server) for node in range(1, 2_000) for server in range(1, 8)}
     peers = {peer_address(origin, target) for origin in range(1, 8) for target in range(1, 8)}
-    assert len(nodes) == 1_999 * 7 and len(peers) == 49 and not nodes & peers
+    assert len(nodes) == 1_999 * 7
+    assert len(peers) == 49
+    assert not nodes & peers
     assert all(0 < int(part) < 255 for address in nodes | peers for part in address.split(".")[2:])
     with pytest.raises(ValueError):
         node_address(0, 1)

@@ -123,17 +123,20 @@ async def test_add_rolls_back_if_the_server_does_not_become_a_follower(
     lab.probe_results = [JoiningServer(reason="connection refused at its client port 2004")]
     lab.processes = {"4": state}
     problem = await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))
-    assert problem.code == "failed" and "deleted its files" in problem.message
+    assert problem.code == "failed"
+    assert "deleted its files" in problem.message
     assert ("exited unexpectedly" if state else "connection refused") in problem.message
     assert "logs/server-4.log" in problem.hint
-    assert lab.steps[-2:] == ["server-4 undone", "end server-4"] and "reconfig 4" not in lab.steps
+    assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
+    assert "reconfig 4" not in lab.steps
 
 
 async def test_add_rolls_back_if_reconfig_is_refused() -> None:
     lab = FakeLab()
     lab.reconfig_problem = ErrorInfo("acl-denied", "Permission denied.")
     problem = await expect_problem(lambda: lab.server_commands.add("observer", lab.record_request))
-    assert problem.code == "acl-denied" and problem.message.startswith("Permission denied. Zooscope rolled back")
+    assert problem.code == "acl-denied"
+    assert problem.message.startswith("Permission denied. Zooscope rolled back")
     assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
 
 
@@ -149,7 +152,8 @@ async def test_failed_rollback_is_reported() -> None:
     lab.reconfig_problem = ErrorInfo("invalid-state", "Another is under way.")
     lab.removal_problem = ErrorInfo("unknown", "No answer.")
     problem = await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))
-    assert "Another is under way" in problem.message and "No answer" in problem.message
+    assert "Another is under way" in problem.message
+    assert "No answer" in problem.message
 
 
 async def test_server_leaves_the_ensemble_before_it_is_stopped() -> None:
@@ -193,7 +197,9 @@ async def test_wipe_reports_whether_the_server_recovers(recovers: bool, monkeypa
 async def test_wiping_the_only_voter_is_refused() -> None:
     lab = FakeLab(THREE_SERVERS.splitlines()[0] + "\n")
     problem = await expect_problem(lambda: lab.server_commands.wipe("1", lambda: lab.wipe_server("server-1")))
-    assert problem.code == "would-lose-quorum" and "would lose all data" in problem.message and lab.steps == []
+    assert problem.code == "would-lose-quorum"
+    assert "would lose all data" in problem.message
+    assert lab.steps == []
     problem = await expect_problem(lambda: lab.server_commands.wipe("9", lambda: lab.wipe_server("9")))
     assert problem.code == "no-such-server"
 

@@ -31,7 +31,8 @@ def test_servers_listen_on_loopback_only(tmp_path: Path) -> None:
     for number in (1, 2, 3):
         config = read_settings(ensemble, number)
         server_ports = ensemble.ports[number - 1]
-        assert config["admin.serverAddress"] == "127.0.0.1" and config["admin.serverPort"] == str(server_ports.admin)
+        assert config["admin.serverAddress"] == "127.0.0.1"
+        assert config["admin.serverPort"] == str(server_ports.admin)
         assert (
             config[f"server.{number}"]
             == f"127.0.0.1:{server_ports.quorum}:{server_ports.election}:participant;127.0.0.1:{server_ports.client}"
@@ -42,7 +43,8 @@ def test_servers_listen_on_loopback_only(tmp_path: Path) -> None:
 
 def test_single_server_ensemble_is_reconfigurable(tmp_path: Path) -> None:
     config = read_settings(plan_ensemble(tmp_path, 1), 1)
-    assert config["standaloneEnabled"] == "false" and config["reconfigEnabled"] == "true"
+    assert config["standaloneEnabled"] == "false"
+    assert config["reconfigEnabled"] == "true"
     assert [key for key in config if key.startswith("server.")] == ["server.1"]
 
 
@@ -61,7 +63,8 @@ def test_command_contains_the_superuser_digest_but_not_the_password(tmp_path: Pa
     user = generate_superuser()
     command = plan_ensemble(tmp_path, 1, super_digest=user.digest).command(1, Java("/bin/java", "a.jar"))
     assert f"-Dzookeeper.DigestAuthenticationProvider.superDigest={user.digest}" in command
-    assert user.password not in " ".join(command) and generate_superuser() != user
+    assert user.password not in " ".join(command)
+    assert generate_superuser() != user
 
 
 def test_tick_time_allows_a_four_second_session_timeout(tmp_path: Path) -> None:
@@ -75,7 +78,8 @@ def test_server_command_uses_the_generated_config_files(tmp_path: Path) -> None:
     ensemble.write()
     for number in (1, 2, 3):
         command = ensemble.command(number, Java("/bin/java", "a.jar"))
-        assert command[0] == "/bin/java" and Path(command[-1]).read_text() == format_zoo_cfg(ensemble, number)
+        assert command[0] == "/bin/java"
+        assert Path(command[-1]).read_text() == format_zoo_cfg(ensemble, number)
         assert (Path(read_settings(ensemble, number)["dataDir"]) / "myid").read_text().strip() == str(number)
 
 

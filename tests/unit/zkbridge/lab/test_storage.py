@@ -53,7 +53,8 @@ def test_tokens_are_tracked_per_election_for_a_limited_number_of_elections() -> 
     assert storage.write(encode_write(8))[0] == 409
     for number in range(MAX_ELECTIONS):
         storage.write(encode_write(1, election=f"/e{number}"))
-    assert len(storage.values) == MAX_ELECTIONS and storage.write(encode_write(1, election="/more"))[0] == 400
+    assert len(storage.values) == MAX_ELECTIONS
+    assert storage.write(encode_write(1, election="/more"))[0] == 400
 
 
 @pytest.mark.parametrize(
@@ -63,7 +64,8 @@ def test_malformed_write_is_rejected(body: bytes) -> None:
     records: list[ProcessRecord] = []
     storage = Storage(records.append)
     assert storage.write(body) == (400, {})
-    assert storage.values == {} and records == []
+    assert storage.values == {}
+    assert records == []
 
 
 @pytest.fixture
@@ -93,11 +95,13 @@ def test_late_write_from_a_replaced_leader_is_rejected(
     old_leader.start()
     storage.write(encode_write(7, "boreas"))
     old_leader.start_writing("/election/c_1", "0x5")
-    assert old_leader.is_writing_as("/election/c_1") and not old_leader.is_writing_as("/election/c_2")
+    assert old_leader.is_writing_as("/election/c_1")
+    assert not old_leader.is_writing_as("/election/c_2")
     old_leader.stop_writing()  # The work unit has already started, so its write is still sent.
     assert rejected.wait(TIMEOUT_SECONDS)
     assert rejections == [(("/election/c_1", "0x5"), "0x7")]
-    assert storage.values["/election"].actor == "boreas" and not old_leader.is_writing_as("/election/c_1")
+    assert storage.values["/election"].actor == "boreas"
+    assert not old_leader.is_writing_as("/election/c_1")
 
 
 def test_connection_failure_is_not_treated_as_a_rejected_write() -> None:
@@ -117,7 +121,8 @@ def test_node_factory_applies_the_variant(tmp_path) -> None:  # type: ignore[no-
     (default,) = factory.create(0, 1, None)
     (herd,) = factory.create(1, 1, None, "herd")
     assert (default.group, herd.group) == ("", HERD.election)
-    assert "--variant" not in default.command and herd.command[-2:] == ["--variant", "herd"]
+    assert "--variant" not in default.command
+    assert herd.command[-2:] == ["--variant", "herd"]
     with pytest.raises(CommandError, match="Unknown node variant 'flock'"):
         factory.create(2, 1, None, "flock")
 

@@ -27,7 +27,8 @@ def test_clusters_are_stored_as_a_private_configuration_file(store: ConnectionSt
     store.apply(AddConnection(Connection("test", "Test", "zk2", "digest", "bob"), PASSWORD))
     prod, test = read_config_file(store.file)
     assert (prod.title, prod.redacted[0], prod.allow_changes, prod.on_demand) == (PROD.title, '/a"]', True, True)
-    assert prod.sasl is not None and Path(prod.sasl.password_file).read_text() == PASSWORD
+    assert prod.sasl is not None
+    assert Path(prod.sasl.password_file).read_text() == PASSWORD
     assert Path(test.digest_file).read_text() == f"bob:{PASSWORD}"
     directory = store.file.parent
     assert not any(path.stat().st_mode & 0o077 for path in (directory, *directory.iterdir()))
@@ -39,7 +40,8 @@ def test_clusters_are_stored_as_a_private_configuration_file(store: ConnectionSt
 )
 def test_stored_password_is_used_only_for_the_same_login(store: ConnectionStore, change: dict[str, Any]) -> None:
     cluster, _ = store.prepare_trial(TryConnection(replace(PROD, zookeeper="zk1", title="New"), etag=PROD.etag))
-    assert cluster.sasl is not None and Path(cluster.sasl.password_file).read_text() == PASSWORD
+    assert cluster.sasl is not None
+    assert Path(cluster.sasl.password_file).read_text() == PASSWORD
     for request in (TryConnection(replace(PROD, **change), etag=PROD.etag), TryConnection(PROD)):
         with pytest.raises(CommandError):
             store.prepare_trial(request)
@@ -50,7 +52,8 @@ def test_replaced_and_removed_passwords_are_deleted(store: ConnectionStore) -> N
     store.apply(EditConnection(PROD, "new", PROD.etag))
     assert [path.read_text() for path in directory.glob("*.secret")] == ["new"]
     store.apply(RemoveConnection(PROD.name))
-    assert list(directory.iterdir()) == [store.file] and ConnectionStore(directory).clusters == ()
+    assert list(directory.iterdir()) == [store.file]
+    assert ConnectionStore(directory).clusters == ()
 
 
 @pytest.mark.parametrize("name", ["EU.prod", "../outside"])
@@ -58,7 +61,8 @@ def test_taken_or_invalid_name_changes_nothing(store: ConnectionStore, tmp_path:
     files = set(tmp_path.rglob("*"))
     with pytest.raises((CommandError, ConfigError)):
         store.apply(AddConnection(replace(PROD, name=name), PASSWORD))
-    assert set(tmp_path.rglob("*")) == files and list(store.list_entries()) == [PROD.name]
+    assert set(tmp_path.rglob("*")) == files
+    assert list(store.list_entries()) == [PROD.name]
 
 
 def edit(store: ConnectionStore, name: str, password: str = "", **fields: Any) -> None:
@@ -181,11 +185,15 @@ def test_notification_variables_apply_and_the_heartbeat_only_to_a_single_cluster
     names = ("WEBHOOK_URL", "HEARTBEAT_URL", "NOTIFICATIONS_URLS_FILE", "DIGEST", "TLS_CA")
     store = ConnectionStore(store.file.parent, {f"ZOOSCOPE_{name}": "value" for name in names})
     (only,) = store.clusters
-    assert only.heartbeat and not store.list_notices()
+    assert only.heartbeat
+    assert not store.list_notices()
     for cluster in store.apply(AddConnection(Connection("b", "B", "zk2"))):
-        assert cluster.bridge_secret_variables == ("ZOOSCOPE_WEBHOOK_URL",) and cluster.tls is None
-        assert cluster.notifications and cluster.notifications.urls_file == str(Path.cwd() / "value")
-    assert store.list_notices() and "webhook" not in store.file.read_text()
+        assert cluster.bridge_secret_variables == ("ZOOSCOPE_WEBHOOK_URL",)
+        assert cluster.tls is None
+        assert cluster.notifications
+        assert cluster.notifications.urls_file == str(Path.cwd() / "value")
+    assert store.list_notices()
+    assert "webhook" not in store.file.read_text()
 
 
 def test_outdated_form_does_not_lift_newer_restrictions(store: ConnectionStore) -> None:

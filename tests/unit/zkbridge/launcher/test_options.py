@@ -34,7 +34,8 @@ def test_origins_cover_the_listening_address() -> None:
         assert site.Address("::1", 80, unused).public_origin == "http://[::1]:80"
         wildcard = site.Address("0.0.0.0", 80, unused)
     origins = wildcard.origins.split(",")
-    assert wildcard.public_origin in origins and "http://127.0.0.1:80" in origins
+    assert wildcard.public_origin in origins
+    assert "http://127.0.0.1:80" in origins
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])

@@ -39,7 +39,8 @@ def test_error_message_includes_the_busy_port(busy_port: int) -> None:
 def test_allocated_ports_are_below_the_ephemeral_range() -> None:
     assert readiness.DEFAULT_PORT_RANGE[-1] < 32_768
     ports = readiness.free_ports(28)
-    assert len(set(ports)) == 28 and all(port in readiness.read_port_range(os.environ) for port in ports)
+    assert len(set(ports)) == 28
+    assert all(port in readiness.read_port_range(os.environ) for port in ports)
     with pytest.raises(readiness.NoFreePortError):
         readiness.free_ports(65_536)
 

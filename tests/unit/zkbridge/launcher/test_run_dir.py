@@ -57,7 +57,8 @@ def test_process_is_alive_after_its_main_thread_exits() -> None:
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert read_start_time(process.pid) == "" and is_free("127.0.0.1", port)
+    assert read_start_time(process.pid) == ""
+    assert is_free("127.0.0.1", port)
     process.wait()
 
 
@@ -70,7 +71,8 @@ def test_process_with_a_reused_pid_is_not_signaled(tmp_path: Path) -> None:
         assert signal_processes([ProcessIdentity("boreas", foreign.pid, "another start")]) == []
         assert [identity.name for identity in signal_processes(registry.list_alive())] == ["atlas"]
         registered.wait(TIMEOUT_SECONDS)
-        assert registry.list_alive() == [] and foreign.poll() is None
+        assert registry.list_alive() == []
+        assert foreign.poll() is None
     finally:
         for process in (registered, foreign):
             process.kill()
@@ -91,7 +93,9 @@ def test_concurrent_runs_and_unrelated_files_are_preserved(tmp_path: Path) -> No
     (tmp_path / "notes").mkdir()
     first, _ = run_dir.create(tmp_path, "demo")
     second, killed = run_dir.create(tmp_path, "demo")
-    assert first.path != second.path and first.path.exists() and killed == []
+    assert first.path != second.path
+    assert first.path.exists()
+    assert killed == []
     assert stat.S_IMODE(first.path.stat().st_mode) == 0o700
     second.remove()
     first.remove()
@@ -113,7 +117,8 @@ def test_unlocked_run_directory_is_removed(tmp_path: Path) -> None:
     (abandoned.path / "server-1").mkdir()
     (abandoned.path / "elsewhere").symlink_to("/usr")
     run_dir.create(tmp_path, "demo")
-    assert not abandoned.path.exists() and Path("/usr/bin").exists()
+    assert not abandoned.path.exists()
+    assert Path("/usr/bin").exists()
 
 
 def test_logs_of_the_latest_failed_runs_are_retained(tmp_path: Path) -> None:
@@ -152,7 +157,8 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
     assert run_dir.find_web_dirs(tmp_path) == ([first.web], False)
     third, killed = run_dir.create(tmp_path, "serve")
     third.use_persistent_state()
-    assert killed == [] and (third.web / "secret-key").read_text() == "first key"
+    assert killed == []
+    assert (third.web / "secret-key").read_text() == "first key"
     third.remove()
 
 

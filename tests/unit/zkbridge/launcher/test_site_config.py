@@ -36,7 +36,8 @@ CLUSTER_B = Cluster(
 def test_config_file_round_trips_and_is_readable_only_by_its_owner(tmp_path: Path) -> None:
     bridges = plan_bridges((CLUSTER_A, CLUSTER_B), Path("/run"))
     path = write_config(tmp_path, bridges)
-    assert stat.S_IMODE(path.stat().st_mode) == 0o600 and list(tmp_path.iterdir()) == [path]
+    assert stat.S_IMODE(path.stat().st_mode) == 0o600
+    assert list(tmp_path.iterdir()) == [path]
     assert configuration.read_config_file(path) == tuple(bridge.cluster for bridge in bridges)
     assert set(json.loads(path.read_text())) == {"clusters"}
 
@@ -72,4 +73,7 @@ async def test_program_does_not_get_the_secrets_of_other_programs(
     await supervisor.stop()
     run.remove()
     output = (tmp_path / "log").read_text()
-    assert "'OWN'" in output and "'OURS'" in output and "THEIRS" not in output and "THEIRS" in os.environ
+    assert "'OWN'" in output
+    assert "'OURS'" in output
+    assert "THEIRS" not in output
+    assert "THEIRS" in os.environ

@@ -49,18 +49,21 @@ def test_upgrade_resumes_after_a_crash_at_any_step(tmp_path: Path, web: str, com
 
     with mock.patch.object(Path, "rename", rename_or_crash), pytest.raises(SystemExit):
         upgrade(tmp_path)
-    assert upgrade(tmp_path) and read(tmp_path) == UPGRADED
+    assert upgrade(tmp_path)
+    assert read(tmp_path) == UPGRADED
     assert not upgrade(tmp_path)
 
 
 def test_state_dir_of_the_old_units_means_the_home(tmp_path: Path) -> None:
     create_rc2(tmp_path, ".")
-    assert upgrade(tmp_path, ZOOSCOPE_STATE_DIR=str(tmp_path)) and read(tmp_path) == UPGRADED
+    assert upgrade(tmp_path, ZOOSCOPE_STATE_DIR=str(tmp_path))
+    assert read(tmp_path) == UPGRADED
 
 
 def test_history_moves_without_a_local_database_but_not_if_it_is_a_history_dir(tmp_path: Path) -> None:
     create(tmp_path, "postgres/history/prod/state.sqlite", "serve/history/prod/state.sqlite", "serve/state/web/origin")
-    assert upgrade(tmp_path / "postgres") and (tmp_path / "postgres/state/history/prod").exists()
+    assert upgrade(tmp_path / "postgres")
+    assert (tmp_path / "postgres/state/history/prod").exists()
     assert not upgrade(tmp_path / "serve")
 
 

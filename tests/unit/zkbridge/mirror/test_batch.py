@@ -15,11 +15,13 @@ def collect_requests(batch: Batch, states: dict[str, Znode], chroot_length: int 
     """Return all requests of a batch, answering each with NoNode."""
     requests: list[Request] = []
     while (request := batch.next_request(states.get, chroot_length)) is not None:
-        assert not batch.is_complete and batch.pending_replies == 1
+        assert not batch.is_complete
+        assert batch.pending_replies == 1
         requests.append(request)
         data_paths, children_paths = request
         batch.add_reply(data_paths, children_paths, [NO_NODE] * (len(data_paths) + len(children_paths)))
-    assert batch.is_complete and batch.pending_replies == 0
+    assert batch.is_complete
+    assert batch.pending_replies == 0
     return requests
 
 
@@ -66,4 +68,6 @@ def test_long_paths_limit_request_size() -> None:
 
 def test_empty_batch_is_complete() -> None:
     batch = Batch([], [], [])
-    assert batch.is_complete and batch.next_request({}.get) is None and batch.is_complete
+    assert batch.is_complete
+    assert batch.next_request({}.get) is None
+    assert batch.is_complete

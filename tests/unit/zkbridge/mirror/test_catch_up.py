@@ -39,7 +39,8 @@ async def test_catch_up_processes_events_that_arrive_before_the_sync_reply() -> 
     session.deliver(event)
     session.reply(1)
     await wait_for_requests(session)
-    assert not task.done() and tree.get("/a") is None, "catch_up must wait until the changed znode has been reread"
+    assert not task.done(), "catch_up must wait until the changed znode has been reread"
+    assert tree.get("/a") is None, "catch_up must wait until the changed znode has been reread"
     session.reply()
     await asyncio.wait_for(task, TIMEOUT_SECONDS)
     assert tree.get("/a") is not None
@@ -59,7 +60,8 @@ async def test_catch_up_waits_for_pending_reads_and_later_events() -> None:
     await wait_for_requests(session)
     session.reply()
     await asyncio.wait_for(task, TIMEOUT_SECONDS)
-    assert tree.get("/a") is not None and tree.get("/b") is not None
+    assert tree.get("/a") is not None
+    assert tree.get("/b") is not None
 
 
 async def test_catch_up_finishes_under_continuous_changes() -> None:
@@ -74,7 +76,9 @@ async def test_catch_up_finishes_under_continuous_changes() -> None:
             break
         session.deliver(session.put(f"/{number}", Znode(czxid=2 + number, mzxid=2 + number)))
         session.reply()
-    assert task.done() and number < 10 and tree.get("/0") is not None, number
+    assert task.done(), number
+    assert number < 10, number
+    assert tree.get("/0") is not None, number
 
 
 async def test_catch_up_survives_reconnect_after_sync_reply() -> None:
@@ -89,7 +93,8 @@ async def test_catch_up_survives_reconnect_after_sync_reply() -> None:
     assert not task.done()
     session.reply()
     await asyncio.wait_for(task, TIMEOUT_SECONDS)
-    assert tree.get("/a") is not None and tree.epoch == 2
+    assert tree.get("/a") is not None
+    assert tree.epoch == 2
 
 
 async def test_catch_up_fails_if_sync_is_lost() -> None:

@@ -62,7 +62,8 @@ def test_last_change_index_tracks_children_and_drops_deleted_paths() -> None:
 def test_inferred_change_has_no_last_change_time() -> None:
     log = ChangeLog()
     log.append(ChangeEntry("created", "/a/b", 1.0, is_inferred=True))
-    assert log.get_last_change("/a/b") is None and log.get_last_change("/a") is None
+    assert log.get_last_change("/a/b") is None
+    assert log.get_last_change("/a") is None
 
 
 def test_last_change_index_is_bounded() -> None:

@@ -66,4 +66,6 @@ def test_message_names_shallowest_path_and_counts_the_rest() -> None:
     older = msgspec.structs.replace(ZNODE, mzxid=1)
     differences = [Difference(path, ZNODE, older) for path in ("/b/c", "/d", "/b", "/e/f")]
     problem = detect_data_loss(differences, lambda path: None)
-    assert problem is not None and "seen: /b was" in problem.message and problem.message.endswith("(3 more affected).")
+    assert problem is not None
+    assert "seen: /b was" in problem.message
+    assert problem.message.endswith("(3 more affected).")

@@ -48,7 +48,8 @@ async def test_tree_is_published_only_after_walk() -> None:
     session, tree, _, statuses = create_mirror()
     session.put("/a", Znode(czxid=2, mzxid=2))
     session.connect()
-    assert len(tree) == 0 and statuses[-1].state == "connecting"
+    assert len(tree) == 0
+    assert statuses[-1].state == "connecting"
     session.reply()
     assert sorted(path for path, _ in tree.walk()) == ["/", "/a"]
     assert (statuses[-1].state, tree.epoch) == ("live", 1)
@@ -195,7 +196,8 @@ async def test_reconnect_in_stream_mode_leaves_no_gap() -> None:
     session.connect()
     assert not mirror.is_live, "the mirror must not be live until it has compared the stream with the new server"
     session.reply()
-    assert mirror.is_live and mirror.status.uses_transaction_stream
+    assert mirror.is_live
+    assert mirror.status.uses_transaction_stream
     assert [(change.kind, change.path) for change in log.latest()] == [("created", "/a")]
 
 
@@ -207,10 +209,12 @@ async def test_gap_in_stream_falls_back_to_watches_and_releases_waiters() -> Non
     await asyncio.sleep(0)
     stream.deliver(mirror, TransactionGap(1, 2))
     await asyncio.sleep(0)
-    assert mirror.status.state == "stale" and not waiter.done()
+    assert mirror.status.state == "stale"
+    assert not waiter.done()
     session.reply()
     await wait_until(waiter.done)
-    assert mirror.is_live and not mirror.status.uses_transaction_stream
+    assert mirror.is_live
+    assert not mirror.status.uses_transaction_stream
     assert [(change.kind, change.overloaded) for change in log.latest()] == [("gap", False), ("created", False)]
 
 
@@ -246,19 +250,25 @@ async def test_data_loss_is_reported_until_accepted() -> None:
     session.put("/a", Znode(czxid=2, mzxid=8, version=3))
     session.connect()
     session.reply()
-    assert statuses[-1].state == "live" and (tree.get("/a") or Znode()).version == 3
+    assert statuses[-1].state == "live"
+    assert (tree.get("/a") or Znode()).version == 3
     problem = statuses[-1].problem
-    assert problem is not None and problem.code == "restored" and "/a " in problem.message and "0x9" in problem.message
+    assert problem is not None
+    assert problem.code == "restored"
+    assert "/a " in problem.message
+    assert "0x9" in problem.message
     session.disconnect()
     session.connect()
     session.reply()
-    assert statuses[-1].state == "live" and statuses[-1].problem == problem
+    assert statuses[-1].state == "live"
+    assert statuses[-1].problem == problem
     mirror.accept_data_loss()
     assert statuses[-1].problem is None
     session.disconnect()
     session.connect()
     session.reply()
-    assert statuses[-1].state == "live" and statuses[-1].problem is None
+    assert statuses[-1].state == "live"
+    assert statuses[-1].problem is None
 
 
 async def test_unreadable_znode_keeps_last_known_stat() -> None:
@@ -287,12 +297,14 @@ async def test_large_backlog_triggers_new_walk() -> None:
     for number in range(MAX_LOG_ENTRIES):
         session.deliver(session.put(f"/{number}", Znode(czxid=4 + number, mzxid=4 + number)))
     await wait_for_requests(session)
-    assert statuses[-1].state == "catching-up" and len(tree) == 2
+    assert statuses[-1].state == "catching-up"
+    assert len(tree) == 2
     reply_until_read(session, "/7")
     session.reply(1)
     session.deliver(session.put("/7", None))
     session.reply()
-    assert statuses[-1].state == "live" and dict(tree.walk()) == session.states
+    assert statuses[-1].state == "live"
+    assert dict(tree.walk()) == session.states
     gap = log.latest(MAX_LOG_ENTRIES)[0]
     assert (gap.kind, gap.overloaded, tree.epoch, tree.generation) == ("gap", True, 1, 2)
     session.deliver(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
@@ -337,7 +349,9 @@ def test_tree_converges_under_any_interleaving(monkeypatch: pytest.MonkeyPatch, 
             elif mirror.is_settled:
                 break
             await asyncio.sleep(0)
-        assert mirror.is_settled and dict(tree.walk()) == session.states and mirror.self_check.mismatches == 0
+        assert mirror.is_settled
+        assert dict(tree.walk()) == session.states
+        assert mirror.self_check.mismatches == 0
 
     asyncio.run(run())
 
@@ -359,7 +373,8 @@ async def test_lagging_tree_is_reported_as_catching_up() -> None:
     mirror.on_problem_changed()
     assert (statuses[-1].state, statuses[-1].since) == ("catching-up", 1_000.0)
     session.reply()
-    assert statuses[-1].state == "live" and "/a" in tree
+    assert statuses[-1].state == "live"
+    assert "/a" in tree
 
 
 def test_in_flight_limit_grows_with_round_trip_time() -> None:
@@ -475,7 +490,8 @@ async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session.server_zxid = 5
     session.connect()
     session.reply()
-    assert tree.zxid == 9 and tree.epoch == 1
+    assert tree.zxid == 9
+    assert tree.epoch == 1
     assert statuses[-1].problem is None, "a server that lags is no evidence of data loss"
 
 

@@ -49,9 +49,11 @@ def test_retry_needs_fewer_znodes_and_keeps_the_reason_until_it_succeeds() -> No
     harness.policy.on_tree_size(LIMIT_BYTES, 1_000)
     assert harness.policy.reason is None
     harness.refuse(1_000)
-    assert not harness.poll(1_000, 2 * DAY_SECONDS) and not harness.poll(1_001)
+    assert not harness.poll(1_000, 2 * DAY_SECONDS)
+    assert not harness.poll(1_001)
     assert harness.poll(999)
-    assert harness.policy.reason and harness.policy.reason.code == "tree-too-large"
+    assert harness.policy.reason
+    assert harness.policy.reason.code == "tree-too-large"
     harness.policy.on_tree_published()
     assert (harness.policy.reason, harness.stop_count) == (None, 1)
 
@@ -90,8 +92,10 @@ def test_burst_under_a_chroot_is_retried(next_count: int) -> None:
 def test_tree_is_not_read_while_its_count_rules_it_out() -> None:
     harness = Harness()
     assert harness.poll(20_000, is_all_mirrored=False)
-    assert not harness.poll(20_000) and not harness.poll(10_001, DAY_SECONDS)
-    assert harness.poll(10_000) and harness.stop_count == 1
+    assert not harness.poll(20_000)
+    assert not harness.poll(10_001, DAY_SECONDS)
+    assert harness.poll(10_000)
+    assert harness.stop_count == 1
 
 
 def test_job_interrupts_a_retry_until_it_is_idle() -> None:
@@ -132,8 +136,10 @@ def test_configured_mode_never_ends() -> None:
     harness = Harness(on_demand=True)
     harness.policy.on_reply_too_large()
     harness.policy.on_connected()
-    assert not harness.poll(20_000) and not harness.poll(1, DAY_SECONDS)
-    assert harness.policy.reason and harness.policy.reason.code == "configured"
+    assert not harness.poll(20_000)
+    assert not harness.poll(1, DAY_SECONDS)
+    assert harness.policy.reason
+    assert harness.policy.reason.code == "configured"
 
 
 async def test_mirror_returns_a_minute_after_a_short_burst(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -120,7 +120,8 @@ def test_znode_stays_unreadable_until_server_confirms_access() -> None:
     assert tree.get("/a") == Znode(1, 3, mtime=3, version=1, aversion=1, data_length=9, is_unreadable=True)
     assert not update.paths_to_verify
     update = apply(tree, Transaction(4, 4, 7, (Write("acl", "/a", 2, acl=SHARED_ACL),)))
-    assert (tree.get("/a") or Znode()).is_unreadable and update.paths_to_verify == ["/a"]
+    assert (tree.get("/a") or Znode()).is_unreadable
+    assert update.paths_to_verify == ["/a"]
 
 
 def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
@@ -132,9 +133,11 @@ def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
     buffer.extend([create_container(1)], 1)
     assert buffer.kinds_known_zxid == 0, "kinds must stay unknown, because older containers may exist"
     buffer.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), create_container(3)], 3)
-    assert buffer.kinds_known_zxid == 3 and buffer.with_true_kind("/2", Znode(2, 2)).owner == TTL_OWNER | 5
+    assert buffer.kinds_known_zxid == 3
+    assert buffer.with_true_kind("/2", Znode(2, 2)).owner == TTL_OWNER | 5
     buffer.extend([TransactionGap(3, 4), create_container(5)], 5)
-    assert buffer.kinds_known_zxid == 3 and buffer.with_true_kind("/5", Znode(5, 5)).kind == "container"
+    assert buffer.kinds_known_zxid == 3
+    assert buffer.with_true_kind("/5", Znode(5, 5)).kind == "container"
     assert [displayed_kind(Znode(zxid), buffer.kinds_known_zxid) for zxid in (3, 4)] == ["persistent", "unknown"]
 
 
@@ -144,4 +147,5 @@ def test_buffer_tracks_its_contiguous_zxid_range() -> None:
     assert (buffer.after_zxid, buffer.complete_zxid) == (3, 6)
     buffer.discard_through(4)
     assert (buffer.after_zxid, [transaction.zxid for transaction in buffer.transactions]) == (4, [5, 6])
-    assert buffer.extend([], 9) and buffer.complete_zxid == 9
+    assert buffer.extend([], 9)
+    assert buffer.complete_zxid == 9

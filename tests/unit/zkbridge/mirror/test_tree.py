@@ -131,6 +131,8 @@ def test_subtree_stays_unknown_after_a_relaxed_acl_until_it_has_been_read() -> N
     tree.apply({"/": Znode(), "/a": Znode(is_unreadable=True)})
     for path in ("/a", "/a/b"):
         tree.apply({path: Znode(num_children=1)})
-        assert tree.is_reloading("/a") and tree.is_unreadable_at_or_above("/a/b/gone")
+        assert tree.is_reloading("/a")
+        assert tree.is_unreadable_at_or_above("/a/b/gone")
     tree.apply({"/a/b/c": Znode()})
-    assert not tree.is_reloading("/") and not tree.is_unreadable_at_or_above("/a/b/gone")
+    assert not tree.is_reloading("/")
+    assert not tree.is_unreadable_at_or_above("/a/b/gone")

@@ -127,7 +127,8 @@ def test_requests_with_long_names_stay_below_jute_maxbuffer() -> None:
         sizes.append(sum(len(path) + chroot_length for path in paths))
         assert sizes[-1] <= MAX_PATH_CHARACTERS or len(paths) == 1
         walk.add_reply(plan, [pack(states[path]) for path in plan.data] + [children[path] for path in plan.children])
-    assert walk.read_count == len(states) and not walk.has_remaining
+    assert walk.read_count == len(states)
+    assert not walk.has_remaining
     assert len(sizes) < 1.2 * sum(sizes) / MAX_PATH_CHARACTERS + 20
 
 
@@ -162,7 +163,8 @@ def test_unreadable_znode_is_stored_with_only_its_stat() -> None:
     tree = Tree()
     for reply in ([pack(Znode(num_children=2))], [["a", "b"]], [pack(Znode(czxid=1))]):
         plan = walk.plan()
-        assert plan is not None and walk.add_reply(plan, reply) == []
+        assert plan is not None
+        assert walk.add_reply(plan, reply) == []
     plan = walk.plan()
     assert plan is not None
     assert walk.add_reply(plan, [NO_AUTH]) == ["/b"]

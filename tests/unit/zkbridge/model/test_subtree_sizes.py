@@ -21,12 +21,15 @@ def test_heavy_subtree_does_not_make_its_ancestors_heavy() -> None:
     small = {f"/jobs/{day}": 5 for day in range(100)}
     sizes = aggregate({"/": 1, "/config/app": 300, "/config": 2, **small})
     assert set(sizes.heavy_paths) == {"/config/app", "/jobs"}
-    assert sizes.totals["/"] == 803 and sizes.totals["/jobs"] == 500 and sizes.totals["/config"] == 302
+    assert sizes.totals["/"] == 803
+    assert sizes.totals["/jobs"] == 500
+    assert sizes.totals["/config"] == 302
 
 
 def test_positive_and_negative_sizes_cancel_out_in_the_parent() -> None:
     sizes = aggregate({"/queue/done": 500, "/queue/todo": -500})
-    assert sizes.heavy_paths == ["/queue/done"] and sizes.totals["/queue"] == 0
+    assert sizes.heavy_paths == ["/queue/done"]
+    assert sizes.totals["/queue"] == 0
 
 
 def test_heavy_paths_are_limited_to_one_hundred() -> None:

@@ -43,4 +43,5 @@ def test_prefix_covers_whole_segments(prefix: str, path: str) -> None:
 @example("/zookeeper\0")
 def test_valid_paths_are_already_normalized(path: str) -> None:
     if is_valid(path):
-        assert posixpath.normpath(path) == path and "//" not in path
+        assert posixpath.normpath(path) == path
+        assert "//" not in path

@@ -96,7 +96,8 @@ def test_reference_matches_close_codes_and_limits() -> None:
         (hub.MAX_SEARCHES, hub.MAX_USER_SEARCHES, "searches"),
     ):
         assert f"{user_limit} {resource} per user, {process_limit:,} per web process" in rules
-    assert consumer.MAX_MALFORMED_FRAMES + 1 == 9 and "ninth malformed frame" in rules
+    assert consumer.MAX_MALFORMED_FRAMES + 1 == 9
+    assert "ninth malformed frame" in rules
 
 
 def test_example_session_follows_the_protocol() -> None:
@@ -117,7 +118,8 @@ def test_example_session_follows_the_protocol() -> None:
             epoch, seq, value = values[server_frame.topic]
             assert (server_frame.epoch, server_frame.seq) == (epoch, seq + 1)
             values[server_frame.topic] = (epoch, server_frame.seq, apply_patch(value, server_frame.patch))  # type: ignore[arg-type]
-    assert received == 9 and values["children?path=%2F"][2]["order"] == []
+    assert received == 9
+    assert values["children?path=%2F"][2]["order"] == []
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)

@@ -101,10 +101,12 @@ async def test_server_sends_hello_snapshot_delta_and_heartbeats(harness: ServerH
         assert (await receive(hub, "heartbeat"))["at"] == pytest.approx(clock(), abs=2000)
         await hub.send('{"op":"subscribe","topic":"status"}')
         snapshot = await receive(hub)
-        assert snapshot["type"] == "snapshot" and snapshot["data"] == {"numbers": {"a": 1}}
+        assert snapshot["type"] == "snapshot"
+        assert snapshot["data"] == {"numbers": {"a": 1}}
         harness.put(a=2)
         delta = await receive(hub)
-        assert delta["patch"] == {"numbers": {"a": 2}} and delta["seq"] == snapshot["seq"] + 1
+        assert delta["patch"] == {"numbers": {"a": 2}}
+        assert delta["seq"] == snapshot["seq"] + 1
         harness.epoch = 2
         harness.server.wake()
         assert (await receive(hub))["epoch"] == 2
@@ -146,7 +148,8 @@ async def test_error_names_the_invalid_topic(harness: ServerHarness, path: Path)
         await receive(hub)
         await hub.send('{"op":"subscribe","topic":"znode?path=%2F..%2Fetc"}')
         error_frame = await receive(hub)
-        assert error_frame["problem"]["code"] == "bad-path" and error_frame["topic"] == "znode?path=%2F..%2Fetc"
+        assert error_frame["problem"]["code"] == "bad-path"
+        assert error_frame["topic"] == "znode?path=%2F..%2Fetc"
 
 
 async def test_error_contains_the_full_key_of_a_long_topic(harness: ServerHarness, path: Path) -> None:
@@ -165,7 +168,8 @@ async def test_oversized_frame_closes_the_connection(harness: ServerHarness, pat
         hub.transport.write(struct.pack("!BBQI", 0x81, 0xFF, MAX_HUB_FRAME_BYTES + 1, 0))
         with pytest.raises(ConnectionClosed) as closed:
             await receive(hub, "never")
-        assert closed.value.rcvd is not None and closed.value.rcvd.code == 1009
+        assert closed.value.rcvd is not None
+        assert closed.value.rcvd.code == 1009
 
 
 async def test_call_can_carry_the_largest_znode(harness: ServerHarness, path: Path) -> None:
@@ -184,7 +188,8 @@ async def test_calls_are_limited_and_do_not_block_topics(harness: ServerHarness,
         for n in range(MAX_CONCURRENT_CALLS + 1):
             await hub.send(msgspec.json.encode(Call(n, "node.add", {}, "ann")), text=True)
         refused = await receive(hub, "result")
-        assert refused["id"] == MAX_CONCURRENT_CALLS and refused["problem"]["code"] == "too-many"
+        assert refused["id"] == MAX_CONCURRENT_CALLS
+        assert refused["problem"]["code"] == "too-many"
         await hub.send('{"op":"subscribe","topic":"status"}')
         assert (await receive(hub))["type"] == "snapshot"
         harness.gate.set()

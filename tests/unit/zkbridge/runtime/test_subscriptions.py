@@ -25,12 +25,14 @@ def test_snapshot_and_deltas_reconstruct_the_value(source: FakeTopicSource) -> N
     subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (snapshot,), next_due_at = subscriptions.step(1000, 1)
-    assert isinstance(snapshot, Snapshot) and next_due_at is None
+    assert isinstance(snapshot, Snapshot)
+    assert next_due_at is None
     assert snapshot == Snapshot("status", 1, snapshot.seq, {"numbers": {"a": 1}})
     source.put("status", b=2, note="x")
     (delta,), _ = subscriptions.step(2000, 1)
     assert delta == Delta("status", 1, snapshot.seq + 1, {"numbers": {"a": None, "b": 2}, "note": "x"})
-    assert isinstance(snapshot.data, dict) and isinstance(delta.patch, dict)
+    assert isinstance(snapshot.data, dict)
+    assert isinstance(delta.patch, dict)
     assert apply_patch(snapshot.data, delta.patch) == msgspec.to_builtins(source.values["status"])
 
 
@@ -46,7 +48,8 @@ def test_joining_hub_gets_a_snapshot_with_the_current_seq(source: FakeTopicSourc
     subscriptions.join("status")
     source.put("status", a=2)
     (delta, second), _ = subscriptions.step(3000, 1)
-    assert isinstance(delta, Delta) and second == Snapshot("status", 1, first.seq + 1, {"numbers": {"a": 2}})
+    assert isinstance(delta, Delta)
+    assert second == Snapshot("status", 1, first.seq + 1, {"numbers": {"a": 2}})
     assert delta.seq == second.seq
     assert subscriptions.step(4000, 1) == ([], None)
 
@@ -73,7 +76,8 @@ def test_first_change_is_sent_at_once_and_the_next_is_delayed(source: FakeTopicS
     assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS)
     source.put("status", a=4)
     frames, next_due_at = subscriptions.step(1000 + FRAME_INTERVAL_MS, 1)
-    assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and next_due_at is None
+    assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}]
+    assert next_due_at is None
 
 
 @pytest.mark.parametrize(("key", "sustained_ms"), [("ensemble", 50), ("status", 200), ("changes?limit=5", 200)])
@@ -88,7 +92,8 @@ def test_only_cluster_wide_topics_slow_down_until_they_pause(
             source.put(key, a=ms)
             sent_at += [ms for _ in subscriptions.step(ms, 1)[0]]
         intervals = [later - earlier for earlier, later in itertools.pairwise(sent_at)]
-        assert sent_at[0] == start_ms and intervals[-5:] == [sustained_ms] * 5
+        assert sent_at[0] == start_ms
+        assert intervals[-5:] == [sustained_ms] * 5
         assert start_ms == 5_000 or intervals[:10] == [50] * 10
 
 
@@ -109,7 +114,8 @@ def test_frames_of_busy_topics_are_aligned(source: FakeTopicSource) -> None:
         if ms > 1_120:
             assert len(frames) in (0, 2)
             aligned_steps += len(frames) == 2
-    assert aligned_steps >= 16 and sent <= 42
+    assert aligned_steps >= 16
+    assert sent <= 42
 
 
 def test_new_epoch_sends_a_snapshot_with_a_higher_seq(source: FakeTopicSource) -> None:
@@ -117,7 +123,9 @@ def test_new_epoch_sends_a_snapshot_with_a_higher_seq(source: FakeTopicSource) -
     subscriptions.subscribe("status")
     (first,), _ = subscriptions.step(0, 1)
     (second,), _ = subscriptions.step(1000, 2)
-    assert isinstance(second, Snapshot) and second.epoch == 2 and second.seq > first.seq
+    assert isinstance(second, Snapshot)
+    assert second.epoch == 2
+    assert second.seq > first.seq
     assert subscriptions.step(2000, 2) == ([], None)
 
 
@@ -127,7 +135,8 @@ def test_subscribing_again_sends_a_new_snapshot(source: FakeTopicSource) -> None
     (first,), _ = subscriptions.step(0, 1)
     subscriptions.subscribe("status")
     (second,), _ = subscriptions.step(1, 1)
-    assert isinstance(second, Snapshot) and second.seq > first.seq
+    assert isinstance(second, Snapshot)
+    assert second.seq > first.seq
 
 
 def test_fast_and_slow_hubs_share_each_computed_value(source: FakeTopicSource) -> None:
@@ -176,11 +185,13 @@ def test_failing_topic_is_reported_once_and_recovers(source: FakeTopicSource) ->
     assert isinstance(error_frame, ErrorFrame)
     assert error_frame.topic == "status"
     assert error_frame.problem.code == "failed"
-    assert isinstance(delta, Delta) and delta.topic == "ensemble"
+    assert isinstance(delta, Delta)
+    assert delta.topic == "ensemble"
     assert subscriptions.step(2000, 1) == ([], None)
     source.put("status", a=7)
     (delta,), _ = subscriptions.step(3000, 1)
-    assert isinstance(delta, Delta) and delta.patch == {"numbers": {"a": 7}}
+    assert isinstance(delta, Delta)
+    assert delta.patch == {"numbers": {"a": 7}}
 
 
 def test_invalid_topics_are_rejected(source: FakeTopicSource) -> None:
@@ -205,7 +216,8 @@ def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSourc
         for key in keys:
             source.put(key, a=ms)
         frames, next_due_at = subscriptions.step(ms, 1)
-        assert len(frames) <= 12 and next_due_at == ms
+        assert len(frames) <= 12
+        assert next_due_at == ms
         for frame in frames:
             arrival_times[frame.topic].append(ms)
     for key in ("status", "znode?path=%2Fother"):

@@ -38,7 +38,8 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
     assert msgspec.json.decode(kept["outage"], type=Incident) == Incident("outage", 1, outage, related=[public])
     assert msgspec.json.decode(kept["row"], type=Row) == Row(1, (("latency", "1"),), "7")
     firing = msgspec.json.decode(kept["alert"], type=Alert).firing
-    assert firing.problem == secret.id and "secret" not in firing.subject + firing.message
+    assert firing.problem == secret.id
+    assert "secret" not in firing.subject + firing.message
 
 
 def test_all_paths_count_as_added_if_the_fingerprint_is_unreadable() -> None:

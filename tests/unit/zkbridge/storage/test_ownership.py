@@ -74,7 +74,8 @@ def test_only_another_subject_or_scheme_sets_the_history_aside(tmp_path: Path) -
 
     sasl = replace(PROD, sasl=Sasl("DIGEST-MD5", "bob"))
     assert not has_earlier_state(root, PROD)
-    assert has_earlier_state(root, with_certificate("ann")) and has_earlier_state(root, with_certificate("ann"))
+    assert has_earlier_state(root, with_certificate("ann"))
+    assert has_earlier_state(root, with_certificate("ann"))
     assert not has_earlier_state(root, with_certificate("bob"))
     assert not has_earlier_state(root, sasl)
 
@@ -110,7 +111,8 @@ def test_directory_of_a_running_bridge_is_never_moved(tmp_path: Path) -> None:
 def test_directory_with_a_damaged_record_is_set_aside(tmp_path: Path) -> None:
     has_earlier_state(tmp_path, PROD)
     (tmp_path / "prod" / OWNER_FILE).write_text("{")
-    assert not has_earlier_state(tmp_path, PROD) and (tmp_path / "prod~1/used").exists()
+    assert not has_earlier_state(tmp_path, PROD)
+    assert (tmp_path / "prod~1/used").exists()
 
 
 def test_earlier_history_dir_that_has_become_inaccessible_is_ignored(

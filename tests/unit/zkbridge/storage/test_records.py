@@ -229,7 +229,8 @@ async def test_invalid_record_is_set_aside_and_reported_and_never_expires(tmp_pa
     with run.database.transaction() as connection:
         connection.execute("UPDATE records SET value = ? WHERE key = 'invalid'", [b"{\xff"])
     run = await restart(run)
-    assert run.values == {"valid": "1"} and "set aside: 1" in run.problem_message
+    assert run.values == {"valid": "1"}
+    assert "set aside: 1" in run.problem_message
     await run.save(invalid="overwritten")
     run.now_ms += 31 * DAY_MS
     run = await restart(run)
@@ -256,9 +257,11 @@ asyncio.run(main())
 def test_records_survive_sigkill(tmp_path: Path) -> None:
     command = [sys.executable, "-c", WRITER_SCRIPT, str(tmp_path)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, cwd=ROOT) as process:
-        assert process.stdout is not None and process.stdout.readline() == b"ready\n"
+        assert process.stdout is not None
+        assert process.stdout.readline() == b"ready\n"
         process.send_signal(signal.SIGKILL)
     run = asyncio.run(BridgeRun(tmp_path).start())
     numbers = sorted(map(int, run.values))
-    assert len(numbers) > 50 and numbers == list(range(len(numbers)))
+    assert len(numbers) > 50
+    assert numbers == list(range(len(numbers)))
     assert not run.problems

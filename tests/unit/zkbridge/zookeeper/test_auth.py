@@ -44,7 +44,8 @@ async def authenticate(cluster: Cluster, answer: Responder) -> list[tuple[int, b
 
 async def test_digest_is_sent_verbatim() -> None:
     ((opcode, body),) = await authenticate(Cluster("a", digest_env="DIGEST"), lambda number, token: (0, b""))
-    assert opcode == OpCode.AUTH and body.endswith(b"\0\0\0\6digest\0\0\0\nann:s3cret")
+    assert opcode == OpCode.AUTH
+    assert body.endswith(b"\0\0\0\6digest\0\0\0\nann:s3cret")
 
 
 @pytest.mark.parametrize(
@@ -88,7 +89,8 @@ async def test_rejected_digest_is_reported(answer: Responder, message: str) -> N
 async def test_failed_sasl_exchange_is_reported(answer: Responder, message: str) -> None:
     with pytest.raises(AuthenticationError) as caught:
         await authenticate(Cluster("a", sasl=MD5), answer)
-    assert message in str(caught.value) and "s3cret" not in str(caught.value)
+    assert message in str(caught.value)
+    assert "s3cret" not in str(caught.value)
 
 
 async def test_sasl_exchange_is_bounded_and_never_sends_password() -> None:
@@ -100,7 +102,8 @@ async def test_sasl_exchange_is_bounded_and_never_sends_password() -> None:
 
     with pytest.raises(AuthenticationError):
         await authenticate(Cluster("a", sasl=MD5, digest_env="DIGEST"), answer)
-    assert len(requests) == MAX_SASL_ROUNDS and not any(b"s3cret" in token for _, token in requests)
+    assert len(requests) == MAX_SASL_ROUNDS
+    assert not any(b"s3cret" in token for _, token in requests)
 
 
 @pytest.mark.parametrize(
@@ -125,7 +128,8 @@ def test_missing_gssapi_package_is_reported_with_install_command(monkeypatch: py
     monkeypatch.setitem(sys.modules, "gssapi", None)
     with pytest.raises(SettingError) as caught:
         ClusterCredentials(Cluster("a", sasl=Sasl("GSSAPI"))).validate()
-    assert caught.value.key == "sasl.mechanism" and "-m pip install 'gssapi~=" in caught.value.reason
+    assert caught.value.key == "sasl.mechanism"
+    assert "-m pip install 'gssapi~=" in caught.value.reason
 
 
 class FakeKerberos:
@@ -171,7 +175,8 @@ async def test_authentication_requirement_is_detected_with_one_request(error: in
     async with fake_server(auth_server(lambda number, token: (error, b"") if number == 1 else None, requests)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         assert not await session.connect_once()
-    assert len(requests) == 1 and session.problem is not None
+    assert len(requests) == 1
+    assert session.problem is not None
     assert session.problem.code == "auth-refused"
 
 

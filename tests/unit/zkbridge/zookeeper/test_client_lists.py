@@ -95,7 +95,8 @@ async def test_cons_is_retried_soon_after_an_election() -> None:
         member = Member("1", "127.0.0.1", port)
         assert "no leader" in await cons.get_connections(member)
         now = 3.0
-        assert isinstance(listed := await cons.get_connections(member), list) and listed
+        assert isinstance(listed := await cons.get_connections(member), list)
+        assert listed
 
 
 async def test_watches_are_not_listed_if_the_server_has_too_many() -> None:
@@ -130,4 +131,5 @@ async def test_null_address_of_a_closing_connection_is_tolerated() -> None:
             (connection,) = await admin.get_connections("127.0.0.1", port)
         finally:
             await admin.close()
-    assert connection.session_id == 5 and not connection.remote_socket_address
+    assert connection.session_id == 5
+    assert not connection.remote_socket_address

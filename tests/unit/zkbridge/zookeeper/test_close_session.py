@@ -121,7 +121,8 @@ async def test_expired_or_different_session_is_not_closed(session: int, timeout_
     before_close = AsyncMock()
     with pytest.raises(SessionNotClosedError, match=message):
         await close_on_fake_server(server, before_close)
-    assert server.close_count == 0 and not before_close.called
+    assert server.close_count == 0
+    assert not before_close.called
 
 
 async def test_session_is_not_closed_if_the_callback_raises() -> None:

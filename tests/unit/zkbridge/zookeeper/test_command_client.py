@@ -26,8 +26,10 @@ def get_connection_error(state: MirrorStatus, *, reading: bool) -> str:
 )
 def test_read_error_does_not_mention_writes(state: MirrorStatus, code: str) -> None:
     message = get_connection_error(state, reading=True)
-    assert message.startswith(f"{code}: ") and "nothing could be read" in message
-    assert "change" not in message and "done" not in message
+    assert message.startswith(f"{code}: ")
+    assert "nothing could be read" in message
+    assert "change" not in message
+    assert "done" not in message
     assert "nothing was done" in get_connection_error(state, reading=False)
 
 

@@ -28,8 +28,10 @@ KNOWN_STATE = StateAfterError(
 @pytest.mark.parametrize("state", [StateAfterError(), KNOWN_STATE], ids=["unknown", "known"])
 def test_every_error_has_code_message_and_hint(error: int, change: Change, state: StateAfterError) -> None:
     problem = explain_error(error, change, change.path, state).problem
-    assert problem.code in PROBLEM_STATUS and problem.code != "unknown"
-    assert problem.message.endswith(".") and problem.hint.endswith(".")
+    assert problem.code in PROBLEM_STATUS
+    assert problem.code != "unknown"
+    assert problem.message.endswith(".")
+    assert problem.hint.endswith(".")
     assert "secret" not in problem.message + problem.hint
 
 
@@ -61,17 +63,22 @@ def test_bad_version_message_says_no_longer_only_for_an_outdated_version(
 
 def test_no_auth_message_lists_identities() -> None:
     assert "ip:10.0.0.1 and digest:bob." in describe_identities([("ip", "10.0.0.1"), ("digest", "bob:x")])
-    assert "anonymous" in describe_identities([]) and "3.7" in describe_identities(None)
+    assert "anonymous" in describe_identities([])
+    assert "3.7" in describe_identities(None)
     message = explain_error(
         NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", StateAfterError(identities=[("ip", "10.0.0.1")])
     ).problem.message
-    assert "ACL of /a " in message and "'delete'" in message and "ip:10.0.0.1" in message
+    assert "ACL of /a " in message
+    assert "'delete'" in message
+    assert "ip:10.0.0.1" in message
 
 
 def test_unsupported_ttl_message_mentions_the_required_setting() -> None:
     problem = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).problem
-    assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
+    assert problem.code == "unsupported"
+    assert "extendedTypesEnabled" in problem.message + problem.hint
 
 
 def test_long_paths_are_shortened() -> None:
-    assert shorten_path("/a") == "/a" and len(shorten_path("/" + "a" * 5_000)) < 120
+    assert shorten_path("/a") == "/a"
+    assert len(shorten_path("/" + "a" * 5_000)) < 120

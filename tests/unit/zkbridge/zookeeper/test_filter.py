@@ -163,8 +163,10 @@ def test_only_the_config_request_bypasses_redaction() -> None:
 
 def test_nested_hidden_paths_are_merged() -> None:
     hidden = PathFilter(["/a/b", "/a", "/a", "/ab/c"])
-    assert hidden.hidden == ("/a", "/ab/c") and hidden.parents == {"/", "/ab"}
-    assert join("/", "a") in hidden.hidden and not hidden.hides("/ab")
+    assert hidden.hidden == ("/a", "/ab/c")
+    assert hidden.parents == {"/", "/ab"}
+    assert join("/", "a") in hidden.hidden
+    assert not hidden.hides("/ab")
 
 
 def test_counts_that_include_hidden_znodes_are_removed() -> None:
@@ -172,7 +174,8 @@ def test_counts_that_include_hidden_znodes_are_removed() -> None:
     report = ServerMetricsReport("1", 1.0, "mntr", watches=71, ephemerals=72, data_size=73, open_files=74)
     redacting = PathFilter([], ["/keys"])
     hiding = PathFilter(["/app/hush"])
-    assert redacting.filter_probes((probe,)) == (probe,) and redacting.filter_details(report) == report
+    assert redacting.filter_probes((probe,)) == (probe,)
+    assert redacting.filter_details(report) == report
     assert hiding.filter_probes((probe,))[0].znodes is None
     filtered_report = hiding.filter_details(report)
     assert (

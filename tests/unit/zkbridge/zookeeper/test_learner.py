@@ -207,14 +207,16 @@ async def test_snapshot_initializes_ephemeral_owners_and_acls() -> None:
     resume_zxids: list[int] = []
     items, _ = await collect_stream(fake_leader(tree + finish_sync(*records), resume_zxids=resume_zxids), 6)
     gap = TransactionGap(0, 1 << 32 | 5, custom_acls={"/ann": AclState(PRIVATE_ACL, 0)}, owners={"/ttl": TTL_OWNER})
-    assert resume_zxids == [0] and items[0] == gap
+    assert resume_zxids == [0]
+    assert items[0] == gap
     assert [item.writes for item in items[1:4]] == [
         (Write("data", "/ann", 1, is_data_unknown=True, length=3),),
         (Write("acl", "/ann", 1, acl=OPEN_ACL),),
         (Write("data", "/ann", 2, b"two"),),
     ]
     assert items[4] == TransactionGap(1 << 32 | 8, 1 << 32 | 9), "an unknown transaction type must produce a gap"
-    assert items[5].closes_session and items[5].writes == (Write("deleted", "/mine"),)
+    assert items[5].closes_session
+    assert items[5].writes == (Write("deleted", "/mine"),)
 
 
 @pytest.mark.parametrize(
@@ -290,7 +292,9 @@ async def test_restore_from_backup_is_reported_as_gap(symptom: str, monkeypatch:
 async def test_misbehaving_leader_is_reported(handler: Handler, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(learner_module, "PROBLEM_GRACE_SECONDS", 0.0)
     items, problems = await collect_stream(handler, 1)
-    assert not items and problems[0] is not None and problems[0].code == code
+    assert not items
+    assert problems[0] is not None
+    assert problems[0].code == code
 
 
 async def test_accepting_a_data_loss_ends_the_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -305,7 +309,8 @@ async def test_accepting_a_data_loss_ends_the_backoff(monkeypatch: pytest.Monkey
         learner = Learner(lambda: address, lambda items: None, lambda acl: True, on_problem=problems.put_nowait)
         running = tasks.create_task(learner.run(get_min_zxid=lambda: min_zxid))
         refusal = await problems.get()
-        assert refusal is not None and refusal.code == "learner-moved-backwards"
+        assert refusal is not None
+        assert refusal.code == "learner-moved-backwards"
         min_zxid = 3
         assert (await problems.get(), learner.last_zxid) == (None, 3)
         running.cancel()

@@ -58,7 +58,8 @@ def test_operations_are_encoded_like_single_requests() -> None:
 @given(st.lists(st.sampled_from(sorted(REPLIES)), max_size=8))
 def test_successful_multi_has_no_failed_operation(kinds: list[OpCode]) -> None:
     codes = multi(len(kinds)).deserialize(b"skip" + b"".join(REPLIES[kind] for kind in kinds) + END, 4)
-    assert codes == [0] * len(kinds) and find_failed_operation(codes) is None
+    assert codes == [0] * len(kinds)
+    assert find_failed_operation(codes) is None
 
 
 @given(st.integers(0, 3), st.integers(0, 3))
@@ -67,7 +68,8 @@ def test_failed_operation_is_identified(before: int, after: int) -> None:
         error_result(ROLLED_BACK) * before + error_result(NO_NODE) + error_result(RUNTIME_INCONSISTENCY) * after + END
     )
     codes = multi(before + 1 + after).deserialize(reply, 0)
-    assert find_failed_operation(codes) == before and codes[before] == NO_NODE
+    assert find_failed_operation(codes) == before
+    assert codes[before] == NO_NODE
 
 
 @pytest.mark.parametrize(

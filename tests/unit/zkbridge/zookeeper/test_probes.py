@@ -81,7 +81,8 @@ async def probe(port: int, admin: int | None) -> Probe:
 async def test_invalid_response_is_explained(handler: Handler, reason: str) -> None:
     async with fake_server(handler) as port:
         result = await probe(port, None)
-        assert result.mode == "" and reason in result.reason
+        assert result.mode == ""
+        assert reason in result.reason
         assert (result.failure == "timeout") == reason.startswith("no response")
         assert (result.failure == "foreign") == ("not ZooKeeper" in result.reason)
 
@@ -89,7 +90,8 @@ async def test_invalid_response_is_explained(handler: Handler, reason: str) -> N
 async def test_server_that_rejects_srvr_is_reported_as_up() -> None:
     async with fake_server(respond_with(b"srvr is not executed because it is not in the whitelist.\n")) as port:
         result = await probe(port, None)
-        assert result.mode == "mute" and "4lw.commands.whitelist" in result.reason
+        assert result.mode == "mute"
+        assert "4lw.commands.whitelist" in result.reason
 
 
 async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_responds() -> None:
@@ -151,7 +153,8 @@ async def test_server_without_address_is_not_probed() -> None:
     server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", 0, address_certainty="nowhere"),), clock)
     (result,) = await server_probes.probe_all()
     await server_probes.close()
-    assert result.mode == "" and result.reason.startswith("its client address is unknown")
+    assert result.mode == ""
+    assert result.reason.startswith("its client address is unknown")
 
 
 async def test_refused_connection_is_reported() -> None:
@@ -180,8 +183,11 @@ def json_response(body: bytes, status: str = "200 OK") -> Handler:
 async def test_hostile_admin_server_does_not_affect_mode(admin: Handler, missing: str) -> None:
     async with fake_server(respond_with(SRVR % (b"3.8.0", b"leader"))) as port, fake_server(admin) as admin_port:
         result = await probe(port, admin_port)
-        assert result.mode == "leader" and result.sessions is None and result.expiries is None
-        assert missing in result.missing_hint and "admin.enableServer" in result.missing_hint
+        assert result.mode == "leader"
+        assert result.sessions is None
+        assert result.expiries is None
+        assert missing in result.missing_hint
+        assert "admin.enableServer" in result.missing_hint
 
 
 async def test_missing_admin_port_is_mentioned() -> None:

@@ -172,10 +172,13 @@ async def test_hostile_mntr_response_is_reported(kind: str) -> None:
     report = await fetch_report(
         four_letter_word_server(mntr=handler), admin_server(last_snapshot=SNAPSHOT), timeout_seconds
     )
-    assert report.source == "" and report.watches is None
+    assert report.source == ""
+    assert report.watches is None
     assert report.snapshot_zxid == 0x100000007, "AdminServer must be queried even if mntr fails"
     (missing,) = report.missing_metrics
-    assert missing.source == "mntr" and reason in missing.reason and "whitelist" not in missing.setting
+    assert missing.source == "mntr"
+    assert reason in missing.reason
+    assert "whitelist" not in missing.setting
 
 
 # Each value is a fake AdminServer handler and the reason that the report must give for the missing metrics. If the
@@ -219,7 +222,8 @@ async def test_hostile_admin_server_response_is_reported(kind: str) -> None:
     assert (report.source, report.watches, report.snapshot_zxid) == ("", None, None)
     if reason:
         assert [missing.source for missing in report.missing_metrics] == ["mntr", "AdminServer"]
-        assert reason in report.missing_metrics[1].reason and "admin.enableServer" in report.missing_metrics[1].setting
+        assert reason in report.missing_metrics[1].reason
+        assert "admin.enableServer" in report.missing_metrics[1].setting
 
 
 async def test_redirects_are_not_followed() -> None:
@@ -264,7 +268,8 @@ async def test_metric_of_wrong_type_invalidates_response(field: str) -> None:
 )
 async def test_invalid_snapshot_information_is_rejected(body: bytes) -> None:
     report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=http_response(body)))
-    assert report.source == "mntr" and report.snapshot_zxid is None
+    assert report.source == "mntr"
+    assert report.snapshot_zxid is None
     assert [missing.source for missing in report.missing_metrics] == ["AdminServer"]
 
 
@@ -306,7 +311,8 @@ async def test_hanging_server_does_not_delay_others() -> None:
         metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=SHORT_TIMEOUT_SECONDS)
         await metrics_reader.poll(lambda report: reported.append(report.server))
         await metrics_reader.close()
-    assert sorted(reported[:-1]) == ["1", "3", "4", "5"] and reported[-1] == "2"
+    assert sorted(reported[:-1]) == ["1", "3", "4", "5"]
+    assert reported[-1] == "2"
 
 
 async def test_rejected_mntr_is_retried_only_after_delay_or_restart() -> None:
@@ -352,7 +358,8 @@ async def test_uptime_is_subtracted_from_the_midpoint_of_the_query() -> None:
         metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: now)
         report = await metrics_reader.fetch_report(member)
         await metrics_reader.close()
-    assert report is not None and report.leading_since == NOW + 500 - 59_000
+    assert report is not None
+    assert report.leading_since == NOW + 500 - 59_000
 
 
 async def test_servers_that_are_not_serving_are_skipped() -> None:

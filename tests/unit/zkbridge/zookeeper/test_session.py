@@ -46,18 +46,21 @@ async def first_problem(hosts: str) -> ErrorInfo:
     async with running_mirror(hosts) as harness:
         await harness.wait_until("a problem", lambda: harness.mirror.status.problem)
         problem = harness.mirror.status.problem
-        assert problem is not None and harness.mirror.status.state == "connecting"
+        assert problem is not None
+        assert harness.mirror.status.state == "connecting"
         return problem
 
 
 async def test_closed_port_is_reported() -> None:
     problem = await first_problem("127.0.0.1:1")
-    assert problem.code == "nothing-listening" and "127.0.0.1:1" in problem.message
+    assert problem.code == "nothing-listening"
+    assert "127.0.0.1:1" in problem.message
 
 
 async def test_unresolvable_host_is_reported() -> None:
     problem = await first_problem("no-such-host.invalid:2181")
-    assert problem.code == "does-not-resolve" and "no-such-host.invalid" in problem.message
+    assert problem.code == "does-not-resolve"
+    assert "no-such-host.invalid" in problem.message
 
 
 @pytest.mark.parametrize(
@@ -98,7 +101,8 @@ async def test_problem_has_highest_priority_code_and_lists_all_servers() -> None
     async with fake_server(respond_with(b"This ZooKeeper instance is not currently serving requests\n")) as port:
         problem = await first_problem(f"127.0.0.1:{port},127.0.0.1:1")
         assert problem.code == "no-quorum"
-        assert f"127.0.0.1:{port}" in problem.message and "127.0.0.1:1" in problem.message
+        assert f"127.0.0.1:{port}" in problem.message
+        assert "127.0.0.1:1" in problem.message
 
 
 async def test_request_fails_with_connection_loss_if_disconnected() -> None:
@@ -117,7 +121,8 @@ async def test_silent_server_is_dropped_after_a_third_of_the_session_timeout() -
             connection.check_liveness(0.25, 6.0)
         assert not connection.close_reason.done()
         connection.check_liveness(0.25, 6.0)
-        assert connection.close_reason.done() and errors == [CONNECTION_LOSS]
+        assert connection.close_reason.done()
+        assert errors == [CONNECTION_LOSS]
 
 
 async def test_idle_connection_is_dropped_only_after_unanswered_ping() -> None:
@@ -161,7 +166,8 @@ async def test_server_that_sends_only_events_is_dropped_before_session_expires()
     assert not connection.close_reason.done()
     connection.data_received(event_frame("/a", EventType.DATA_CHANGED))
     connection.check_liveness(0.25, 6.0)
-    assert connection.close_reason.done() and "request timed out after 4.0" in connection.close_reason.result()
+    assert connection.close_reason.done()
+    assert "request timed out after 4.0" in connection.close_reason.result()
 
 
 async def test_latency_reflects_the_last_reply_or_the_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -237,7 +243,9 @@ async def test_garbage_aborts_connection_and_fails_requests(garbage: bytes) -> N
     connection.send(Sync("/"), lambda value, error: errors.append(error))
     connection.data_received(garbage)
     connection.data_received(reply_frame(1) + event_frame("/x", EventType.CREATED))
-    assert transport.aborted and errors == [CONNECTION_LOSS] and events == []
+    assert transport.aborted
+    assert errors == [CONNECTION_LOSS]
+    assert events == []
 
 
 async def test_connection_survives_a_stalled_event_loop(virtual_time: VirtualTime) -> None:
@@ -248,7 +256,8 @@ async def test_connection_survives_a_stalled_event_loop(virtual_time: VirtualTim
             await asyncio.sleep(0.01)
         virtual_time.advance(3.0)
         await asyncio.sleep(0.6)
-        assert session.connected and session.epoch == 1
+        assert session.connected
+        assert session.epoch == 1
         await session.close()
         task.cancel()
 
@@ -264,7 +273,8 @@ async def test_dropped_sessions_cause_backoff() -> None:
         task.cancel()
     # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, and jitter shortens each by up to half.
     assert time.monotonic() - started_at > 1.2
-    assert session.problem is not None and session.problem.code == "connection-lost"
+    assert session.problem is not None
+    assert session.problem.code == "connection-lost"
 
 
 @pytest.mark.parametrize("session_id", [0, 9])
@@ -276,7 +286,9 @@ async def test_retries_are_limited_if_a_server_expires_every_session(session_id:
         client.id = session_id
         assert not await client.connect_once()
     assert peer.connect_count == 1 + (session_id != 0)
-    assert client.id == 0 and client.problem is not None and client.problem.code == "session-refused"
+    assert client.id == 0
+    assert client.problem is not None
+    assert client.problem.code == "session-refused"
 
 
 async def test_stable_connection_resets_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -297,7 +309,8 @@ async def test_stable_connection_resets_backoff(monkeypatch: pytest.MonkeyPatch)
             while peer.session_count < 4:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
         task.cancel()
-    assert len(delays) >= 3 and set(delays) == {MIN_BACKOFF_SECONDS}
+    assert len(delays) >= 3
+    assert set(delays) == {MIN_BACKOFF_SECONDS}
 
 
 async def test_delays_between_servers_are_jittered(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -310,5 +323,6 @@ async def test_delays_between_servers_are_jittered(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(asyncio, "sleep", sleep)
     for _ in range(5):
         assert not await session.connect_once()
-    assert len(delays) >= 10 and len(set(delays)) == len(delays)
+    assert len(delays) >= 10
+    assert len(set(delays)) == len(delays)
     assert all(0 < seconds <= NEXT_SERVER_DELAY_SECONDS for seconds in delays)

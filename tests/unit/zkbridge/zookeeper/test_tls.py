@@ -117,7 +117,8 @@ async def test_trusted_server_is_accepted(authority: CertificateAuthority) -> No
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1", "localhost")) as port:
         for host in ("127.0.0.1", "localhost"):
             async with connected_session(f"{host}:{port}", Tls(str(authority.ca))) as session:
-                assert session.connected and session.uses_tls, session.problem
+                assert session.connected, session.problem
+                assert session.uses_tls, session.problem
 
 
 @pytest.mark.parametrize("allows_tls13", [True, False])
@@ -135,12 +136,12 @@ async def test_client_certificate_is_presented_and_its_errors_are_explained(
         async with connected_session(f"127.0.0.1:{port}", settings) as session:
             assert session.connected, session.problem
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "client-certificate" and "requires a client certificate" in problem.message, problem
+        assert problem.code == "client-certificate", problem
+        assert "requires a client certificate" in problem.message, problem
         untrusted = CertificateAuthority(authority.directory, "untrusted").issue("other")
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, untrusted)))
-        assert problem.code == "client-certificate" and "rejected Zooscope's client certificate" in problem.message, (
-            problem
-        )
+        assert problem.code == "client-certificate", problem
+        assert "rejected Zooscope's client certificate" in problem.message, problem
 
 
 @pytest.mark.parametrize(
@@ -157,7 +158,8 @@ async def test_invalid_server_certificate_is_explained(
 ) -> None:
     async with fake_server(grant_sessions, tls=authority.server_context(*hosts, lifetime=lifetime)) as port:
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert (problem.code, problem.message) == (code, f"127.0.0.1:{port}: {message}.") and problem.hint
+        assert (problem.code, problem.message) == (code, f"127.0.0.1:{port}: {message}.")
+        assert problem.hint
 
 
 @pytest.mark.parametrize("ca", ["other", "system"])
@@ -165,7 +167,8 @@ async def test_untrusted_ca_is_explained(authority: CertificateAuthority, ca: st
     other = CertificateAuthority(authority.directory, "other").ca if ca == "other" else ""
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(other)))
-        assert problem.code == "certificate-unknown" and "'ca'" in problem.hint, problem
+        assert problem.code == "certificate-unknown", problem
+        assert "'ca'" in problem.hint, problem
 
 
 @pytest.mark.parametrize(
@@ -181,7 +184,8 @@ async def test_untrusted_ca_is_explained(authority: CertificateAuthority, ca: st
 async def test_plaintext_port_is_diagnosed(authority: CertificateAuthority, handler: Handler, code: str) -> None:
     async with fake_server(handler) as port:
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == code and f"127.0.0.1:{port}" in problem.message, problem
+        assert problem.code == code, problem
+        assert f"127.0.0.1:{port}" in problem.message, problem
 
 
 @pytest.mark.parametrize(
@@ -209,7 +213,8 @@ async def test_disconnect_without_alert_suggests_client_certificate(authority: C
         grant_sessions, tls=authority.server_context("127.0.0.1", requires_client_certificate=True, allows_tls13=False)
     ) as port:
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "tls-failed" and "require a client certificate" in problem.hint
+        assert problem.code == "tls-failed"
+        assert "require a client certificate" in problem.hint
 
 
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")
@@ -226,7 +231,8 @@ async def test_tls_1_1_is_rejected(authority: CertificateAuthority) -> None:
 async def test_plaintext_connection_to_tls_port_is_diagnosed(authority: CertificateAuthority) -> None:
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
         problem = await first_problem(f"127.0.0.1:{port}", None)
-        assert problem.code == "tls-port" and "TLS settings" in problem.hint
+        assert problem.code == "tls-port"
+        assert "TLS settings" in problem.hint
 
 
 @pytest.mark.usefixtures("virtual_time")
@@ -240,7 +246,8 @@ async def test_probes_verify_certificates(authority: CertificateAuthority) -> No
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
         assert await probe_server(port) == ("standalone", "")
         mode, reason = await probe_server(port, "localhost")
-        assert mode == "" and "host name" in reason
+        assert mode == ""
+        assert "host name" in reason
     async with fake_server(grant_sessions) as port:
         assert (await probe_server(port))[0] == ""
 
@@ -275,7 +282,8 @@ def test_unusable_file_is_explained(
     files = {name: str(directory / file) if file else "" for name, file in (names | change).items()}
     with pytest.raises(SettingError) as caught:
         TlsContext(Tls(**files))
-    assert caught.value.key == f"tls.{key}" and caught.value.reason.endswith(message), caught.value
+    assert caught.value.key == f"tls.{key}", caught.value
+    assert caught.value.reason.endswith(message), caught.value
 
 
 async def test_renewed_files_are_reloaded_and_broken_ones_ignored(authority: CertificateAuthority) -> None:

@@ -42,7 +42,8 @@ def incident(tmp_path_factory: pytest.TempPathFactory) -> Incident:
 @pytest.fixture(scope="module")
 def api(incident: Incident, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiClient]:
     with open_directory(tmp_path_factory.mktemp("home"), incident.directory.parent) as opened:
-        assert "Viewers" not in opened.command.output and "warning" not in opened.command.output
+        assert "Viewers" not in opened.command.output
+        assert "warning" not in opened.command.output
         yield ApiClient(opened)
 
 
@@ -138,13 +139,15 @@ def test_search_and_application_detection_and_usage_work_without_servers(api: Ap
     (election,) = api.get("/api/applications")
     assert (election["path"], election["leader"], election["leader_since"]) == ("/app/election", "host-1", None)
     usage = api.get("/api/usage", hours="1")
-    assert usage["root"]["bytes"] > len(LARGE_VALUE) and usage["root"]["writes"] > 0
+    assert usage["root"]["bytes"] > len(LARGE_VALUE)
+    assert usage["root"]["writes"] > 0
 
 
 def test_server_checks_are_skipped_and_writes_are_rejected(api: ApiClient) -> None:
     wait_for("the checks have run", lambda: api.get("/api/health")["status"] == "healthy")
     health = api.get("/api/health")
-    assert "problems" not in health and not api.get("/api/incidents").get("incidents")
+    assert "problems" not in health
+    assert not api.get("/api/incidents").get("incidents")
     assert {check["check"] for check in health["passed"]} == {
         *("znode-data-size", "child-list-size", "session-close-size", "sequence-counter", "tree-depth", "quota"),
         *("application", "damaged-files", "storage"),
@@ -166,7 +169,8 @@ def test_missing_log_is_reported_and_its_changes_are_inferred_from_a_snapshot(
         wait_for("the damage is a problem", lambda: api.get("/api/health")["status"] == "warning")
         assert [problem["check"] for problem in api.get("/api/overview")["cluster"]["problems"]] == ["damaged-files"]
         *_, gap, deleted = read_history(api, "/app/lost", gaps="true")
-        assert gap["kind"] == "gap" and gap["from"] > incident.checkpoints["deleted"].at_ms
+        assert gap["kind"] == "gap"
+        assert gap["from"] > incident.checkpoints["deleted"].at_ms
         assert (deleted["kind"], deleted["is_zxid_exact"], deleted["session"]) == ("deleted", False, "")
         assert api.get("/api/recording/overview")["gaps"] == [[gap["from"], gap["at"]]]
         for checkpoint in incident.checkpoints.values():
@@ -191,8 +195,8 @@ def test_unreadable_snapshot_is_reported_without_a_traceback(tmp_path: Path) -> 
     command = Command(tmp_path / "home", "datadir", "open", str(tmp_path / "version-2"))
     try:
         command.wait_for_output("Stopped.")
-        assert (
-            "snapshot" in command.output and "Traceback" not in command.output and "/login/link/" not in command.output
-        )
+        assert "snapshot" in command.output
+        assert "Traceback" not in command.output
+        assert "/login/link/" not in command.output
     finally:
         command.destroy()

@@ -177,7 +177,8 @@ async def test_failover_is_described_in_the_terms_of_the_application(
         await page.until("the election is reported", lambda: ("application-leader-elected", "pg2") in latest_events())
         assert ("member-left", "pg1") in latest_events()
         (missing,) = page.values["groups"]["groups"][db]["missing_members"]
-        assert missing["name"] == "pg1" and missing["since"]
+        assert missing["name"] == "pg1"
+        assert missing["since"]
 
         def session_names() -> set[str]:
             return {row.get("name") for row in page.values["sessions"]["sessions"].values()}

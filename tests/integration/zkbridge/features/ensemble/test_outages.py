@@ -115,7 +115,8 @@ async def test_hung_leader_is_one_incident_and_its_successor_is_reported(make_en
 
         (unreachable,), (lost,) = observer.events("server-unreachable"), observer.events("quorum-lost")
         assert (unreachable.server, unreachable.role) == (old_leader, "leading")
-        assert contains(unreachable, hung_at) and contains(lost, hung_at)
+        assert contains(unreachable, hung_at)
+        assert contains(lost, hung_at)
         (elected,), (restored,) = observer.events("leader-elected"), observer.events("quorum-restored")
         assert elected.server == ensemble.leader() != old_leader
         assert (elected.duration_ms is not None) == ("mntr" in words)
@@ -161,7 +162,8 @@ async def test_restore_from_a_backup_is_critical_until_it_is_accepted(
 
     async with observing(ensemble, history) as observer:
         await observer.until(lambda: observer.checks == ["data-loss"] and not observer.problems[0].unconfirmed_since)
-        assert observer.problems[0].severity == "critical" and len(observer.events("data-lost")) == 1
+        assert observer.problems[0].severity == "critical"
+        assert len(observer.events("data-lost")) == 1
         result = await observer.bridge.services.dispatcher.dispatch(Call(1, "ensemble.accept", {}, "ann"))
         assert result.problem is None
         await observer.until(lambda: not observer.problems)

@@ -55,9 +55,11 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
             await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
             terms = page.values["servers"]["terms"]
             epochs = [terms[number]["epoch"] for number in sorted(terms, key=int)]
-            assert epochs == sorted(set(epochs)) and len(epochs) > 1, terms
+            assert epochs == sorted(set(epochs)), terms
+            assert len(epochs) > 1, terms
             last = terms[max(terms, key=int)]
-            assert 0 <= last["min_leaderless_ms"] <= last["max_leaderless_ms"] and "until" not in last
+            assert 0 <= last["min_leaderless_ms"] <= last["max_leaderless_ms"]
+            assert "until" not in last
 
 
 async def test_observer_with_two_addresses_has_no_vote(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -93,7 +93,8 @@ class Bridge:
                 )
                 return preview
             except CommandError as error:
-                assert error.problem.code == "not-live" and time.monotonic() < deadline, error.problem
+                assert error.problem.code == "not-live", error.problem
+                assert time.monotonic() < deadline, error.problem
             await asyncio.sleep(0.1)
 
     async def reconfig(self, **params: Any) -> Reconfigured:
@@ -160,8 +161,11 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
     refusal = (await bridge.preview(roles={"1": "observer"})).refusal
     for problem in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
-        assert problem is not None and problem.code == "acl-denied" and "does not let Zooscope write" in problem.message
-        assert "/zookeeper/config" in problem.hint and "zooscope docs reconfiguration" in problem.hint
+        assert problem is not None
+        assert problem.code == "acl-denied"
+        assert "does not let Zooscope write" in problem.message
+        assert "/zookeeper/config" in problem.hint
+        assert "zooscope docs reconfiguration" in problem.hint
     await asyncio.to_thread(grant, ensemble_of_three, "zooscope", "s3cret")
     preview = await bridge.preview(roles={"1": "observer"})
     assert preview.quorum_after.size == 2
@@ -208,15 +212,17 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
         monkeypatch.setattr(bridge.client, "write", counting_write)
         for params in ({}, {"add": [spec], "force": True}):
             refusal = (await bridge.preview(**params)).refusal
-            assert refusal is not None and refusal.code == "unsupported" and "reconfigEnabled" in refusal.message, (
-                refusal
-            )
+            assert refusal is not None, refusal
+            assert refusal.code == "unsupported", refusal
+            assert "reconfigEnabled" in refusal.message, refusal
         assert len(requests) == 1, "the request that detects reconfigEnabled must be sent only once"
         problem = await bridge.expect_error("ensemble.reconfig", add=[spec], force=True)
-        assert problem.code == "unsupported" and "reconfigEnabled" in problem.message, problem
+        assert problem.code == "unsupported", problem
+        assert "reconfigEnabled" in problem.message, problem
         assert "every server" in problem.hint
         problem = await bridge.expect_error("ensemble.reconfig", remove=["1"])
-        assert problem.code == "would-lose-quorum" and "the last server" in problem.message
+        assert problem.code == "would-lose-quorum"
+        assert "the last server" in problem.message
 
 
 @pytest.mark.thorough
@@ -243,7 +249,8 @@ async def test_growing_and_shrinking_loses_no_write(bridge: Bridge, ensemble_of_
 async def apply_and_check(bridge: Bridge, ids: str, message: str, **params: Any) -> None:
     version = (await bridge.preview(**params)).version
     result = await bridge.reconfig(version=version, **params)
-    assert result.message == message and [spec.id for spec in result.members] == list(ids)
+    assert result.message == message
+    assert [spec.id for spec in result.members] == list(ids)
     assert int(result.version, 16) > int(version, 16)
     await bridge.wait_for_members(*ids)
 
@@ -266,7 +273,8 @@ async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: Ru
         assert error_code in ("wrong-version", "invalid-state"), results
         (observer,) = [spec.id for spec in result.members if spec.role == "observer"]
         problem = await bridge.expect_error("ensemble.reconfig", version=version, roles={observer: "participant"})
-        assert problem.code == "wrong-version" and version in problem.message
+        assert problem.code == "wrong-version"
+        assert version in problem.message
         await bridge.wait_for_members("1", "2", "3", observers=observer)
         result = await bridge.reconfig(version=result.version, roles={observer: "participant"})
         assert numbers_in(result.message) == [3, 2, 0, 1]
@@ -286,7 +294,10 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
     assert old_leader not in {spec.id for spec in result.members}
     remaining = sorted({"1", "2", "3"} - {old_leader})
     await bridge.wait_for_members(*remaining)
-    assert bridge.ensemble_state.leader in remaining and ensemble_of_three.processes[old_leader].poll() is None, (
+    assert bridge.ensemble_state.leader in remaining, (
+        "a remaining server must lead, and the removed leader's process must keep running"
+    )
+    assert ensemble_of_three.processes[old_leader].poll() is None, (
         "a remaining server must lead, and the removed leader's process must keep running"
     )
     # The removed leader disconnects its clients, possibly including the bridge. It then becomes a non-voting follower.
@@ -309,7 +320,8 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     ensemble_of_three.kill(first)
     await bridge.mirroring.wait_until("the follower is down", lambda: bridge.ensemble_state.role(first) == "down")
     preview = await bridge.preview(remove=[second])
-    assert preview.refusal is not None and preview.refusal.code == "would-lose-quorum"
+    assert preview.refusal is not None
+    assert preview.refusal.code == "would-lose-quorum"
     assert f"server {first} is down" in preview.refusal.message
     assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
     ensemble_of_three.launch(first)
@@ -333,7 +345,8 @@ async def test_invalid_addresses_are_rejected(bridge: Bridge, ensemble_of_three:
         ({"host": "a b"}, "bad-request", "is not a valid host"),
     ):
         problem = await bridge.expect_error("ensemble.reconfig", add=[msgspec.structs.replace(spec, **overrides)])
-        assert problem.code == code and message in problem.message, problem
+        assert problem.code == code, problem
+        assert message in problem.message, problem
     assert await bridge.version() == version
     ensemble_of_three.kill(spec.id)
 

@@ -56,7 +56,8 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
         await asyncio.to_thread(create_large_znode, monitored_stack.hosts)
         await page.until("the problem is critical", lambda: get_problem().get("severity") == "critical")
         report = await asyncio.to_thread(viewer.get, "/api/health")
-        assert report["status"] == "critical" and report["problems"][0]["id"] == PROBLEM_ID
+        assert report["status"] == "critical"
+        assert report["problems"][0]["id"] == PROBLEM_ID
         metrics = await asyncio.to_thread(operator.get_bytes, "/metrics")
         assert b'zooscope_problems{check="znode-data-size",cluster="tested",severity="critical"} 1.0' in metrics
         await page.until("the notification is delivered", lambda: receiver.find("znode-data-size", "firing"))
@@ -85,7 +86,8 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
         await asyncio.to_thread(wait_for, "the problem is recorded", lambda: PROBLEM_ID.encode() in read_recording())
         for read in (lambda: viewer.get_bytes("/api/health"), read_recording):
             content = await asyncio.to_thread(read)
-            assert PROBLEM_ID.encode() in content and b"world-writable" not in content
+            assert PROBLEM_ID.encode() in content
+            assert b"world-writable" not in content
         assert b"world-writable" not in await asyncio.to_thread(operator.get_bytes, "/metrics")
         (error,) = page.frames_of_type("error")
         assert (error["topic"], error["problem"]["code"]) == ("security", "not-permitted")

@@ -86,7 +86,8 @@ def test_split_brain_stays_open_until_the_replicas_agree(make_ensemble: Factory,
         assert count_trees(ensemble) == 1
         operator.restart_bridge()
         kept = operator.wait_for_problem(SPLIT)
-        assert kept.incident == split.incident and kept.is_dismissible
+        assert kept.incident == split.incident
+        assert kept.is_dismissible
         assert not receiver.find(split.check, "resolved")
         compare_replicas(operator)
         wait_for("the alert is resolved", lambda: receiver.find(split.check, "resolved"))
@@ -114,7 +115,8 @@ def test_server_that_cannot_join_after_a_data_loss_may_hold_the_only_copy(
         )
         wait_for("the loss is sent", lambda: receiver.find("data-loss", "firing"))
         message = receiver.find("data-loss", "firing")[0]["message"]
-        assert "Server 3" in message and "only copy" in message
+        assert "Server 3" in message
+        assert "only copy" in message
 
         operator.run("/api/ensemble/accept")
         operator.wait_until_live()

@@ -119,7 +119,8 @@ async def test_diverged_server_is_reported_until_it_is_repaired(make_ensemble: F
     ensemble.wait_until_serving()
     async with run_bridge(ensemble.hosts) as bridge:
         result = await compare(bridge)
-        assert not result.problems and not result.skip_reason
+        assert not result.problems
+        assert not result.skip_reason
 
 
 def write_until(stopping: threading.Event, address: str, root: str) -> int:
@@ -162,7 +163,8 @@ async def test_heavy_writes_are_not_reported_as_differences(ensemble: RunningEns
                 # Continue until a read has raced with a write at least once. Otherwise, the test would prove nothing.
                 while time.monotonic() < deadline or not candidate_count:
                     result = await compare(bridge)
-                    assert not result.problems and not result.skip_reason
+                    assert not result.problems
+                    assert not result.skip_reason
                     assert not any(writer.done() for writer in writers), [
                         writer.exception() for writer in writers if writer.done()
                     ]

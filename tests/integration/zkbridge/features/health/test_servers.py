@@ -93,9 +93,11 @@ async def test_counters_and_settings_are_parsed(make_ensemble: Factory, words: s
         report = await poll(ensemble)
     faults = report.faults
     assert report.source == source
-    assert faults.fsyncs is not None and faults.fsyncs.count > 0
+    assert faults.fsyncs is not None
+    assert faults.fsyncs.count > 0
     assert all(getattr(faults, name) is not None for name in faults.__struct_fields__)
-    assert report.settings is not None and report.settings.directory_bytes
+    assert report.settings is not None
+    assert report.settings.directory_bytes
     tick_ms = ensemble.plan.tick_ms
     expected = {
         "tickTime": tick_ms,

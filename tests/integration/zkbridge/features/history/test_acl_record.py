@@ -157,7 +157,8 @@ def test_acl_changes_neither_suppress_a_problem_nor_end_its_incident(zooscope: Z
         (incident, None)
     ]
     kinds = {event["kind"] for event in zooscope.user.get("/api/events?path=/app")["events"]}
-    assert "problem-started" in kinds and kinds.isdisjoint({"problem-resolved", "member-left"})
+    assert "problem-started" in kinds
+    assert kinds.isdisjoint({"problem-resolved", "member-left"})
 
     client.create("/app/solr/live_nodes/b:8983_solr", ephemeral=True)
     wait_for("a real recovery resolves the problem", lambda: zooscope.get_problem() is None)

@@ -257,7 +257,8 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
     await wait_until(lambda: harness.problems)
     assert harness.problems[0] is not None
-    assert "values.sqlite" in harness.problems[0].message and "disk I/O error" in harness.problems[0].message
+    assert "values.sqlite" in harness.problems[0].message
+    assert "disk I/O error" in harness.problems[0].message
     harness.create("/c", 3, b"new")
     await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
     await harness.wait_for_backfill()
@@ -307,7 +308,8 @@ async def test_transaction_stream_replaces_rows_recorded_in_watch_mode(tmp_path:
     deliver([Transaction(6, 5.0, 7, (acl,))], "/zoo", lambda acl: False)
     *result, last = (await harness.read_changes())[2:]
     assert result == [("b", b"b", ""), *(("a", data, "gaia") for data in (b"1", b"2", b"3"))]
-    assert last == ("a", None, "gaia") and b"c2VjcmV0" not in (tmp_path / f"{CHANGES_FILE}.wal").read_bytes()
+    assert last == ("a", None, "gaia")
+    assert b"c2VjcmV0" not in (tmp_path / f"{CHANGES_FILE}.wal").read_bytes()
     await harness.stop()
 
 

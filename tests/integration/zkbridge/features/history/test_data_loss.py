@@ -233,5 +233,6 @@ def test_lost_volume_is_recovered_by_following_the_messages(
                 assert b"--no-acl" in cli.run(f"{restore} --yes").stderr
             cli.text(f"{restore} --yes {'' if has_acls else '--no-acl'}")
     with ensemble.client(10) as client:
-        assert {path: client.get(path)[0] for path in lost} == lost and client.get_acls("/app/last")[0] == acl
+        assert {path: client.get(path)[0] for path in lost} == lost
+        assert client.get_acls("/app/last")[0] == acl
         assert client.get("/app/rewritten")[0] == b"new"

@@ -145,9 +145,11 @@ def assert_restored(before: View, after: View) -> None:
     ]
 
     stopped_at = after.restarts[0].earliest
-    assert stopped_at is not None and after.ensemble_terms[-2].until == stopped_at
+    assert stopped_at is not None
+    assert after.ensemble_terms[-2].until == stopped_at
     assert after.ensemble_terms[-2].last_observed
-    assert after.ensemble_terms[-1].since > stopped_at and after.ensemble_terms[-1].first_observed
+    assert after.ensemble_terms[-1].since > stopped_at
+    assert after.ensemble_terms[-1].first_observed
     assert str(int(stopped_at // 1_000)) not in after.chart_rows, "the charts must have a gap"
 
 

@@ -65,7 +65,8 @@ def test_adding_a_path_keeps_an_outage_and_removing_it_erases_nothing(make_ensem
     with serve("/secret") as (command, user):
         command.wait_for_output("1 incident")
         assert list_subjects(user).items() >= retained.items()
-        assert chart_times and list_chart_times(user, report_url) >= chart_times
+        assert chart_times
+        assert list_chart_times(user, report_url) >= chart_times
         assert b"/secret" not in b"".join(map(user.get_bytes, ("/api/incidents", "/api/events", "/api/health")))
         (erasure,) = user.get("/api/events?kind=records-erased")["events"]
         wait_for("the recording has begun", lambda: user.send("GET", "/api/recording?at=0")[0] == 200)

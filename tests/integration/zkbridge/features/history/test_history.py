@@ -166,7 +166,8 @@ def test_deleted_subtree_is_restored_with_data_and_acls(
         assert deletion["session"] == f"0x{client.client_id[0]:x}"
         request = {"path": "/app", "before": read_history(user, "/app")[-1]["id"]}
         dry_run_job = api.wait_for_job(api.post("/api/jobs/restore", {**request, "dry_run": True}))
-        assert dry_run_job["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry_run_job
+        assert dry_run_job["report"]["counts"]["create"] == 3, dry_run_job
+        assert client.exists("/app") is None, dry_run_job
         job = api.apply("/api/jobs/restore", request)
         assert (job["state"], job["done"]) == ("done", 3), job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
@@ -195,7 +196,8 @@ def test_recreating_a_path_does_not_expose_values_of_the_deleted_protected_znode
         assert [change["missing_reason"] for change in read_history(user, "/closed")] == ["acl-denied", "", "", ""]
         request = {"path": "/closed", "before": before, "existing": "overwrite", "acl": False}
         job = api.apply("/api/jobs/restore", request)
-        assert job["report"]["counts"]["skip"] == 1 and client.get("/closed")[0] == b"", job
+        assert job["report"]["counts"]["skip"] == 1, job
+        assert client.get("/closed")[0] == b"", job
 
 
 @pytest.mark.thorough
@@ -271,12 +273,14 @@ def test_history_has_a_gap_but_counts_every_write_if_the_bridge_is_killed_under_
     wait_for("frames follow the gap", lambda: has_frames_after(operator, second[1] + 500))
     for at in (first[0] - 500, second[0] - 500, second[1] + 500):
         segment = operator.get(f"/api/recording?at={at}")
-        assert segment["begin"] <= at < segment["end"] and segment["frames"]
+        assert segment["begin"] <= at < segment["end"]
+        assert segment["frames"]
     latest = "/api/history?path=/app&recursive=true&latest=true&limit=1"
     wait_for("the last write is recorded", lambda: operator.get(latest)[0]["zxid"] == f"0x{writes[-1][0]:x}")
     changes = read_history(operator, "/app", recursive="true", gaps="true")
     gaps = [change for change in changes if change["kind"] == "gap"]
-    assert len(gaps) == 3 and gaps[0]["from"] == 0
+    assert len(gaps) == 3
+    assert gaps[0]["from"] == 0
     assert all(started_at < gap["from"] < gap["at"] for gap in gaps[1:])
     for path, (data, stat) in last.items():
         own_changes = [change for change in changes if change["path"] == path]

@@ -68,11 +68,13 @@ async def test_charts_survive_a_restart(shared_ensemble: RunningEnsemble, start:
     snapshot = await viewer.wait_for_frame(
         "here", lambda frame: frame.get("data", {}).get("rows"), topic="charts?span=10m"
     )
-    assert snapshot["data"]["persistent"] and "problem" not in snapshot["data"]
+    assert snapshot["data"]["persistent"]
+    assert "problem" not in snapshot["data"]
     assert {str(number) for number in before} <= snapshot["data"]["rows"].keys()
 
     await asyncio.to_thread(
         wait_for, "new chart buckets are stored", lambda: len(read_bucket_numbers(directory)) > len(before)
     )
     await asyncio.to_thread(restarted.finish, signal.SIGTERM)
-    assert read_bucket_numbers(directory)[: len(before)] == before and len(read_bucket_numbers(directory)) > len(before)
+    assert read_bucket_numbers(directory)[: len(before)] == before
+    assert len(read_bucket_numbers(directory)) > len(before)

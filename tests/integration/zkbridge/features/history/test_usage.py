@@ -98,7 +98,8 @@ def test_usage_session_activity_and_diff_match_the_writes(
     if learner:
         wait_for("the session's end is recorded", lambda: read_sessions(user, q=session)[session].get("cause"))
         detail = user.get(f"/api/history/sessions/{session}")
-        assert detail["session"]["cause"] == "closed" and detail["session"]["writes"] >= 553
+        assert detail["session"]["cause"] == "closed"
+        assert detail["session"]["writes"] >= 553
         assert detail["deleted_ephemerals"] == ["/member"]
         assert {subtree["path"] for subtree in detail["subtrees"]} >= {"/jobs/done", "/beat"}
     else:
@@ -153,7 +154,8 @@ def test_session_of_killed_client_is_recorded_as_expired(ensemble: RunningEnsemb
             "the session's end is recorded", lambda: read_sessions(user, q=session).get(session, {}).get("ended_at")
         )
         detail = user.get(f"/api/history/sessions/{session}")
-        assert detail["session"]["cause"] == "expired" and detail["deleted_ephemerals"]
+        assert detail["session"]["cause"] == "expired"
+        assert detail["deleted_ephemerals"]
     finally:
         stack.stop()
         nodes.stop()

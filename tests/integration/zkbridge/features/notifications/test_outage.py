@@ -72,7 +72,8 @@ async def test_outage_is_notified_and_charted_across_a_bridge_restart(
         assert metrics["zooscope_bridge_up"] == 1
         assert metrics["zooscope_has_quorum"] == 1
         assert metrics["zooscope_quorum_fault_tolerance"] == 1
-        assert "zooscope_sessions" in metrics and metrics["zooscope_selfcheck_mismatches_total"] == 0
+        assert "zooscope_sessions" in metrics
+        assert metrics["zooscope_selfcheck_mismatches_total"] == 0
 
         leader = own_ensemble.leader()
         killed_servers = [server for server in own_ensemble.processes if server != leader][:1] + [leader]
@@ -80,7 +81,9 @@ async def test_outage_is_notified_and_charted_across_a_bridge_restart(
             await asyncio.to_thread(own_ensemble.kill, server)
         await page.until("the outage is sent", lambda: receiver.find(OUTAGE, "firing"))
         (body,) = receiver.find(OUTAGE, "firing")
-        assert body["severity"] == "critical" and body["cluster"] == "tested" and body["value"] is None
+        assert body["severity"] == "critical"
+        assert body["cluster"] == "tested"
+        assert body["value"] is None
         assert abs(body["since"] - time.time() * 1000) < 60_000
         await page.until(
             "the delivery is shown", lambda: page.values["alerts"]["receivers"]["webhook"] == {"state": "ok"}
@@ -112,7 +115,8 @@ async def test_outage_is_notified_and_charted_across_a_bridge_restart(
         await page.until("the charts resume", lambda: bucket_numbers()[-1] > bridge_killed_at)
         earlier_buckets = [number for number in bucket_numbers() if number <= bridge_killed_at]
         # The last samples before the kill had not been saved, so a few buckets may be missing.
-        assert len(earlier_buckets) >= len(buckets_before_kill) - 4 and page.values[CHARTS]["persistent"]
+        assert len(earlier_buckets) >= len(buckets_before_kill) - 4
+        assert page.values[CHARTS]["persistent"]
         assert min(number for number in bucket_numbers() if number > bridge_killed_at) - earlier_buckets[-1] > 2, (
             "the charts must have no data for the time when the bridge was down"
         )

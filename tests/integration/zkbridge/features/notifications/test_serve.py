@@ -103,7 +103,9 @@ def test_critical_problem_is_sent_after_a_flood_of_warnings(
 def test_bridge_refuses_a_receiver_that_could_never_be_notified(tmp_path: Path) -> None:
     client = Client(tmp_path, ZOOSCOPE_NOTIFICATIONS_URLS_ENV="RECEIVERS", RECEIVERS="slakk://a/b/hunter2")
     result = client.run(f"bridge --zookeeper 127.0.0.1:1 --socket {tmp_path}/bridge.sock")
-    assert result.returncode == 2 and b"URLS_ENV" in result.stderr and b"hunter2" not in result.stderr
+    assert result.returncode == 2
+    assert b"URLS_ENV" in result.stderr
+    assert b"hunter2" not in result.stderr
 
 
 def test_edited_rule_keeps_its_receiver_across_a_restart(
@@ -125,16 +127,17 @@ def test_edited_rule_keeps_its_receiver_across_a_restart(
     }
     assert admin.send("PUT", f"{API}/alerts", {"rules": {"quota": rule}})[0] == 400, "the name of a built-in check"
     _, result = admin.post(f"{API}/alerts/test", {"name": "few", "rule": rule, "send": True})
-    assert result["has_data"] and len(result["messages"]) == 1 and result["deliveries"] == {"chat": ""}
+    assert result["has_data"]
+    assert len(result["messages"]) == 1
+    assert result["deliveries"] == {"chat": ""}
     wait_for("the test resolves itself", lambda: chat.received[-1][1]["type"] == "success")
     chat.received.clear()
     assert admin.send("PUT", f"{API}/alerts", {"rules": {"few": rule}})[0] == 200
     wait_for("the problem is sent", lambda: chat.received)
     (problem,) = (problem for problem in admin.get(f"{API}/health")["problems"] if problem["check"] == "few")
     link = chat.received[0][1]["message"].splitlines()[-1]
-    assert link == f"{admin.origin}/c/prod/health?incident={problem['incident']}" and admin.get_bytes(
-        link.removeprefix(admin.origin)
-    )
+    assert link == f"{admin.origin}/c/prod/health?incident={problem['incident']}"
+    assert admin.get_bytes(link.removeprefix(admin.origin))
 
     assert serve.finish(signal.SIGTERM) == 0
     start()
@@ -166,14 +169,16 @@ def test_silence_from_the_command_line_holds_back_a_later_problem_but_not_its_re
     with ensemble.client() as client:
         client.create("/big", bytes(1_040_000))
         wait_for("the status is critical", lambda: user.get(f"{API}/health")["status"] == "critical")
-        assert len(silence("list")) == 2 and not receiver.received
+        assert len(silence("list")) == 2
+        assert not receiver.received
         silence("end", active["id"])
         wait_for("the problem is sent", lambda: receiver.received)
         silence("add", "--problem", "znode-data-size:/big", "--reason", "Known")
         client.delete("/big")
         wait_for("the resolution is sent", lambda: receiver.find("znode-data-size", "resolved"))
     firing, resolved = (body for _, body in receiver.received)
-    assert firing["key"] == resolved["key"] and resolved["message"].endswith(firing["message"])
+    assert firing["key"] == resolved["key"]
+    assert resolved["message"].endswith(firing["message"])
 
 
 def test_broken_application_with_a_huge_path_does_not_stop_notifications(

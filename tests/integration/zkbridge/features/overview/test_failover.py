@@ -81,5 +81,6 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
                 successor.delete("/failover", recursive=True)
     finally:
         stack.stop()
-    assert graceful.keys() == {"election_ms", "reason"} and graceful["reason"] == "released"
+    assert graceful.keys() == {"election_ms", "reason"}
+    assert graceful["reason"] == "released"
     assert (crashed["reason"], crashed.get("session_timeout_ms")) == ("expired", SESSION_TIMEOUT_SECONDS * 1000)

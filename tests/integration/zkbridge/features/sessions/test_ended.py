@@ -81,7 +81,8 @@ def test_ended_sessions_report_only_what_the_servers_reveal(
         assert session.get("cause") == (true_cause if learner or lists_connections else None)
         assert session.get("estimated", False) == lists_connections
         assert (session["application"], session["has_quorum"], session["leader"]) == (GROUP, True, ensemble.leader())
-        assert session.get("earliest", 0) <= left[name]["at"] and failed_at <= session["at"]
+        assert session.get("earliest", 0) <= left[name]["at"]
+        assert failed_at <= session["at"]
         assert ("client" in session) == ("server_role" in session) == lists_connections
         if lists_connections:
             assert failed_at - SESSION_TIMEOUT_MS < session["last_seen_at"] < failed_at + 1_000

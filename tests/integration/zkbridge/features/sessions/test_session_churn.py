@@ -34,7 +34,8 @@ async def test_mntr_session_counters_exclude_request_size_probes(ensemble: Runni
         per_path = mntr.PER_PATH_MARKER.encode()
         reply = await send_word(leader.host, leader.port, b"mntr", TIMEOUT_SECONDS, 1 << 20, omit=per_path)
         counters = mntr.build_report(leader.id, 0, "mntr", mntr.parse_mntr(reply)).session_counters
-        assert counters is not None and counters.is_leader
+        assert counters is not None
+        assert counters.is_leader
         return counters.opened, counters.closed
 
     opened_before, closed_before = await read_counters()

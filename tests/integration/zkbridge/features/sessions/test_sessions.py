@@ -98,7 +98,8 @@ async def test_close_via_another_server_ends_only_the_target_session(ensemble: R
         assert target.states() == ["CONNECTED", "SUSPENDED", "LOST", "CONNECTED"]
         assert target.session != session
         assert "LOST" not in (*neighbor.states(), *other.states()), "the other sessions must stay open"
-        assert neighbor.kazoo.exists("/beside") and other.kazoo.exists("/other")
+        assert neighbor.kazoo.exists("/beside")
+        assert other.kazoo.exists("/other")
         with pytest.raises(NoSuchSessionError, match="already ended"):
             await close_session_via(ensemble, session, "2")
 
@@ -109,7 +110,8 @@ async def test_closing_an_unknown_session_has_no_effect(ensemble: RunningEnsembl
         for session in (target.session + (1 << 30), target.session ^ (1 << 60), 0, -1):
             with pytest.raises(NoSuchSessionError):
                 await close_session_via(ensemble, session, "2")
-        assert target.kazoo.exists("/") and "LOST" not in target.states()
+        assert target.kazoo.exists("/")
+        assert "LOST" not in target.states()
 
 
 async def test_error_in_the_pre_close_callback_leaves_the_session_open(ensemble: RunningEnsemble) -> None:
@@ -124,7 +126,8 @@ async def test_error_in_the_pre_close_callback_leaves_the_session_open(ensemble:
             await close_other_session(target.session, member.host, member.port, 6_000, clock, refuse)
         session = target.session
         wait_for("the session is still usable", lambda: target.kazoo.connected and target.kazoo.exists("/one"))
-        assert target.session == session and "LOST" not in target.states()
+        assert target.session == session
+        assert "LOST" not in target.states()
 
 
 async def test_watch_reader_polls_all_servers_and_shares_the_result(ensemble: RunningEnsemble) -> None:
@@ -139,7 +142,8 @@ async def test_watch_reader_polls_all_servers_and_shares_the_result(ensemble: Ru
             # The first request to a new AdminServer can time out. Retry with a new reader, which has no cached result.
             reader = WatchReader(lambda: ensemble.plan.members, clock)
         first, second = await asyncio.gather(reader.get_listing(), reader.get_listing())
-        assert first is second and first is await reader.get_listing()
+        assert first is second
+        assert first is await reader.get_listing()
         watchers_by_server = {member.member.id: member.watchers for member in first.servers}
         assert watchers_by_server["1"] == {"/a": [target.session], "/nope": [target.session]}
         assert watchers_by_server["3"] == {"/a": [other.session]}
@@ -148,7 +152,8 @@ async def test_watch_reader_polls_all_servers_and_shares_the_result(ensemble: Ru
         lambda: (Member("1", ensemble.plan.members[0].host, ensemble.plan.members[0].port),), clock
     )
     (rejection,) = (await reader_without_admin_server.get_listing()).servers
-    assert rejection.watchers is None and "wchs is not in 4lw.commands.whitelist" in rejection.problem
+    assert rejection.watchers is None
+    assert "wchs is not in 4lw.commands.whitelist" in rejection.problem
 
 
 @pytest.mark.thorough
@@ -193,8 +198,10 @@ async def test_connection_list_falls_back_to_cons_if_there_is_no_admin_server(en
             (connection,) = [
                 connection for connection in probes["2"].sessions or () if connection.session == target.session
             ]
-            assert connection.timeout_ms == 6_000 and connection.client.startswith("127.0.0.1:")
-            assert connection.last_seen is not None and abs(clock() - connection.last_seen) < 10_000
+            assert connection.timeout_ms == 6_000
+            assert connection.client.startswith("127.0.0.1:")
+            assert connection.last_seen is not None
+            assert abs(clock() - connection.last_seen) < 10_000
             assert all("Exact expiry times are unavailable" in probe.missing_hint for probe in probes.values())
     finally:
         await server_probes.close()
@@ -233,8 +240,12 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
             lambda: live_client.values["sessions"]["sessions"].get(hex_id, {}).keys() >= {"server", "name"},
         )
         listed = live_client.values["sessions"]["sessions"][hex_id]
-        assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout_ms"] == 6_000
-        assert listed["connected"] and listed["expiry_source"] == "estimated" and listed["ephemeral_count"] == 1
+        assert listed["name"] == "node 0"
+        assert listed["server"] == "1"
+        assert listed["timeout_ms"] == 6_000
+        assert listed["connected"]
+        assert listed["expiry_source"] == "estimated"
+        assert listed["ephemeral_count"] == 1
         own = live_client.values["status"]["session"]
         assert live_client.values["sessions"]["sessions"][own]["is_zooscope"]
 
@@ -243,11 +254,14 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
             "all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3
         )
         preview = await asyncio.to_thread(user.get, f"/api/sessions/{hex_id}")
-        assert preview["impacts"][0]["is_leader"] and preview["impacts"][0]["successor_name"] == "node 1"
+        assert preview["impacts"][0]["is_leader"]
+        assert preview["impacts"][0]["successor_name"] == "node 1"
         _, rejection = await asyncio.to_thread(user.post, f"/api/sessions/{own}/expire", {})
-        assert rejection["problem"]["code"] == "invalid-state" and "Zooscope's own" in rejection["problem"]["message"]
+        assert rejection["problem"]["code"] == "invalid-state"
+        assert "Zooscope's own" in rejection["problem"]["message"]
         _, outdated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"ephemeral_count": 0})
-        assert outdated["problem"]["code"] == "invalid-state" and "LOST" not in first.states()
+        assert outdated["problem"]["code"] == "invalid-state"
+        assert "LOST" not in first.states()
 
         _, response = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"ephemeral_count": 1})
         assert response["result"] == "ok"
@@ -269,6 +283,7 @@ async def test_viewer_cannot_expire_sessions_or_list_watches(stack: Stack, ensem
     with clients(ensemble, "1") as (target,):
         hex_id = format_hex(target.session)
         _, rejection = await asyncio.to_thread(viewer.post, f"/api/sessions/{hex_id}/expire", {})
-        assert rejection["problem"]["code"] == "not-permitted" and "LOST" not in target.states()
+        assert rejection["problem"]["code"] == "not-permitted"
+        assert "LOST" not in target.states()
         _, rejection = await asyncio.to_thread(viewer.send, "GET", "/api/watches")
         assert rejection["problem"]["code"] == "not-permitted"

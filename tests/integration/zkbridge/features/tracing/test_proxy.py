@@ -163,7 +163,8 @@ def test_stale_candidate_is_reported(tracing: TracingApi, join: Join) -> None:
     tracing.wait_for_verdict(student, "wrong", "restarted, and left its stale znode")
     command = [sys.executable, "-m", "tests.support.students", "chain", tracing.address, PATH, "ann"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as ann:
-        assert ann.stdout is not None and ann.stdout.readline() == b"joined\n"
+        assert ann.stdout is not None
+        assert ann.stdout.readline() == b"joined\n"
         ann.kill()
     tracing.wait_for_verdict(join(students.chain, "ann"), "wrong", "restarted, and left its stale znode")
 

@@ -152,4 +152,5 @@ async def test_previews_of_missing_znodes_cause_no_reads(shared_ensemble: Runnin
         with mock.patch.object(self_check, "request", wraps=self_check.request) as request:
             await bridge.watch(format_topic("previews", paths="/zookeeper\n/made/up"))
         paths = {path for call in request.call_args_list for path in call.args[0]}
-        assert "/zookeeper" in paths and "/made/up" not in paths
+        assert "/zookeeper" in paths
+        assert "/made/up" not in paths

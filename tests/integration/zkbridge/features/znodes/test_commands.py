@@ -93,12 +93,15 @@ def client(ensemble: RunningEnsemble) -> Iterator[SyncingClient]:
 async def test_create_supports_every_znode_kind(bridge: Bridge, client: SyncingClient) -> None:
     created = await bridge.create("/a", b"\0\xff", acl=READ_ONLY_ACL)
     assert (created.path, created.zxid) == ("/a", f"0x{client.exists('/a').czxid:x}")
-    assert created.stat is not None and created.stat.data_length == 2
-    assert client.get("/a")[0] == b"\0\xff" and client.get_acls("/a")[0] == [ACL(1, Id("world", "anyone"))]
+    assert created.stat is not None
+    assert created.stat.data_length == 2
+    assert client.get("/a")[0] == b"\0\xff"
+    assert client.get_acls("/a")[0] == [ACL(1, Id("world", "anyone"))]
     await bridge.create("/p")
     ephemeral = await bridge.create("/p/e", kind="ephemeral")
     assert client.exists("/p/e").ephemeralOwner == bridge.session.id
-    assert ephemeral.stat is not None and ephemeral.stat.owner == f"0x{bridge.session.id:x}"
+    assert ephemeral.stat is not None
+    assert ephemeral.stat.owner == f"0x{bridge.session.id:x}"
     assert [
         (await bridge.create("/p/s-", b"1", sequential=True, kind=kind)).path for kind in ("persistent", "ephemeral")
     ] == ["/p/s-0000000001", "/p/s-0000000002"]
@@ -111,20 +114,26 @@ async def test_create_supports_every_znode_kind(bridge: Bridge, client: SyncingC
 
 async def test_missing_parents_are_created_atomically(bridge: Bridge, client: SyncingClient) -> None:
     created = await bridge.create("/a/b/c", b"x", parents=True, acl=[AclEntry("world", "anyone", "cdr")])
-    assert created.created_parents == ["/a", "/a/b"] and client.get("/a/b/c")[0] == b"x"
+    assert created.created_parents == ["/a", "/a/b"]
+    assert client.get("/a/b/c")[0] == b"x"
     assert client.exists("/a").czxid == client.exists("/a/b/c").czxid == int(created.zxid, 16)
     assert client.get_acls("/a/b")[0] == client.get_acls("/a/b/c")[0]
     for kind in ("ephemeral", "container"):
         assert (await bridge.create(f"/a/{kind}/x", kind=kind, parents=True)).created_parents == [f"/a/{kind}"]
     sequential = await bridge.create("/n/m/s-", sequential=True, kind="ephemeral", parents=True)
-    assert sequential.path == "/n/m/s-0000000000" and client.exists(sequential.path).ephemeralOwner
+    assert sequential.path == "/n/m/s-0000000000"
+    assert client.exists(sequential.path).ephemeralOwner
     assert (await bridge.create("/a/b/d", parents=True)).created_parents == []
     problem = await bridge.expect_error("znode.create", "/x/y/z", parents=True, topmost_parent="/x/y")
-    assert problem.code == "not-permitted" and client.exists("/x") is None
+    assert problem.code == "not-permitted"
+    assert client.exists("/x") is None
     problem = await bridge.expect_error("znode.create", "/x/y/z", parents=True, acl=READ_ONLY_ACL)
-    assert problem.code == "acl-denied" and "/x " in problem.message and client.exists("/x") is None
+    assert problem.code == "acl-denied"
+    assert "/x " in problem.message
+    assert client.exists("/x") is None
     problem = await bridge.expect_error("znode.create", "/x" * (MAX_CREATED_PARENTS + 2), parents=True)
-    assert problem.code == "bad-request" and client.exists("/x") is None
+    assert problem.code == "bad-request"
+    assert client.exists("/x") is None
     deepest = await bridge.create("/x" * (MAX_CREATED_PARENTS + 1), parents=True)
     assert deepest.created_parents[-1] == "/x" * MAX_CREATED_PARENTS
 
@@ -132,7 +141,8 @@ async def test_missing_parents_are_created_atomically(bridge: Bridge, client: Sy
 async def test_set_data_set_acl_and_delete(bridge: Bridge, client: SyncingClient) -> None:
     client.create("/a", b"1")
     result = await bridge.call("znode.set", "/a", data=b"2", version=0)
-    assert client.get("/a")[0] == b"2" and result.stat.version == 1
+    assert client.get("/a")[0] == b"2"
+    assert result.stat.version == 1
     assert int(result.zxid, 16) == client.exists("/a").mzxid
     assert (await bridge.call("znode.set", "/a", data=b"3", version=-1)).stat.version == 2
     acl = [
@@ -142,9 +152,13 @@ async def test_set_data_set_acl_and_delete(bridge: Bridge, client: SyncingClient
     ]
     assert (await bridge.call("znode.acl", "/a", acl=acl, aversion=0)).stat.aversion == 1
     contents = await bridge.read("/a")
-    assert contents.acl == acl and contents.data == b"3" and contents.stat and contents.stat.version == 2
+    assert contents.acl == acl
+    assert contents.data == b"3"
+    assert contents.stat
+    assert contents.stat.version == 2
     await bridge.call("znode.delete", "/a", version=2)
-    assert client.exists("/a") is None and not (await bridge.read("/a")).exists
+    assert client.exists("/a") is None
+    assert not (await bridge.read("/a")).exists
 
 
 async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: SyncingClient) -> None:
@@ -156,7 +170,8 @@ async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: Sy
         assert client.exists("/app/a/b-0000000000")
         assert (await bridge.create("/a/b-", sequential=True)).path == "/a/b-0000000001"
         problem = await bridge.expect_error("znode.set", "/zookeeper", data=b"", version=-1)
-        assert problem.code == "no-znode" and "/app" not in problem.message
+        assert problem.code == "no-znode"
+        assert "/app" not in problem.message
 
 
 # Rejected writes
@@ -200,9 +215,11 @@ async def test_errors_have_a_code_a_message_and_a_hint(bridge: Bridge, client: S
     before = bridge.session.traffic.requests
     for method, path, params, code, message in expected:
         problem = await bridge.expect_error(method, path, **params)
-        assert problem.code == code and message in problem.message, (method, path, params, problem)
+        assert problem.code == code, (method, path, params, problem)
+        assert message in problem.message, (method, path, params, problem)
         assert problem.hint or code == "bad-request"
-    assert client.get("/a")[0] == b"2" and bridge.session.traffic.requests > before
+    assert client.get("/a")[0] == b"2"
+    assert bridge.session.traffic.requests > before
 
 
 async def test_acl_error_names_the_missing_permission(
@@ -220,10 +237,14 @@ async def test_acl_error_names_the_missing_permission(
     ]:
         problem = await bridge.expect_error(method, path, **params)
         assert problem.code == "acl-denied", problem
-        assert f"ACL of {acl_path} " in problem.message and f"'{permission}'" in problem.message
+        assert f"ACL of {acl_path} " in problem.message
+        assert f"'{permission}'" in problem.message
         assert "ip:127.0.0.1" in problem.message
     secret = await bridge.read("/secret")
-    assert secret.exists and secret.unreadable and secret.data == b"" and secret.acl is None
+    assert secret.exists
+    assert secret.unreadable
+    assert secret.data == b""
+    assert secret.acl is None
     assert (secret.stat and secret.stat.data_length) == (None if ensemble.withholds_stat("/secret") else 1)
     for path in ("/a", "/secret"):
         client.delete(path, recursive=True)  # Only this client is allowed to delete these znodes.
@@ -261,10 +282,13 @@ async def test_oversized_write_is_rejected_without_losing_the_connection(bridge:
     client.create("/a")
     max_bytes = DEFAULT_MAX_REQUEST_BYTES - REQUEST_HEADER_BYTES - len(SetDataRequest("/a", b"", 0).serialize())
     problem = await bridge.expect_error("znode.set", "/a", data=bytes(max_bytes + 1), version=0)
-    assert problem.code == "too-large" and "jute.maxbuffer" in problem.message and "1,048,576 bytes" in problem.message
+    assert problem.code == "too-large"
+    assert "jute.maxbuffer" in problem.message
+    assert "1,048,576 bytes" in problem.message
     await bridge.call("znode.set", "/a", data=b"\xff" * max_bytes, version=0)
     assert client.get("/a")[0] == b"\xff" * max_bytes
-    assert len((await bridge.read("/a")).data) == max_bytes and bridge.session.epoch == 1
+    assert len((await bridge.read("/a")).data) == max_bytes
+    assert bridge.session.epoch == 1
 
 
 async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> None:
@@ -278,7 +302,8 @@ async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> No
         async with running_mirror(running.hosts) as mirrored:
             await mirrored.wait_until_live()
             problem = await Bridge(mirrored).expect_error("znode.create", "/t", kind="ttl", ttl=1_000)
-            assert problem.code == "unsupported" and "zookeeper.extendedTypesEnabled" in problem.message
+            assert problem.code == "unsupported"
+            assert "zookeeper.extendedTypesEnabled" in problem.message
             assert (await Bridge(mirrored).create("/c", kind="container")).path == "/c"
     finally:
         running.stop()
@@ -366,7 +391,8 @@ async def test_write_with_a_lost_reply_is_applied_once(
     await bridge.mirroring.wait_until("the write is applied", lambda: write_counter(client)() != before)
     proxy.reset()
     problem = await pending_write
-    assert problem.code == "unknown" and "may or may not have happened" in problem.message
+    assert problem.code == "unknown"
+    assert "may or may not have happened" in problem.message
     proxy.replies.set()
     await bridge.mirroring.wait_until_live(2)
     assert write_counter(client)() == before + 1
@@ -395,7 +421,8 @@ async def test_write_that_never_arrived_is_not_sent_again(
     monkeypatch.setattr(bridge.session, "send", block_write)
     pending_write = asyncio.create_task(bridge.expect_error(method, path, **params))
     await write_sent.wait()
-    assert bridge.session.connected and not pending_write.done()
+    assert bridge.session.connected
+    assert not pending_write.done()
     proxy.reset()
     assert (await pending_write).code == "unknown"
     assert (await bridge.expect_error("znode.set", "/a", data=b"", version=-1)).code == "not-live"
@@ -409,7 +436,9 @@ async def test_write_rejects_recreated_znode_with_the_same_version(bridge: Bridg
     client.delete("/a")
     client.create("/a", b"new")
     new = (await bridge.read("/a")).stat
-    assert old is not None and new is not None and old.version == new.version == 0
+    assert old is not None
+    assert new is not None
+    assert old.version == new.version == 0
     for problem in (
         await bridge.expect_error("znode.delete", "/a", version=0, czxid=old.czxid),
         await bridge.expect_error("znode.delete", "/a", version=-1, mzxid=old.mzxid),
@@ -428,7 +457,8 @@ async def test_timed_out_write_is_visible_to_the_next_read_on_the_same_connectio
     bridge, proxy = proxied_bridge
     proxy.replies.clear()
     problem = await bridge.expect_error("znode.set", "/a", data=b"x", version=0)
-    assert problem.code == "unknown" and "0.2 s" in problem.message
+    assert problem.code == "unknown"
+    assert "0.2 s" in problem.message
     proxy.replies.set()
     assert (await bridge.read("/a")).data == b"x"
     assert bridge.session.epoch == 1

@@ -115,7 +115,8 @@ async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
                 ("/keys/one", '"redacted": true'),
             ):
                 status, body = await asyncio.to_thread(get_with_token, stack, token, f"/api/znodes?path={path}")
-                assert status == 200 and expected in body, body
+                assert status == 200, body
+                assert expected in body, body
             for url in (
                 f"/api/data?path=/app/{HIDDEN_MARKER}",
                 f"/api/subtree?path=/app/{HIDDEN_MARKER}",
@@ -130,9 +131,8 @@ async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
                 "/metrics",
             ):
                 status, body = await asyncio.to_thread(get_with_token, stack, token, url)
-                assert REDACTED_MARKER not in body and (HIDDEN_MARKER not in body or HIDDEN_MARKER in url), (
-                    f"{url}: {body}"
-                )
+                assert REDACTED_MARKER not in body, f"{url}: {body}"
+                assert HIDDEN_MARKER not in body or HIDDEN_MARKER in url, f"{url}: {body}"
             status, body = await asyncio.to_thread(get_with_token, stack, token, "/api/subtree?path=/app")
             assert json.loads(body)["znodes"] == 2, body
 

@@ -171,6 +171,7 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
     assert "application" in {problem.check for problem in parse_report(doctor).problems}
     assert all(len(json.dumps(body)) < 10_000 for _, body in receiver.received)
     metrics = outputs["/metrics"].decode()
-    assert "zooscope_application_leader{" in metrics and not _CONTROL_CHARACTER.search(metrics)
+    assert "zooscope_application_leader{" in metrics
+    assert not _CONTROL_CHARACTER.search(metrics)
     assert max(map(len, metrics.splitlines())) < 1_000
     assert "storage" not in {problem["check"] for problem in deployment.get("/api/health")["problems"]}

@@ -81,12 +81,14 @@ def test_create_read_update_and_delete(user: SignedInUser, ensemble: RunningEnse
     assert base64.b64decode(read["data"]) == b"1"
     assert "all permissions" in read["acl"][0]["description"]
     status, edited = user.send("PUT", url_for("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
-    assert status == 200 and edited["stat"]["version"] == 1
+    assert status == 200
+    assert edited["stat"]["version"] == 1
     digest_entry = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "cdrwa"}
     world_entry = {"scheme": "world", "id": "anyone", "perms": "ra"}
     assert user.send("PUT", url_for("/a/b", "/api/acl"), {"acl": [digest_entry, world_entry], "aversion": 0})[0] == 200
     status, acl = user.send("GET", url_for("/a/b", "/api/acl"))
-    assert acl["aversion"] == 1 and acl["acl"][0]["id"] == "bob:•••"
+    assert acl["aversion"] == 1
+    assert acl["acl"][0]["id"] == "bob:•••"
     unchanged_acl = [{key: entry[key] for key in ("scheme", "id", "perms")} for entry in acl["acl"]]
     status, response = user.send("PUT", url_for("/a/b", "/api/acl"), {"acl": unchanged_acl, "aversion": 1})
     assert status == 200, response
@@ -107,7 +109,8 @@ def test_version_conflict_returns_the_current_data(user: SignedInUser, ensemble:
         client.set("/a", b"theirs")
     status, response = user.send("PUT", url_for("/a"), {"data": text("mine"), "version": 0})
     assert (status, response["problem"]["code"]) == (409, "wrong-version")
-    assert base64.b64decode(response["current"]["data"]) == b"theirs" and response["current"]["version"] == 1
+    assert base64.b64decode(response["current"]["data"]) == b"theirs"
+    assert response["current"]["version"] == 1
 
 
 def test_hostile_names_and_data_round_trip(user: SignedInUser, ensemble: RunningEnsemble) -> None:
@@ -146,7 +149,8 @@ async def test_duplicate_request_is_applied_once(user: SignedInUser, ensemble: R
     responses = await asyncio.gather(
         *(asyncio.to_thread(user.send, "POST", "/api/znodes", body, headers=headers) for _ in range(5))
     )
-    assert responses == [responses[0]] * 5 and responses[0][0] == 201
+    assert responses == [responses[0]] * 5
+    assert responses[0][0] == 201
     with ensemble.client() as client:
         await asyncio.to_thread(client.sync, "/")
         assert [name for name in client.get_children("/") if name.startswith("n-")] == [responses[0][1]["path"][1:]]

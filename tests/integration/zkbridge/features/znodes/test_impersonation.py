@@ -111,7 +111,8 @@ async def test_hidden_and_redacted_paths_apply_to_other_identities(read_as: Read
     assert (await read_as("/app")).children == []
     assert not (await read_as("/app/hush")).znode.exists
     result = await read_as("/keys")
-    assert result.znode.redacted and result.znode.data == b""
+    assert result.znode.redacted
+    assert result.znode.data == b""
 
 
 async def test_each_request_closes_its_session(read_as: ReadAs, client: KazooClient, ensemble: RunningEnsemble) -> None:

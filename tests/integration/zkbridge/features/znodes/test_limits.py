@@ -81,6 +81,7 @@ def test_jobs_handle_large_znodes_only_if_the_servers_accept_them(
     with Stack(ensemble.hosts) as default_limit_stack:
         api = connect_when_live(default_limit_stack)
         job = api.apply("/api/jobs/import", file, path="/app")
-        assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["message"], job
+        assert job["problem"]["code"] == "too-large", job
+        assert "/app/large" in job["problem"]["message"], job
         with ensemble.client() as client:
             assert client.exists("/app") is None

@@ -118,7 +118,8 @@ async def test_only_displayed_znodes_are_read(sent: list[Any], bridge: EmbeddedB
     zk.set("/wide/n000010", b"new")
     await bridge.watch(key, lambda value: value["rows"]["n000010"]["size"] == 3)
     stats = {ExistsRequest(path) for path in ("/wide", "/wide/n000010", "/wide/n000011")}
-    assert count_listings(sent) == 0 and set(sent) - {GetConfigRequest(), ExistsRequest("/")} <= stats
+    assert count_listings(sent) == 0
+    assert set(sent) - {GetConfigRequest(), ExistsRequest("/")} <= stats
 
     bridge.unwatch(key)
     bridge.unwatch(key)
@@ -149,7 +150,8 @@ async def test_viewers_share_one_budget_and_jobs_another(
     await bridge.call("znode.read", path="/wide")
     assert time.monotonic() - started_at >= 300 / reader.VIEWER_READS_PER_SECOND
     later_job_reads, viewer_reads = charges.values()
-    assert later_job_reads == job_reads and viewer_reads >= 300
+    assert later_job_reads == job_reads
+    assert viewer_reads >= 300
 
 
 @pytest.mark.thorough
@@ -257,7 +259,8 @@ async def test_usage_counts_what_kazoo_finds_apart_from_hidden_znodes(bridge: Em
     assert await get_error_code(bridge, "usage.read") == "on-demand"
     usage = await bridge.call("usage.read", scan=True)
     reported = {subtree.path: subtree.znodes for subtree in usage.subtrees}
-    assert (usage.root.znodes, usage.scan.is_complete) == (len(paths), True) and usage.scan.calls
+    assert (usage.root.znodes, usage.scan.is_complete) == (len(paths), True)
+    assert usage.scan.calls
     assert {(path, size) for path, size in sizes.items() if size >= 4} <= reported.items() <= sizes.items()
 
 
@@ -266,7 +269,8 @@ async def test_features_of_the_mirror_are_refused_or_skipped(bridge: EmbeddedBri
     assert {await get_error_code(bridge, command.name) for command in calls.NEEDS_MIRROR} == {"on-demand"}
     health = await bridge.watch("health", lambda value: "fault-tolerance" in str(value.get("passed")))
     skipped = {name["check"] for group in health["skipped"] for name in group["checks"]}
-    assert health["status"] != "healthy" and skipped >= {"application", "znode-data-size", "data-loss"}
+    assert health["status"] != "healthy"
+    assert skipped >= {"application", "znode-data-size", "data-loss"}
 
 
 @pytest.mark.thorough

@@ -54,7 +54,8 @@ async def test_search_results_follow_changes(stack: Stack, ensemble: RunningEnse
 
             by_data = await search(page, q="owner-7 ", in_="data")
             value = await wait_until_done(page, by_data)
-            assert hit_paths(value) == ["/locks/lock-0007"] and value["preview_bytes"] == 1_024
+            assert hit_paths(value) == ["/locks/lock-0007"]
+            assert value["preview_bytes"] == 1_024
             (data_hit,) = value["hits"].values()
             assert data_hit["text"] == "held by owner-7 now"
             assert data_hit["text"][data_hit["start"] :].startswith("owner-7 ")
@@ -63,7 +64,8 @@ async def test_search_results_follow_changes(stack: Stack, ensemble: RunningEnse
 
             by_glob = await search(page, q="lock-0??7", mode="glob", limit="4")
             value = await wait_until_done(page, by_glob)
-            assert len(value["hits"]) == 4 and value["truncated"]
+            assert len(value["hits"]) == 4
+            assert value["truncated"]
 
 
 async def test_invalid_and_excess_searches_are_rejected(stack: Stack) -> None:
@@ -72,7 +74,8 @@ async def test_invalid_and_excess_searches_are_rejected(stack: Stack) -> None:
         topic = await search(page, q="(a", mode="regex")
         await page.until("the query is rejected", lambda: page.frames_of_type("error"))
         (error,) = page.frames_of_type("error")
-        assert error["topic"] == topic and error["problem"]["code"] == "bad-query"
+        assert error["topic"] == topic
+        assert error["problem"]["code"] == "bad-query"
         assert "missing ): (a" in error["problem"]["message"]
         for n in range(MAX_USER_SEARCHES + 1):
             await search(page, q=f"a{n}")

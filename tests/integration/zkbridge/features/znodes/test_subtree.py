@@ -93,7 +93,8 @@ async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemb
             count = await subtrees.count("/app")
             session = f"0x{client.client_id[0]:x}"
             assert (count.znodes, count.bytes, count.ephemerals, count.max_depth) == (6, 5_004, 2, 3)
-            assert count.sessions == {session: 2} and count.exists
+            assert count.sessions == {session: 2}
+            assert count.exists
             assert not (await subtrees.count("/nowhere")).exists
             assert (await subtrees.count("/")).znodes == len(mirrored.tree)
 
@@ -105,22 +106,27 @@ async def test_pages_contain_every_znode_once_and_in_order(ensemble: RunningEnse
             subtrees = SubtreeClient(mirrored)
             all_entries = entries(await subtrees.pages("/app"))
             small = await subtrees.pages("/app", bytes=1_000)
-            assert len(small) > 5 and entries(small) == all_entries
+            assert len(small) > 5
+            assert entries(small) == all_entries
             assert entries(await subtrees.pages("/app", znodes=1)) == all_entries
             assert entries(await subtrees.pages("/app", children_first=True, znodes=3)) == all_entries[::-1]
             by_path = {entry.path: entry for entry in all_entries}
             assert list(by_path) == sorted(by_path, key=lambda path: path.split("/"))
             assert by_path["/app/large"].data == b"\x00\xff" * 50_000
-            assert by_path["/app/e"].kind == "ephemeral" and by_path["/app/e"].owner == f"0x{client.client_id[0]:x}"
+            assert by_path["/app/e"].kind == "ephemeral"
+            assert by_path["/app/e"].owner == f"0x{client.client_id[0]:x}"
             # Servers mask digests for sessions without the admin permission (CVE-2019-0201).
             assert by_path["/app/read-only"].acl == [
                 AclEntry("world", "anyone", "r"),
                 AclEntry("digest", "bob:x", "cdrwa"),
             ]
             entry = by_path["/app/locked"]
-            assert entry.unreadable and entry.data is None and entry.acl is None
+            assert entry.unreadable
+            assert entry.data is None
+            assert entry.acl is None
             plain = entries(await subtrees.pages("/app", data=False, acl=False))
-            assert all(entry.data is None and entry.acl is None for entry in plain) and len(plain) == len(all_entries)
+            assert all(entry.data is None and entry.acl is None for entry in plain)
+            assert len(plain) == len(all_entries)
 
 
 async def test_container_and_ttl_znodes_are_reported_as_persistent(ensemble: RunningEnsemble) -> None:
@@ -184,7 +190,8 @@ async def test_atomic_batch_is_all_or_nothing(ensemble: RunningEnsemble) -> None
             assert client.exists("/app/a") is None
             result = await subtrees.apply(*ops[:2], Operation("check", "/app", version=0))
             client.sync("/")
-            assert result.done == 3 and int(result.zxid, 16) == client.exists("/app/a").mzxid
+            assert result.done == 3
+            assert int(result.zxid, 16) == client.exists("/app/a").mzxid
             assert client.get("/app/a")[0] == b"2"
             result = await subtrees.apply(Operation("check", "/app", version=7), Operation("delete", "/app/a"))
             assert [failed.problem.code for failed in result.failed] == ["wrong-version"]
@@ -210,7 +217,8 @@ async def test_non_atomic_batch_reports_each_failure(ensemble: RunningEnsemble) 
                 Operation("create", "/app/ttl", kind="ttl", ttl=5_000),
                 atomic=False,
             )
-            assert result.done == 3 and result.lost == 0
+            assert result.done == 3
+            assert result.lost == 0
             assert {failed.index: failed.problem.code for failed in result.failed} == {
                 1: "exists",
                 2: "not-empty",
@@ -295,12 +303,14 @@ async def test_page_omits_data_that_just_became_unreadable(ensemble: RunningEnse
             assert mirrored.tree.get("/app/pw").data == b"s3cret"
             for options in ({}, {"acl": False}, {"data": False}):
                 root, *rest = entries(await subtrees.pages("/app", **options))
-                assert not root.unreadable and len(rest) == 3, options
+                assert not root.unreadable, options
+                assert len(rest) == 3, options
                 assert all(entry.unreadable and entry.data is None for entry in rest), options
                 assert [entry.path for entry in rest if entry.acl is not None] in ([], ["/app/admin"])
             client.set_acls("/app/pw", OPEN_ACL_UNSAFE)
             (pw,) = entries(await subtrees.pages("/app/pw"))
-            assert pw.data == b"s3cret" and pw.acl == [AclEntry("world", "anyone", "cdrwa")]
+            assert pw.data == b"s3cret"
+            assert pw.acl == [AclEntry("world", "anyone", "cdrwa")]
 
 
 async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> None:

@@ -54,7 +54,8 @@ async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ens
         session = session_id(owner)
         async with commands_on(ensemble, "/app") as commands:
             preview = await commands.call("session.preview", id=session)
-            assert preview.close_bytes == close_session_bytes(paths) and preview.close_bytes_is_lower_bound
+            assert preview.close_bytes == close_session_bytes(paths)
+            assert preview.close_bytes_is_lower_bound
             assert f"at least {preview.close_bytes:,} bytes" in preview.refusal.message
             assert await commands.refusal("session.expire", id=session) == preview.refusal
             delete_all(owner, paths[2:])
@@ -71,9 +72,11 @@ async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEn
         session = session_id(owner)
         async with commands_on(ensemble, chroot) as commands:
             preview = await commands.call("session.preview", id=session)
-            assert preview.refusal is None and preview.close_bytes_is_lower_bound
+            assert preview.refusal is None
+            assert preview.close_bytes_is_lower_bound
             problem = await commands.refusal("session.expire", id=session)
-            assert problem.code == "too-large" and f"have {close_session_bytes(paths):,} bytes" in problem.message
+            assert problem.code == "too-large"
+            assert f"have {close_session_bytes(paths):,} bytes" in problem.message
             assert (await commands.call("znode.read", path="/visible" if chroot else "/app/visible")).exists
 
 
@@ -130,7 +133,8 @@ async def test_server_restarts_after_the_largest_allowed_writes(
         owner.create("/" + "x" * (MAX_CLOSE_SESSION_BYTES - close_session_bytes([*paths, "/"])), ephemeral=True)
         async with commands_on(ensemble) as commands:
             preview = await commands.call("session.preview", id=session_id(owner))
-            assert preview.close_bytes == MAX_CLOSE_SESSION_BYTES and not preview.close_bytes_is_lower_bound
+            assert preview.close_bytes == MAX_CLOSE_SESSION_BYTES
+            assert not preview.close_bytes_is_lower_bound
             await commands.call("session.expire", id=session_id(owner))
             await commands.call(
                 "znode.create", path="/big", data=bytes(DEFAULT_MAX_REQUEST_BYTES - 51), sequential=True
@@ -141,7 +145,8 @@ async def test_server_restarts_after_the_largest_allowed_writes(
             )
     restart(ensemble)
     with ensemble.client() as client:
-        assert client.exists("/a" * MAX_PATH_DEPTH) and client.exists("/999")
+        assert client.exists("/a" * MAX_PATH_DEPTH)
+        assert client.exists("/999")
 
 
 @pytest.mark.thorough

@@ -144,7 +144,8 @@ async def test_action_that_would_break_the_quorum_requires_force(
         ]
         assert (await post(operator, f"/api/servers/{first_follower}/kill"))[0] == 200
         status, response = await post(operator, f"/api/servers/{second_follower}/kill")
-        assert status == 409 and response["problem"]["code"] == "would-lose-quorum"
+        assert status == 409
+        assert response["problem"]["code"] == "would-lose-quorum"
         assert (await post(operator, f"/api/servers/{second_follower}/kill", {"force": True}))[0] == 200
         await browser.until("the quorum is lost", lambda: browser.values["status"]["state"] == "no-quorum")
         for server in (first_follower, second_follower):
@@ -160,7 +161,9 @@ async def test_unauthorized_and_invalid_actions_are_rejected(
         diagram = await wait_for_leader(browser)
         leader_id = diagram["leader"]
         hello = browser.frames_of_type("hello")[0]
-        assert hello["role"] == "viewer" and "permissions" not in hello and "read_only" not in hello
+        assert hello["role"] == "viewer"
+        assert "permissions" not in hello
+        assert "read_only" not in hello
         assert (await post(viewer, f"/api/nodes/{leader_id}/kill"))[0] == 403
         assert (await post(operator, f"/api/nodes/{leader_id}/kill", csrf=False))[0] == 403
         assert (await post(operator, "/api/nodes/vesta/kill"))[0] == 404
@@ -177,7 +180,8 @@ async def test_action_outcome_is_unknown_if_the_bridge_hangs(demo: Command, oper
         os.kill(bridge, signal.SIGSTOP)
         started_at = time.monotonic()
         status, response = await post(operator, f"/api/nodes/{diagram['leader']}/pause")
-        assert status == 504 and response["problem"]["code"] == "unknown"
+        assert status == 504
+        assert response["problem"]["code"] == "unknown"
         assert time.monotonic() - started_at > 8
         os.kill(bridge, signal.SIGKILL)
         await browser.until(

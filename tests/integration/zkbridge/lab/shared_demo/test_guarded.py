@@ -63,7 +63,8 @@ def test_anonymous_client_cannot_modify_the_lab(demo: Command, operator: SignedI
     for path in lab_paths:
         # A task can move at any time, so its znode may be gone.
         with contextlib.suppress(NoNodeError) if "task-" in path else contextlib.nullcontext():
-            assert is_denied(anonymous.set, path, b"mine") and is_denied(anonymous.set_acls, path, PRIVATE_ACL), path
+            assert is_denied(anonymous.set, path, b"mine"), path
+            assert is_denied(anonymous.set_acls, path, PRIVATE_ACL), path
         if path not in roots:
             assert is_denied(anonymous.delete, path), path
     assert is_denied(anonymous.set_acls, "/", PRIVATE_ACL)

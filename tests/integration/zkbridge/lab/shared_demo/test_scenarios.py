@@ -335,7 +335,8 @@ async def test_workload_resumes_after_a_bridge_crash(
         await asyncio.to_thread(wait_for, "all tasks are done", lambda: count_done(client) >= 300)
         ledger = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
         results = sort_tasks(client.get_children(STATUS_PATH))
-        assert count_created(client, started["first_task"]) == 300 and ledger.twice == 0
+        assert count_created(client, started["first_task"]) == 300
+        assert ledger.twice == 0
         assert ledger.done + len(results) == 300
         assert not any(ledger.contains(parse_task_number(name) or 0) for name in results)
         assert all(client.exists(f"{STATUS_PATH}/{name}").version == 0 for name in results), (
@@ -425,7 +426,8 @@ def test_ctrl_c_cancels_the_cli_run(demo: Command) -> None:
     command = Command(demo.home, "scenario", "chain")
     command.wait_for_output("2. A new node")
     assert command.finish(signal.SIGINT) == 1
-    assert "Canceling and resetting the lab" in command.output and "CANCELED" in command.output, command.output
+    assert "Canceling and resetting the lab" in command.output, command.output
+    assert "CANCELED" in command.output, command.output
     assert capture_state(demo) == before
 
 
@@ -439,9 +441,11 @@ def test_cli_starts_and_removes_a_temporary_lab(tmp_path: Path) -> None:
         single.destroy()
     single._reader.join()
     assert single.process.returncode == 0, single.output
-    assert "1 server and 5 nodes" in single.output and "PASSED" in single.output
+    assert "1 server and 5 nodes" in single.output
+    assert "PASSED" in single.output
     assert "Write during the outage: ConnectionLoss" in single.output
-    assert "5 of 5 nodes" in single.output and "Write after the restart: ok" in single.output
+    assert "5 of 5 nodes" in single.output
+    assert "Write after the restart: ok" in single.output
     assert list(single.home.glob("scenario-*")) == []
 
 

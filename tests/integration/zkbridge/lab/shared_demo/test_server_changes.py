@@ -58,7 +58,8 @@ async def test_server_is_added_and_removed(demo: Command, operator: SignedInUser
         assert shown_servers(browser)[added_id]["pid"] == demo.running()[f"server-{added_id}"]
         assert "wipe" in shown_servers(browser)[added_id]["actions"]
         lab = description.read(demo.path)
-        assert [member.id for member in lab.members] == ["1", "2", "3", added_id] and len(lab.hosts.split(",")) == 4
+        assert [member.id for member in lab.members] == ["1", "2", "3", added_id]
+        assert len(lab.hosts.split(",")) == 4
         server_dir = demo.path / f"server-{added_id}"
         assert server_dir.exists()
         status, response = await post(operator, f"/api/servers/{added_id}/remove")
@@ -79,7 +80,8 @@ async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Comman
         assert (await post(operator, "/api/servers/4/remove"))[0] == 200
         status, response = await post(operator, "/api/servers", {"role": "observer"})
         observer = response["id"]
-        assert status == 201 and int(observer) > 4, "the ID of a removed server must not be reused"
+        assert status == 201, "the ID of a removed server must not be reused"
+        assert int(observer) > 4, "the ID of a removed server must not be reused"
         await browser.until(
             "the new server is an observer", lambda: shown_servers(browser).get(observer, {}).get("role") == "observing"
         )
@@ -96,7 +98,8 @@ async def test_adding_an_observer_and_removing_the_leader(dedicated_demo: Comman
         )
         voter = next(server_id for server_id in shown_servers(browser) if server_id != observer)
         status, response = await post(operator, f"/api/servers/{voter}/wipe")
-        assert status == 409 and response["problem"]["code"] == "would-lose-quorum"
+        assert status == 409
+        assert response["problem"]["code"] == "would-lose-quorum"
         assert (await post(operator, "/api/servers", {"role": "participant"}))[0] == 201
         assert (await post(operator, f"/api/servers/{observer}/remove"))[0] == 200
         await browser.until("three servers are serving", lambda: browser.values["ensemble"]["quorum"].get("up") == 3)
@@ -111,7 +114,8 @@ async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator
         sessions = {node["session"] for node in browser.values["diagram"]["nodes"].values() if node["state"] == "alive"}
         leader = browser.values["ensemble"]["leader"]
         status, response = await post(operator, "/api/ensemble/restart")
-        assert status == 200 and response["next_server"] != leader, response
+        assert status == 200, response
+        assert response["next_server"] != leader, response
         assert (await post(operator, "/api/ensemble/restart"))[0] == 409
         quorum_lost_samples = set[bool]()
 
@@ -136,7 +140,8 @@ async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator
         sessions_after = {
             node["session"] for node in browser.values["diagram"]["nodes"].values() if node["state"] == "alive"
         }
-        assert sessions and sessions == sessions_after
+        assert sessions
+        assert sessions == sessions_after
 
 
 @pytest.mark.thorough
@@ -173,7 +178,8 @@ async def test_wiped_server_recovers_the_same_tree(demo: Command, operator: Sign
         assert (status, response.get("serving")) == (200, True), response
         assert demo.running()[f"server-{server_id}"] != before
         assert await query_mode(member.host, member.port) == "follower"
-        assert any(file.name.startswith("snapshot.") for file in data.iterdir()) and logs
+        assert any(file.name.startswith("snapshot.") for file in data.iterdir())
+        assert logs
         peer = next(other for other in description.read(demo.path).members if other.id != server_id)
         assert _read_tree(f"{member.host}:{member.port}") == _read_tree(f"{peer.host}:{peer.port}")
         await browser.until(
@@ -199,7 +205,8 @@ async def test_bridge_reconnects_after_every_server_is_replaced(dedicated_demo: 
         await browser.until(
             "the bridge is connected to a new server", lambda: browser.values["status"]["server"] in addresses
         )
-        assert read_member_ids(dedicated_demo) == set(shown_servers(browser)) and len(shown_servers(browser)) == 3
+        assert read_member_ids(dedicated_demo) == set(shown_servers(browser))
+        assert len(shown_servers(browser)) == 3
 
 
 def _read_tree(hosts: str) -> dict[str, tuple[bytes, int]]:

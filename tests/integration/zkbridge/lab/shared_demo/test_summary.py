@@ -137,7 +137,8 @@ async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) ->
             observed.lab.record_read.send(ProcessRecord(clock(), "server-1", "exited", signal=9), clock())
             await observed.wait_for_headline(r".* Nothing can be read or written \(2\)\.")
             status = observed.topics.value(parse_topic("status"), clock())
-            assert isinstance(status, Status) and status.problem is not None
+            assert isinstance(status, Status)
+            assert status.problem is not None
             assert "only server" in status.problem.message
             standalone.launch("1")
             observed.lab.record_read.send(ProcessRecord(clock(), "server-1", "spawned"), clock())

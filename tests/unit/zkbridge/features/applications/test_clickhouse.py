@@ -99,7 +99,8 @@ def test_notification_has_the_statement_that_fixes_the_fault(key: str) -> None:
     servers.run(3, delay_ms + 16_000)
     (problem,) = (problem for problem in servers.health.problems if problem.id == f"application:/ch:{key}")
     notification = build_notification(problem, "", "main", "", servers.now)
-    assert notification.severity == "warning" and statement in notification.remedy
+    assert notification.severity == "warning"
+    assert statement in notification.remedy
 
 
 def test_new_replica_that_is_cloning_another_is_not_lost() -> None:
@@ -111,7 +112,8 @@ def test_hidden_host_znode_is_not_reported_as_missing() -> None:
     detector = ApplicationDetector(tree, hidden=PathFilter([f"{REPLICA}/host"]))
     detector.rescan()
     _, group = detector.refresh(MAX_DELAY_MS)["/ch"]
-    assert group is not None and not group.problems
+    assert group is not None
+    assert not group.problems
 
 
 def test_queue_with_more_entries_than_can_be_listed_is_checked() -> None:
@@ -119,7 +121,8 @@ def test_queue_with_more_entries_than_can_be_listed_is_checked() -> None:
     detector = ApplicationDetector(build_tree(*((path, *znode) for path, znode in HEALTHY.items()), persistent=entries))
     detector.rescan()
     _, group = detector.refresh(MAX_DELAY_MS)["/ch"]
-    assert group is not None and [problem.key for problem in group.problems] == ["replication-queue"]
+    assert group is not None
+    assert [problem.key for problem in group.problems] == ["replication-queue"]
 
 
 async def test_replica_rows_have_the_queue_the_log_lag_and_the_unfinished_mutations() -> None:

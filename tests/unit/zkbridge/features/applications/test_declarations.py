@@ -83,7 +83,8 @@ def test_members_leader_and_message_before_and_after_failover(case: Case) -> Non
     detector.on_changes(fail_over(tree, case))
     detector.refresh(1.0)
     group = detector.get(case.path)
-    assert group is not None and group.message == case.message_after
+    assert group is not None
+    assert group.message == case.message_after
     assert group.message == " ".join(filter(None, [group.message_subject, group.description, *list_problems(group)]))
     assert format_hex(A) not in {member.session for member in group.members}
     if group.kind == "election":
@@ -201,7 +202,9 @@ def test_consumers_without_a_provider_need_attention() -> None:
     assert (group.state, [numbers_in(problem) for problem in list_problems(group)]) == ("critical", [[2]])
     put_znode(tree, "/dubbo/mapping/org.Cart", Znode(data=b"shop", data_length=4))
     group = run_detector(tree).get("/dubbo")
-    assert group is not None and len(list_problems(group)) == 1 and "org.Shop" in list_problems(group)[0]
+    assert group is not None
+    assert len(list_problems(group)) == 1
+    assert "org.Shop" in list_problems(group)[0]
 
 
 def test_application_is_removed_when_its_anchor_is_deleted() -> None:
@@ -239,11 +242,13 @@ def test_patroni_leader_can_appear_after_the_members() -> None:
     )
     detector = run_detector(tree)
     group = detector.get("/svc/db")
-    assert group is not None and (group.leader, group.state) == ("", "critical")
+    assert group is not None
+    assert (group.leader, group.state) == ("", "critical")
     detector.on_changes([create_znode(tree, "/svc/db/leader", A)])
     detector.refresh(0.0)
     group = detector.get("/svc/db")
-    assert group is not None and group.leader_name == "a"
+    assert group is not None
+    assert group.leader_name == "a"
     assert (group.message_subject, group.description) == ("a", "is the primary.")
 
 
@@ -324,7 +329,8 @@ def test_documented_plugin_example_works(monkeypatch: pytest.MonkeyPatch) -> Non
     detector.rescan()
     detector.refresh(0.0)
     group = detector.get("/acme")
-    assert group is not None and describe_members(group) == ("*n1 version 3", "b version ?")
+    assert group is not None
+    assert describe_members(group) == ("*n1 version 3", "b version ?")
     assert (group.layout, group.leader_name, numbers_in(group.message)) == ("Acme scheduler", "n1", [1])
 
 
@@ -340,7 +346,8 @@ def test_failing_declaration_is_logged_once_and_does_not_affect_other_applicatio
     detector.rescan()
     detector.refresh(0.0)
     assert {item.path: item.state for item in detector.groups()} == {"/a": "unknown", "/b": "unknown", "/e": "detected"}
-    assert len(caplog.records) == 1 and "Acme" in caplog.records[0].message
+    assert len(caplog.records) == 1
+    assert "Acme" in caplog.records[0].message
 
 
 def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
@@ -348,13 +355,15 @@ def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
     put_znode(tree, "/solr/collections/c/state.json", Znode(data=b'{"c":1}', data_length=7))
     detector = run_detector(tree)
     group = detector.get("/solr")
-    assert group is not None and (group.state, group.leader_name) == ("unknown", "a")
+    assert group is not None
+    assert (group.state, group.leader_name) == ("unknown", "a")
     assert "failed" in group.message
     tree.apply({"/solr/collections/c/state.json": None})
     detector.on_changes([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     detector.refresh(0.0)
     group = detector.get("/solr")
-    assert group is not None and group.state == "detected"
+    assert group is not None
+    assert group.state == "detected"
 
 
 def test_persistent_znode_is_neither_a_member_nor_a_session() -> None:
@@ -372,9 +381,12 @@ def test_persistent_znode_is_neither_a_member_nor_a_session() -> None:
         put_znode(tree, path, Znode(owner=owner, data=data, data_length=len(data)))
     detector = run_detector(tree)
     group = detector.get("/db")
-    assert group is not None and [(item.display_name, item.note) for item in group.members] == [("pg1", "replica")]
+    assert group is not None
+    assert [(item.display_name, item.note) for item in group.members] == [("pg1", "replica")]
     group = detector.get("/y")
-    assert detector.get("/x") is None and group is not None and numbers_in(group.message) == [2]
+    assert detector.get("/x") is None
+    assert group is not None
+    assert numbers_in(group.message) == [2]
 
 
 def test_one_application_cannot_monopolize_the_data_cache(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -459,7 +471,8 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     down += " 1 replica of collection products is not active, though its node is live."
     down += " 7 replicas of collection products are on nodes that are not live."
     assert get_status() == pending
-    assert detector.next_fetches(0.0, 0) == [] and detector.next_fetches(0.0, 8) == [path]
+    assert detector.next_fetches(0.0, 0) == []
+    assert detector.next_fetches(0.0, 8) == [path]
     assert detector.next_fetches(900.0, 8) == [], "a fetch that is in flight must not be repeated"
     detector.on_full_data(path, 6, data)
     assert get_status() == pending, "outdated data must be ignored"
@@ -550,7 +563,8 @@ def test_partition_change_does_not_recount_all_partitions() -> None:
 
     full_scan_cost = cost(detector.rescan)
     group = detector.get("/")
-    assert group is not None and (group.state, list_problems(group)) == ("unknown", []), (
+    assert group is not None, "counting the partitions must be spread over several refreshes"
+    assert (group.state, list_problems(group)) == ("unknown", []), (
         "counting the partitions must be spread over several refreshes"
     )
     full_scan_cost += sum(cost(lambda: None) for _ in range(10_000 // MAX_COUNTED_PER_REFRESH))
@@ -563,7 +577,10 @@ def test_partition_change_does_not_recount_all_partitions() -> None:
     detector.on_changes([Change(1, 0.0, "data", "/brokers/topics/t1")])
     detector.refresh(0.0)
     group = detector.get("/")
-    assert group is not None and list_problems(group)[1] == "99 partitions are under-replicated.", (
+    assert group is not None, (
+        "assigning a third replica must make each partition of t1 that has a leader under-replicated"
+    )
+    assert list_problems(group)[1] == "99 partitions are under-replicated.", (
         "assigning a third replica must make each partition of t1 that has a leader under-replicated"
     )
 

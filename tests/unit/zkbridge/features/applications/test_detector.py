@@ -133,10 +133,12 @@ def test_owner_of_the_leader_znode_is_the_leader_regardless_of_election_order() 
     )
     detector = run_detector(tree)
     group = detector.get("/solr")
-    assert group is not None and group.leader == "", "there must be no leader until the leader znode exists"
+    assert group is not None, "there must be no leader until the leader znode exists"
+    assert group.leader == "", "there must be no leader until the leader znode exists"
     apply_change(tree, detector, "/solr/overseer_elect/leader", 8, 1.0)
     group = detector.get("/solr")
-    assert group is not None and group.leader == "/solr/live_nodes/b:8983_solr"
+    assert group is not None
+    assert group.leader == "/solr/live_nodes/b:8983_solr"
     assert [member.label for member in group.members] == ["a", "b"]
 
 
@@ -153,7 +155,8 @@ def test_application_is_recognized_when_its_last_required_znode_appears() -> Non
         "/app/workers": False,
     }
     group = detector.get("/app")
-    assert group is not None and (group.leader, group.leader_title) == ("/app/master", "master")
+    assert group is not None
+    assert (group.leader, group.leader_title) == ("/app/master", "master")
 
 
 PERMANENT = b'{"name":"db","id":"%s","address":"10.0.0.9","port":5432,"serviceType":"PERMANENT"}'
@@ -247,7 +250,8 @@ def test_empty_election_is_retained_while_its_parent_znode_exists() -> None:
         assert (detector.get("/e") is not None) is is_present
         if is_present:
             empty = detector.get("/e")
-            assert empty is not None and (empty.layout, empty.members) == ("course", [])
+            assert empty is not None
+            assert (empty.layout, empty.members) == ("course", [])
             assert "no members" in empty.message
 
 

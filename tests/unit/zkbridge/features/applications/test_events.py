@@ -281,7 +281,8 @@ def test_unnamed_member_is_named_after_its_host() -> None:
     probe_sessions(cluster, *sessions)
     cluster.advance(200)
     message = get_group(cluster, spark).message
-    assert message.startswith("10.0.0.7 ") and "10.0.0.8 " in message
+    assert message.startswith("10.0.0.7 ")
+    assert "10.0.0.8 " in message
     assert [row.name for row in cluster.value("sessions").sessions.values()] == ["10.0.0.7", "10.0.0.8"]
     candidate = f"{spark.path}/leader_election/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003"
     cluster.put(candidate, owner=C)

@@ -151,7 +151,8 @@ def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
         "warning",
         "pg2",
         1,
-    ) and "pg1" in list_problems(group)[0]
+    )
+    assert "pg1" in list_problems(group)[0]
     cluster.put(f"{DB}/members/pg1", b"{}", owner=3)
     assert get_missing(cluster) == [], "a member that rejoins with a new session must no longer be missing"
     cluster.delete(f"{DB}/members/pg1")
@@ -176,7 +177,8 @@ def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatc
         patch.setattr("zkbridge.features.applications.patroni._HEALTHY_STATES", None)
         cluster.put(f"{DB}/members/pg2", b"{}", owner=2)
     group = cluster.value("groups").groups[DB]
-    assert (group.state, group.leader, group.missing_members) == ("unknown", "", []) and "failed" in group.message
+    assert (group.state, group.leader, group.missing_members) == ("unknown", "", [])
+    assert "failed" in group.message
     assert DB not in cluster.value("groups").leader_history
     # The failed analysis had read this znode, so writing to it triggers a retry.
     cluster.put(f"{DB}/members/pg1", b"{}", owner=1)
@@ -184,7 +186,8 @@ def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatc
     assert (
         get_terms(cluster),
         read_events(cluster, "member-left", "application-leader-lost"),
-    ) == before and get_missing(cluster) == []
+    ) == before
+    assert get_missing(cluster) == []
 
 
 ALL_PATHS = [f"{DB}/leader", *MEMBERS, f"{DB}/members", f"{DB}/initialize", DB]
@@ -206,7 +209,8 @@ def test_recreated_application_does_not_inherit_history(deletion: str) -> None:
     cluster.put(f"{DB}/initialize", b"8")
     cluster.put(f"{DB}/members/db-a", b"{}", owner=5)
     cluster.put(f"{DB}/leader", b"db-a", owner=5)
-    assert get_terms(cluster) == [("db-a", 61_000, None)] and get_missing(cluster) == []
+    assert get_terms(cluster) == [("db-a", 61_000, None)]
+    assert get_missing(cluster) == []
 
 
 def test_all_missing_members_are_counted() -> None:

@@ -134,7 +134,8 @@ def test_warning_needs_every_replica_to_be_tagged_nofailover(tags: dict[str, obj
 def test_pending_restart_is_shown_but_is_no_problem() -> None:
     cluster = start_cluster(CASE)
     publish(cluster, "pg2", pending_restart=True)
-    assert get_group(cluster).state == "detected" and "Pending restart: pg2" in get_group(cluster).message
+    assert get_group(cluster).state == "detected"
+    assert "Pending restart: pg2" in get_group(cluster).message
 
 
 def start_servers() -> SimulatedServers:

@@ -89,12 +89,14 @@ def test_role_is_vacant_after_a_minute_of_short_terms_until_one_lasts(
     case = BY_TITLE[title]
     cluster = start_cluster(case)
     churn(cluster, hand_over, range(11))
-    assert get_group(cluster, case.path).leader and not list_vacancies(get_group(cluster, case.path))
+    assert get_group(cluster, case.path).leader
+    assert not list_vacancies(get_group(cluster, case.path))
     churn(cluster, hand_over, range(11, 14))
     group = get_group(cluster, case.path)
     assert (list_vacancies(group), group.state, bool(group.leader)) == ([severity], severity, has_leader)
     group = get_group(cluster.advance(MIN_TERM_MS - TERM_MS), case.path)
-    assert group.leader and not list_vacancies(group)
+    assert group.leader
+    assert not list_vacancies(group)
 
 
 async def test_table_names_no_leader_for_a_contested_shard() -> None:

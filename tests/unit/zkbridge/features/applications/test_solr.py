@@ -98,7 +98,8 @@ def test_deleted_configset_is_a_warning_that_names_its_collection() -> None:
     assert solr.group.state == "detected"
     solr.delete(CONFIG_PATH, "/solr/configs/shop")
     (problem,) = solr.group.problems
-    assert (problem.key, problem.severity) == ("configset", "warning") and "products" in problem.message
+    assert (problem.key, problem.severity) == ("configset", "warning")
+    assert "products" in problem.message
 
 
 def test_new_collection_without_leaders_is_critical_only_if_it_takes_too_long() -> None:

@@ -47,7 +47,8 @@ def test_overdue_election_is_critical_only_if_requests_need_the_leader(title: st
     cluster = start_cluster(case)
     cluster.delete(f"{case.path}/{leader}")
     group = get_group(cluster.advance(ELECTION_MS - 2_000), case.path)
-    assert group.state in ("changing", "warning") and len(group.problems) == bool(group.missing_members)
+    assert group.state in ("changing", "warning")
+    assert len(group.problems) == bool(group.missing_members)
     group = get_group(cluster.advance(3_000), case.path)
     assert (group.state, len(group.problems)) == (state, 1 + bool(group.missing_members))
 

@@ -83,11 +83,14 @@ async def test_kafka_tables_agree_with_the_status() -> None:
         ("Under-replicated", "t10", 3, 2, 0, 1),
     ]
     leaderless, under_replicated = list_problems(cluster.group)[:2]
-    assert numbers_in(leaderless) == [1] and "no leader" in leaderless
-    assert numbers_in(under_replicated) == [1] and "under-replicated" in under_replicated
+    assert numbers_in(leaderless) == [1]
+    assert "no leader" in leaderless
+    assert numbers_in(under_replicated) == [1]
+    assert "under-replicated" in under_replicated
     cluster.put("/k/admin/delete_topics/t9")
     _, undeletable, _ = list_problems(cluster.group)
-    assert "t9" in undeletable and "broker 3" in undeletable
+    assert "t9" in undeletable
+    assert "broker 3" in undeletable
 
 
 async def test_partition_that_never_gets_a_leader_is_counted_as_leaderless() -> None:
@@ -115,7 +118,8 @@ async def test_partition_whose_leader_is_offline_has_no_leader() -> None:
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1"]
     cluster.delete("/k/brokers/ids/12")
     assert await cluster.list_partitions(filter="status:no-leader") == ["t9-1", "t10-2"]
-    assert numbers_in(list_problems(cluster.group)[0]) == [2] and "no leader" in list_problems(cluster.group)[0]
+    assert numbers_in(list_problems(cluster.group)[0]) == [2]
+    assert "no leader" in list_problems(cluster.group)[0]
 
 
 @pytest.mark.parametrize(

@@ -78,7 +78,9 @@ def test_charts_include_server_metrics_and_the_change_rate() -> None:
     cells = cluster.cells()
     assert [row["change_rate", ""] for row in cells] == ["0", "0", "0", "2", "0"]
     last = cells[-1]
-    assert last["lag", "2"] == "0" and last["lag", "1"] in ("0", "1", "2") and last["connections", "3"] == "3"
+    assert last["lag", "2"] == "0"
+    assert last["lag", "1"] in ("0", "1", "2")
+    assert last["connections", "3"] == "3"
     assert 0.4 <= float(last["latency", "1"]) <= 0.5
     assert len(last) == 1 + 4 * 3
     for _ in range(20):
@@ -141,15 +143,18 @@ def test_down_server_and_lost_connection_leave_gaps() -> None:
     for _ in range(3):
         cluster.advance_one_second()
     cells = cluster.cells()
-    assert cells[1]["latency", "1"] != "-" and cells[1]["change_rate", ""] != "-"
-    assert cells[-1].get(("latency", "1"), "-") == "-" and cells[-1].get(("change_rate", ""), "-") == "-"
+    assert cells[1]["latency", "1"] != "-"
+    assert cells[1]["change_rate", ""] != "-"
+    assert cells[-1].get(("latency", "1"), "-") == "-"
+    assert cells[-1].get(("change_rate", ""), "-") == "-"
     assert cells[-1]["latency", "2"] != "-"
     rows = len(cluster.charts().rows)
     cluster.now += 60_000
     cluster.advance_one_second()
     cluster.advance_one_second()
     numbers = sorted(map(int, cluster.charts().rows))
-    assert len(numbers) <= rows + 3 and max(b - a for a, b in zip(numbers, numbers[1:], strict=False)) >= 58
+    assert len(numbers) <= rows + 3
+    assert max(b - a for a, b in zip(numbers, numbers[1:], strict=False)) >= 58
 
 
 def test_one_second_spike_survives_downsampling() -> None:
@@ -175,7 +180,8 @@ def test_each_chart_update_is_small(servers: int, max_bytes: int) -> None:
         cluster.advance_one_second()
         value = msgspec.to_builtins(cluster.charts())
         patch = create_patch(before, value)
-        assert len(patch["rows"]) == 2 and set(patch) == {"rows"}, "a patch must only add one row and remove one row"
+        assert len(patch["rows"]) == 2, "a patch must only add one row and remove one row"
+        assert set(patch) == {"rows"}, "a patch must only add one row and remove one row"
         sent_bytes += len(msgspec.json.encode(Delta("charts?span=10m", 1, 100_000, patch)))
         before = value
     assert sent_bytes / 20 < max_bytes

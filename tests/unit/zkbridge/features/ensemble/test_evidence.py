@@ -36,7 +36,8 @@ def test_unreachable_server_is_down_only_if_it_refuses_connections(
     cluster.poll_for(20, **WITHOUT_3)
     assert (cluster.roles[2], cluster.notified) == (role, notified)
     cluster.poll_for(7, **UP)
-    assert cluster.facts == [("server-unreachable", "3"), ("server-serving", "3")] and cluster.notified == []
+    assert cluster.facts == [("server-unreachable", "3"), ("server-serving", "3")]
+    assert cluster.notified == []
     (failed,), (recovered,) = cluster.list_events("server-unreachable"), cluster.list_events("server-serving")
     assert (failed.earliest, failed.at, recovered.duration_ms) == (last_reply_at, last_reply_at + 1_000, 20_000)
 
@@ -56,7 +57,8 @@ def test_servers_without_a_certain_address_are_unknown_and_no_problem() -> None:
     cluster.members["3"] = Member("3", "zoo3", 2181, address_certainty="guess")
     cluster.poll_for(20, s2="leader")
     assert (cluster.roles, cluster.verdict) == (["unknown", "leading", "unknown"], "holds")
-    assert cluster.ensemble.quorum.is_lower_bound and cluster.facts == cluster.notified == []
+    assert cluster.ensemble.quorum.is_lower_bound
+    assert cluster.facts == cluster.notified == []
 
 
 def test_leaders_count_of_followers_outweighs_failed_probes() -> None:

@@ -82,7 +82,8 @@ def test_leaders_own_figures_replace_the_estimates(
     first, second = cluster.list_events("leader-elected")
     assert (term.is_since_exact, term.since, term.election_ms) == (True, elected_at, election_ms)
     assert (second.id, second.duration_ms) == (first.id, election_ms)
-    assert second.earliest is not None and second.earliest <= elected_at <= second.at
+    assert second.earliest is not None
+    assert second.earliest <= elected_at <= second.at
 
 
 @pytest.mark.parametrize(("missed", "election_ms"), [("mntr", 402), ("timeout", 402), ("refused", None)])

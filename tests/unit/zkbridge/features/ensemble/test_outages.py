@@ -42,9 +42,11 @@ def test_hung_leader_is_one_incident_with_a_new_leader() -> None:
         ("server-serving", "2"),
     ]
     (lost,), (restored,) = cluster.list_events("quorum-lost"), cluster.list_events("quorum-restored")
-    assert lost.earliest is not None and lost.earliest <= hung_at <= lost.at
+    assert lost.earliest is not None
+    assert lost.earliest <= hung_at <= lost.at
     assert restored.duration_ms == pytest.approx(10_500, abs=1_000)
-    assert len(cluster.list_events("problem-started")) == 1 and cluster.notified == []
+    assert len(cluster.list_events("problem-started")) == 1
+    assert cluster.notified == []
 
 
 @pytest.mark.parametrize(
@@ -180,7 +182,8 @@ def test_ordinary_election_is_no_problem() -> None:
     cluster.set_session_state("live")
     cluster.poll_for(20, 11, s1="leader", s2="follower", s3="follower")
     assert cluster.list_events("problem-started") == cluster.list_events("zooscope-disconnected") == []
-    assert len(cluster.facts) == 3 and len(cluster.list_events("leader-elected")) == 1
+    assert len(cluster.facts) == 3
+    assert len(cluster.list_events("leader-elected")) == 1
 
 
 @pytest.mark.parametrize("failure", ["refused", "timeout"])
@@ -204,7 +207,8 @@ def test_one_reachable_server_that_commits_confirms_the_quorum(failure: ProbeFai
     cluster = start_cluster(failure)
     cluster.set_session_state("stale")
     cluster.poll_for(20, **modes)
-    assert cluster.verdict == "holds" and UNAVAILABLE not in cluster.notified
+    assert cluster.verdict == "holds"
+    assert UNAVAILABLE not in cluster.notified
     assert {kind for kind, _ in cluster.facts} == {"server-unreachable"}
 
 
@@ -228,7 +232,8 @@ def test_stopping_and_starting_the_ensemble_is_one_incident() -> None:
     cluster.poll_for(3, 11, s1="follower", s2="leader")
     cluster.set_session_state("live")
     cluster.poll_for(30, 11, **UP)
-    assert len(cluster.value("incidents").incidents) == 1 and cluster.notified == []
+    assert len(cluster.value("incidents").incidents) == 1
+    assert cluster.notified == []
 
 
 def test_outage_has_no_duration_if_zooscope_was_cut_off_when_it_began() -> None:
@@ -253,7 +258,8 @@ def test_serving_observer_proves_that_a_leader_exists(up: tuple[str, ...]) -> No
     cluster = ExternalCluster(live=False)
     cluster.use_provisional_ids()
     cluster.poll_for(20, **dict.fromkeys(up, "observer"))
-    assert cluster.verdict == "holds" and not cluster.ensemble.quorum.membership_known
+    assert cluster.verdict == "holds"
+    assert not cluster.ensemble.quorum.membership_known
 
 
 def test_standalone_servers_are_not_counted_as_a_quorum_before_the_configuration_is_read() -> None:
@@ -273,7 +279,8 @@ def test_paused_lab_servers_count_as_certainly_down() -> None:
     cluster.inputs.probes.send(
         (*timed_out, Probe(Member("3", "127.0.0.1", 2183), cluster.now, "follower")), cluster.now
     )
-    assert cluster.ensemble.quorum.message == "needs 2 of 3, has 1" and not cluster.ensemble.quorum.uncertain
+    assert cluster.ensemble.quorum.message == "needs 2 of 3, has 1"
+    assert not cluster.ensemble.quorum.uncertain
 
 
 def test_summary_states_a_failure_that_is_still_pending() -> None:
@@ -281,7 +288,8 @@ def test_summary_states_a_failure_that_is_still_pending() -> None:
     cluster.poll_for(3, s1="follower", s2="leader")
     pending = cluster.value("health")
     cluster.poll_for(15, s1="follower", s2="leader")
-    assert not pending.problems and pending.summary.startswith(cluster.value("health").problems[0].message)
+    assert not pending.problems
+    assert pending.summary.startswith(cluster.value("health").problems[0].message)
 
 
 def test_servers_behind_silent_addresses_keep_their_problems_once_they_are_located() -> None:

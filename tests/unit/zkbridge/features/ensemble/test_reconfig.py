@@ -71,7 +71,8 @@ def test_parse_config_accepts_zookeepers_formats() -> None:
     assert not config.is_hierarchical
     assert config.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
     assert config.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
-    assert config.specs["10"].host == "a" and config.specs["11"].client_port == 0
+    assert config.specs["10"].host == "a"
+    assert config.specs["11"].client_port == 0
     assert config.voters == ["1", "10", "11"]
     assert format_server_spec(config.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
     assert with_role(config.texts["10"], "observer") == "a:1:2:observer|b:3:4:observer;2183"
@@ -108,7 +109,9 @@ def test_change_lists_joining_and_leaving_servers() -> None:
         "server.3=10.0.0.1:3003:4003:observer;2003",
         "server.4=10.0.0.1:3004:4004:participant;2004",
     )
-    assert change.leaving == ("2",) and list(change.after) == ["1", "3", "4"] and change.voters == ["1", "4"]
+    assert change.leaving == ("2",)
+    assert list(change.after) == ["1", "3", "4"]
+    assert change.voters == ["1", "4"]
 
 
 @pytest.mark.parametrize(
@@ -138,7 +141,8 @@ def test_change_lists_joining_and_leaving_servers() -> None:
 )
 def test_invalid_change_is_rejected_with_a_reason(fields: dict[str, Any], code: str, expected_message: str) -> None:
     actual_code, message = get_rejection(THREE_VOTERS, **fields)
-    assert actual_code == code and expected_message in message, message
+    assert actual_code == code, message
+    assert expected_message in message, message
 
 
 def test_unsupported_configurations_are_rejected() -> None:
@@ -150,14 +154,17 @@ def test_unsupported_configurations_are_rejected() -> None:
 
 def test_empty_request_previews_the_current_state() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
-    assert preview.refusal is None and preview.before == preview.after
+    assert preview.refusal is None
+    assert preview.before == preview.after
     assert preview.quorum_before.message == "needs 2 of 3, has none"
-    assert preview.member_status["1"].message == "is down" and preview.notes == []
+    assert preview.member_status["1"].message == "is down"
+    assert preview.notes == []
 
 
 def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)])), ALL_UP, {"4": IN_SYNC})
-    assert preview.refusal is None and preview.quorum_after.message == "needs 3 of 4, can lose 1"
+    assert preview.refusal is None
+    assert preview.quorum_after.message == "needs 3 of 4, can lose 1"
     assert preview.quorum_before.message == "needs 2 of 3, can lose 1"
     assert preview.member_status["4"].message == "is a follower, in sync"
     assert preview.member_status["2"].message == "is the leader"
@@ -189,12 +196,14 @@ def test_observer_does_not_count_toward_the_quorum_until_promoted() -> None:
     preview = preview_change(
         plan_change(config, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}
     )
-    assert preview.refusal is not None and "does not count until" in preview.refusal.message
+    assert preview.refusal is not None
+    assert "does not count until" in preview.refusal.message
 
 
 def test_preview_warns_about_removing_or_demoting_the_leader() -> None:
     notes = preview_change(plan_change(THREE_VOTERS, Reconfigure(remove=["2"])), ALL_UP, {}).notes
-    assert "triggers a leader election" in notes[0] and "does not stop its process" in notes[1]
+    assert "triggers a leader election" in notes[0]
+    assert "does not stop its process" in notes[1]
     assert (
         "Making it an observer"
         in preview_change(plan_change(THREE_VOTERS, Reconfigure(roles={"2": "observer"})), ALL_UP, {}).notes[0]

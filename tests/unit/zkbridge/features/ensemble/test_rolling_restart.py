@@ -31,7 +31,8 @@ def test_followers_restart_before_the_leader() -> None:
         "Restart server 1 now.",
     )
     cluster.advance(2_000).probe(s1="")
-    assert not progress(cluster).can_restart_next and "server 1 to rejoin" in progress(cluster).message
+    assert not progress(cluster).can_restart_next
+    assert "server 1 to rejoin" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
     assert (
         progress(cluster).servers["1"].state,
@@ -56,7 +57,8 @@ def test_restart_waits_while_another_server_is_not_serving() -> None:
     cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
     assert progress(cluster).next_server == "3"
     cluster.advance(2_000).probe(s1="mute")
-    assert not progress(cluster).can_restart_next and numbers_in(progress(cluster).message) == [1, 3]
+    assert not progress(cluster).can_restart_next
+    assert numbers_in(progress(cluster).message) == [1, 3]
     assert "quorum" in progress(cluster).message
     cluster.advance(2_000).probe(s1="follower")
     assert progress(cluster).can_restart_next

@@ -117,7 +117,8 @@ def test_time_without_a_leader_is_measured_from_when_the_leader_was_killed() -> 
     assert (old.leader, old.epoch, old.reason, old.first_observed) == ("2", 5, "its process was killed", True)
     assert (new.leader, new.epoch, new.since, new.is_since_exact) == ("3", 6, killed_at + 900, True)
     assert (new.election_ms, new.outage_ms, new.min_leaderless_ms, new.max_leaderless_ms) == (260, 700, 900, 900)
-    assert value.leaderless_since is None and elected_at > new.since
+    assert value.leaderless_since is None
+    assert elected_at > new.since
 
 
 def grouped_probes(at: float, **modes: str) -> tuple[Probe, ...]:

@@ -52,7 +52,8 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
     cluster.advance(10_000)
     ensemble = cluster.ensemble
     assert not ensemble.has_responded
-    assert not ensemble.quorum.has_quorum and "not known" in ensemble.quorum.message
+    assert not ensemble.quorum.has_quorum
+    assert "not known" in ensemble.quorum.message
     assert cluster.value("status").state == "connecting"
     cluster.probe(s1="leader")
     assert cluster.ensemble.has_responded
@@ -62,7 +63,8 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
 
 def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:
     quorum = compute_quorum(QuorumRule("abc"), "abc", has_leader=False)
-    assert (quorum.has_quorum, quorum.up, quorum.required) == (False, 3, 2) and "no leader" in quorum.message
+    assert (quorum.has_quorum, quorum.up, quorum.required) == (False, 3, 2)
+    assert "no leader" in quorum.message
 
 
 def test_stale_leader_is_ignored_while_its_successor_is_unresponsive() -> None:
@@ -71,7 +73,8 @@ def test_stale_leader_is_ignored_while_its_successor_is_unresponsive() -> None:
     ensemble_state.add_probes(
         (probe("1", "", at=0), probe("2", "leader", 6 << 32), probe("3", "follower", 6 << 32)), 0.0
     )
-    assert ensemble_state.leader == "2" and ensemble_state.epoch() == 6
+    assert ensemble_state.leader == "2"
+    assert ensemble_state.epoch() == 6
     old = (probe("1", "leader", 5 << 32, at=1_000), probe("2", "", at=1_000), probe("3", "follower", 6 << 32, at=1_000))
     ensemble_state.add_probes(old, 1_000.0)
     assert ensemble_state.leader == ""

@@ -24,7 +24,8 @@ def test_bucket_keeps_minimum_mean_and_maximum() -> None:
     add_samples(ring, [(5_000, {RATE: 1}), (5_300, {RATE: 2}), (5_900, {RATE: 99})])
     assert ring.rows() == {}, "a bucket must not produce a row until its interval has ended"
     ring.tick(6_000)
-    assert ring.rows() == {"5": "1/34/99"} and ring.lines == (RATE,)
+    assert ring.rows() == {"5": "1/34/99"}
+    assert ring.lines == (RATE,)
 
 
 def test_constant_value_is_stored_once_and_empty_bucket_has_no_row() -> None:
@@ -32,7 +33,8 @@ def test_constant_value_is_stored_once_and_empty_bucket_has_no_row() -> None:
     add_samples(ring, [(1_000, {LATENCY_1: 0.5}), (1_500, {LATENCY_1: 0.5}), (2_000, {})])
     add_samples(ring, [(4_000, {LATENCY_2: 3, LATENCY_1: 0.25}), (5_000, {LATENCY_2: 1})])
     ring.tick(6_000)
-    assert ring.rows() == {"1": "0.5", "4": "0.25 3", "5": "- 1"} and ring.lines == (LATENCY_1, LATENCY_2)
+    assert ring.rows() == {"1": "0.5", "4": "0.25 3", "5": "- 1"}
+    assert ring.lines == (LATENCY_1, LATENCY_2)
 
 
 def test_series_is_dropped_when_its_last_row_expires() -> None:
@@ -42,16 +44,20 @@ def test_series_is_dropped_when_its_last_row_expires() -> None:
     assert ring.rows() == {"1": "1 2", "2": "- 3", "3": "- 4"}
     before = ring.revision
     ring.tick(5_000)
-    assert ring.rows() == {"2": "3", "3": "4"} and ring.lines == (LATENCY_2,) and ring.revision > before
+    assert ring.rows() == {"2": "3", "3": "4"}
+    assert ring.lines == (LATENCY_2,)
+    assert ring.revision > before
     ring.tick(60_000)
-    assert ring.rows() == {} and ring.lines == ()
+    assert ring.rows() == {}
+    assert ring.lines == ()
 
 
 def test_setting_the_clock_back_drops_future_rows() -> None:
     ring = BucketRing(1_000, 100)
     add_samples(ring, [(second * 1_000.0, {RATE: second}) for second in range(10, 20)])
     add_samples(ring, [(15_000, {RATE: 7}), (16_000, {})])
-    assert list(ring.rows()) == ["10", "11", "12", "13", "14", "15"] and ring.rows()["15"] == "7"
+    assert list(ring.rows()) == ["10", "11", "12", "13", "14", "15"]
+    assert ring.rows()["15"] == "7"
 
 
 def test_persisted_rows_are_restored_with_a_gap() -> None:
@@ -114,7 +120,8 @@ def test_rows_match_a_model_that_keeps_every_sample(steps: list[tuple[float, dic
                 assert cell == "-"
             else:
                 parts = cell.split("/")
-                assert parts[0] == format_number(min(values)) and parts[-1] == format_number(max(values))
+                assert parts[0] == format_number(min(values))
+                assert parts[-1] == format_number(max(values))
 
 
 def test_span_reports_data_from_before_an_outage() -> None:

@@ -102,4 +102,5 @@ def test_busy_lock_has_no_events() -> None:
     for number in range(10):
         holder = cluster.create_sequential("/locks/job", f"{number:032x}__lock__", b"worker", 100 + number)
         cluster.advance(500).delete(holder)
-    assert cluster.value("groups").leader_history["/locks/job"] and not read_application_events(cluster)
+    assert cluster.value("groups").leader_history["/locks/job"]
+    assert not read_application_events(cluster)

@@ -44,7 +44,8 @@ def test_overseer_queue_bursts_and_lock_churn_do_not_displace_a_failover(age_ms:
         holder = cluster.create_sequential("/locks/job", f"{number:032x}__lock__", b"worker", 100 + number)
         cluster.delete(cluster.create_sequential("/overseer/queue", "qn-", b"{}", 0))
         cluster.advance(61_000).delete(holder)
-    assert len(read_events(cluster, *BURST_KINDS)) >= 40 and read_events(cluster, "application-leader-elected")
+    assert len(read_events(cluster, *BURST_KINDS)) >= 40
+    assert read_events(cluster, "application-leader-elected")
     rows = list_first_rows(cluster)
     assert [kind for kind in rows if kind in FAILOVER] == FAILOVER[::-1]
     assert set(rows) - {*FAILOVER, "zooscope-started"}, "routine events must fill the remaining rows"
@@ -55,7 +56,8 @@ def test_flood_of_problems_does_not_displace_a_failover() -> None:
     flood: list[EventKind] = ["problem-started"] * 20
     for kind in FAILOVER + flood:
         report(cluster, kind)
-    assert list_first_rows(cluster) == flood[:3] + FAILOVER[::-1] and cluster.value("events").has_more
+    assert list_first_rows(cluster) == flood[:3] + FAILOVER[::-1]
+    assert cluster.value("events").has_more
 
 
 def test_flood_of_other_events_does_not_evict_a_failover() -> None:
@@ -123,7 +125,8 @@ def test_recording_file_omits_events_about_excluded_znodes() -> None:
     )
     events = msgspec.convert(exported, Events).events
     assert [event.kind for event in events] == ["znodes-changed", "zooscope-disconnected", "zooscope-started"]
-    assert all(event.message for event in events) and "secret" not in repr(events)
+    assert all(event.message for event in events)
+    assert "secret" not in repr(events)
 
 
 @pytest.mark.parametrize("kind", get_args(EventKind))

@@ -29,7 +29,8 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
     writable, credentials = summary.build_results([])
     (problem,) = writable.problems
     assert (problem.severity, list_roots(problem)) == ("advice", ["/", "/a/b", "/ab"])
-    assert not credentials.problems and not credentials.skip_reason
+    assert not credentials.problems
+    assert not credentials.skip_reason
 
 
 @pytest.mark.parametrize(
@@ -63,7 +64,8 @@ def test_any_number_of_writable_subtrees_is_one_piece_of_advice() -> None:
     for number in range(100):
         summary.add_permissions(f"/app{number}", "w")
     (problem,) = summary.build_results([])[0].problems
-    assert len(list_roots(problem)) == MAX_LISTED_SUBTREES and "100 znodes" in problem.message
+    assert len(list_roots(problem)) == MAX_LISTED_SUBTREES
+    assert "100 znodes" in problem.message
 
 
 def test_unreadable_subtree_makes_both_checks_incomplete() -> None:

@@ -47,7 +47,8 @@ def test_lost_member_is_a_warning_unless_it_returns_quickly() -> None:
     (problem,) = wait(servers, 16)
     group = servers.value("groups").groups["/solr"]
     assert (problem.id, problem.severity, problem.subject_name) == ("application:/solr", group.state, group.name)
-    assert problem.severity == "warning" and problem.message.endswith(group.problems[-1].message)
+    assert problem.severity == "warning"
+    assert problem.message.endswith(group.problems[-1].message)
     assert all(finding.remedy in problem.remedy for finding in group.problems)
 
 
@@ -80,9 +81,11 @@ def test_malformed_data_neither_passes_nor_resolves_the_problem() -> None:
     start_solr(servers, state=LEADERLESS)
     assert wait(servers, 16)[0].severity == "critical"
     servers.put(f"/solr/{STATE}", b"malformed")
-    assert wait(servers, 20)[0].unconfirmed_since and servers.skip_reason("application")
+    assert wait(servers, 20)[0].unconfirmed_since
+    assert servers.skip_reason("application")
     servers.put(f"/solr/{STATE}", make_state("a"))
-    assert not wait(servers, 12) and servers.outcome("application") == "passed"
+    assert not wait(servers, 12)
+    assert servers.outcome("application") == "passed"
 
 
 def test_stopped_solr_is_critical_despite_hundreds_of_warnings_and_unparsable_applications() -> None:
@@ -139,7 +142,8 @@ def test_event_of_a_large_application_keeps_the_text_of_its_problem(collection_c
     servers.run(2, 16_000)
     (problem,) = servers.health.problems
     (event,) = (event for event in servers.value("events").events if event.kind == "problem-started")
-    assert event.problem == problem.id and event.detail[:100] == problem.message[:100]
+    assert event.problem == problem.id
+    assert event.detail[:100] == problem.message[:100]
 
 
 def test_problem_is_rebuilt_only_if_its_application_changes() -> None:

@@ -62,7 +62,8 @@ class Cluster(SimulatedServers):
         return self.features.health.dismiss(DismissProblem(problem.id, "Retired", members, "ann"), self.now).is_closed
 
     def assert_closed_by(self, user: str) -> None:
-        assert not self.settle() and not self.resolved
+        assert not self.settle()
+        assert not self.resolved
         assert [incident.is_unresolved for incident in self.value("incidents").incidents] == [True]
         assert [event.user for event in self.value("events").events if event.kind == "problem-closed"] == [user]
 
@@ -73,7 +74,8 @@ def test_vanished_application_resolves_when_it_returns() -> None:
     cluster.delete(SERVICE)
     assert [kept.incident for kept in cluster.settle()] == [problem.incident]
     cluster.start_provider()
-    assert not cluster.settle() and cluster.resolved == ["application"]
+    assert not cluster.settle()
+    assert cluster.resolved == ["application"]
 
 
 @pytest.mark.parametrize("has_crashed", [True, False])
@@ -93,7 +95,8 @@ def test_service_that_is_swept_while_pending_is_a_problem_only_if_its_provider_c
     problems = cluster.settle()
     assert [problem.severity for problem in problems] == ["critical"] * has_crashed
     if has_crashed:
-        assert problems[0].closes_at and cluster.dismiss(problems[0])
+        assert problems[0].closes_at
+        assert cluster.dismiss(problems[0])
         cluster.assert_closed_by("ann")
 
 
@@ -118,7 +121,8 @@ def test_concealed_application_stays_open_until_it_is_dismissed() -> None:
     cluster.protect("/services")
     cluster.run(2, 25 * HOUR_MS)
     assert cluster.dismiss(problem)
-    assert [kept.check for kept in cluster.settle()] == ["application-unreadable"] and not cluster.resolved
+    assert [kept.check for kept in cluster.settle()] == ["application-unreadable"]
+    assert not cluster.resolved
 
 
 def test_dismiss_forgets_members_only_if_the_operator_has_seen_all_of_them() -> None:
@@ -185,4 +189,5 @@ def test_only_a_later_comparison_of_all_servers_resolves_a_split_brain() -> None
     scans.set_comparison(Comparison("12", {"3": "it is unreachable"}), cluster.now)
     assert cluster.settle()
     scans.set_comparison(Comparison("123", {}), cluster.now)
-    assert not cluster.settle() and cluster.resolved == ["separate-installations"]
+    assert not cluster.settle()
+    assert cluster.resolved == ["separate-installations"]

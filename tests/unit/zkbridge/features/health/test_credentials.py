@@ -20,7 +20,9 @@ def get_suggested_paths(cluster: Cluster) -> list[str]:
         while monitor.run_step():
             pass
         results.append(monitor.check_credentials().problems)
-    assert results[0] == results[1] and "hunter2" not in repr(results) and len(repr(results)) < 10_000
+    assert results[0] == results[1]
+    assert "hunter2" not in repr(results)
+    assert len(repr(results)) < 10_000
     return [path for problem in results[0] for path in tomllib.loads(problem.snippet).get("redacted", [])]
 
 

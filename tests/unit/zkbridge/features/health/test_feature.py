@@ -94,9 +94,11 @@ def test_failing_check_is_listed_as_skipped_and_affects_no_other(
     monkeypatch.delattr(QuotaCheck, "evaluate")
     servers.put("/big", bytes(1_040_000))
     servers.run(3)
-    assert servers.outcome("znode-data-size") == "critical" and servers.outcome("tree-depth") == "passed"
+    assert servers.outcome("znode-data-size") == "critical"
+    assert servers.outcome("tree-depth") == "passed"
     (failed,) = [item for item in servers.health.skipped if item.reason == INTERNAL_ERROR_REASON]
-    assert [name.check for name in failed.checks] == ["quota"] and len(caplog.records) == 1
+    assert [name.check for name in failed.checks] == ["quota"]
+    assert len(caplog.records) == 1
 
 
 def test_lost_session_is_a_warning_with_the_diagnosis() -> None:
@@ -118,7 +120,8 @@ def test_storage_errors_are_one_problem_until_every_store_has_recovered() -> Non
         servers.inputs.storage_error.send(store, ErrorInfo("not-persisted", "The disk is full."))
     for store in ("changes", "frames"):
         servers.run(12)
-        assert servers.outcome("storage") == "warning" and servers.value("status").problem is None
+        assert servers.outcome("storage") == "warning"
+        assert servers.value("status").problem is None
         servers.inputs.storage_error.send(store, None)
     servers.run(12)
     assert servers.outcome("storage") == "passed"

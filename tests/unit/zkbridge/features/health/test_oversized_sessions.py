@@ -58,7 +58,8 @@ def test_large_session_stays_listed_during_an_outage_without_being_called_its_ca
     servers.lose_quorum()
     servers.run(40)
     problem = servers.find(CHECK)
-    assert problem.unconfirmed_since and not any(other.caused_by == problem.id for other in servers.health.problems)
+    assert problem.unconfirmed_since
+    assert not any(other.caused_by == problem.id for other in servers.health.problems)
 
 
 @pytest.mark.parametrize("ends_while_running", [True, False])

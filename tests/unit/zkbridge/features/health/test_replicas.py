@@ -74,8 +74,10 @@ def test_problems_are_limited_to_the_znodes_closest_to_the_root() -> None:
     for path in [*(f"/a/{number}" for number in range(1_000)), "/z"]:
         comparison.add_difference(path, "Differs.")
     summary, *problems = comparison.build_result([]).problems
-    assert len(problems) == MAX_PROBLEMS and problems[-1].subject == "/z"
-    assert "1,001 znodes differ" in summary.message and {problem.caused_by for problem in problems} == {summary.id}
+    assert len(problems) == MAX_PROBLEMS
+    assert problems[-1].subject == "/z"
+    assert "1,001 znodes differ" in summary.message
+    assert {problem.caused_by for problem in problems} == {summary.id}
 
 
 def test_only_a_comparison_of_all_servers_can_resolve_a_difference() -> None:

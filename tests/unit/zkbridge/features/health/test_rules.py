@@ -36,7 +36,8 @@ def test_lag_rule_applies_its_periods_and_its_clear_threshold() -> None:
 def test_latency_rule_uses_the_lifetime_average_only_if_there_is_no_other() -> None:
     cluster = MonitoredCluster(Rule("latency", for_seconds=0, clear_for=0, above=50))
     cluster.run_seconds(2, latency=80.5)
-    assert cluster.is_rule_skipped and cluster.measured == {}
+    assert cluster.is_rule_skipped
+    assert cluster.measured == {}
     cluster.inputs.server_metrics.send(ServerMetricsReport("1", cluster.now), cluster.now)
     cluster.run_seconds(2, latency=80.5)
     assert cluster.measured == {"1": 80.5}
@@ -78,4 +79,5 @@ def test_members_rule_is_skipped_for_an_unreadable_group(path: str) -> None:
     cluster = MonitoredCluster(Rule("members", for_seconds=0, path=path, below=3))
     cluster.tree.apply({"/app": Znode(is_unreadable=True)})
     cluster.advance(2_000)
-    assert cluster.is_rule_skipped and cluster.measured == {}
+    assert cluster.is_rule_skipped
+    assert cluster.measured == {}

@@ -73,7 +73,8 @@ async def test_failed_scan_reports_its_problem(error: Exception, message: str) -
     harness.outcome.set_exception(error)
     scan = await harness.run_to_end(REPLICAS)
     assert scan.state == "failed"
-    assert scan.problem is not None and message in scan.problem.message
+    assert scan.problem is not None
+    assert message in scan.problem.message
 
 
 async def test_scan_is_refused_while_zooscope_is_disconnected() -> None:

@@ -70,7 +70,8 @@ def test_checks_that_need_a_longer_whitelist_are_one_item_with_the_line_to_paste
     servers.run()
     (item,) = [item for item in servers.health.skipped if item.snippet]
     others = {"settings-mismatch", "data-directory-growth", "session-churn", "session-expiries", "response-rate"}
-    assert {name.check for name in item.checks} == {*METRIC_CHECKS, *others} and item.reason == NEEDS_BOTH_WORDS
+    assert {name.check for name in item.checks} == {*METRIC_CHECKS, *others}
+    assert item.reason == NEEDS_BOTH_WORDS
     assert item.snippet.startswith("4lw.commands.whitelist=srvr,mntr,conf")
 
 
@@ -268,8 +269,10 @@ def test_stopped_ensemble_is_one_incident(servers: SimulatedServers) -> None:
     servers.stop("1")
     servers.run(60)
     cause, *effects = servers.health.problems
-    assert cause.check == "ensemble-unavailable" and {effect.check for effect in effects} >= {"disconnected"}
-    assert {effect.caused_by for effect in effects} == {cause.id} and len(servers.value("incidents").incidents) == 1
+    assert cause.check == "ensemble-unavailable"
+    assert {effect.check for effect in effects} >= {"disconnected"}
+    assert {effect.caused_by for effect in effects} == {cause.id}
+    assert len(servers.value("incidents").incidents) == 1
 
 
 def test_server_checks_are_skipped_if_ensemble_is_unreachable() -> None:
@@ -288,7 +291,8 @@ def test_mismatch_problems_list_the_value_on_each_server(servers: SimulatedServe
     servers.run()
     assert "3.9.7 on servers 1 and 2, 3.8.8 on server 3" in servers.find("version-mismatch").message
     message = servers.find("settings-mismatch").message
-    assert "tickTime" in message and numbers_in(message) == [2000, 1, 3000, 2]
+    assert "tickTime" in message
+    assert numbers_in(message) == [2000, 1, 3000, 2]
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,8 @@ def test_frequent_brief_occurrences_are_one_incident(
 def test_recurrence_during_the_recovery_period_continues_the_incident(cluster: Cluster) -> None:
     (problem,) = cluster.observe(6, make_slow())
     (recovering,) = cluster.observe(3)
-    assert recovering.resolved_at and cluster.value("health").summary == f"No longer observed: {problem.message}"
+    assert recovering.resolved_at
+    assert cluster.value("health").summary == f"No longer observed: {problem.message}"
     assert cluster.observe(1, make_slow()) == [problem]
     cleared_at = cluster.now + 1_000
     assert not cluster.observe(4)
@@ -118,11 +119,13 @@ def test_brief_lack_of_data_does_not_hold_back_a_rise_in_severity(
 
 
 def test_advice_has_no_incident_and_ends_that_of_a_warning(cluster: Cluster) -> None:
-    assert not cluster.observe(10, make_slow("advice")) and not cluster.incidents
+    assert not cluster.observe(10, make_slow("advice"))
+    assert not cluster.incidents
     began_at = cluster.now + 1_000
     assert cluster.observe(6, make_slow())[0].since == began_at
     assert not cluster.observe(5, make_slow("advice"))
-    assert cluster.value("health").advice[0].incident == "" and cluster.incidents[0].until is not None
+    assert cluster.value("health").advice[0].incident == ""
+    assert cluster.incidents[0].until is not None
 
 
 @pytest.mark.parametrize(
@@ -145,7 +148,8 @@ def test_missing_data_never_resolves_a_problem(cluster: Cluster, results: list[C
 def test_problem_is_resolved_when_its_check_is_removed(cluster: Cluster) -> None:
     cluster.observe(6, make_slow())
     cluster.monitor.results = [CheckResult(SIZE)]
-    assert not cluster.wait(1) and cluster.incidents[0].until == cluster.now
+    assert not cluster.wait(1)
+    assert cluster.incidents[0].until == cluster.now
 
 
 def test_effect_waits_for_its_cause_and_joins_its_incident(cluster: Cluster) -> None:
@@ -163,7 +167,8 @@ def test_effect_that_outlasts_its_cause_gets_its_own_incident(cluster: Cluster) 
     cause, _ = cluster.observe(9, effect, DOWN)
     assert cluster.observe(4, effect)[0].incident == cause.incident
     (problem,) = cluster.wait(1)
-    assert not problem.caused_by and {incident.id for incident in cluster.incidents} == {
+    assert not problem.caused_by
+    assert {incident.id for incident in cluster.incidents} == {
         cause.incident,
         problem.incident,
     }
@@ -175,7 +180,8 @@ def test_unconfirmed_cause_neither_hides_its_effect_nor_reads_as_current(cluster
     cluster.monitor.results = [CheckResult(SLOW, [effect]), CheckResult(OUTAGE, skip_reason="No data.")]
     assert cluster.wait(4)[1].caused_by == DOWN.id
     cause, problem = cluster.wait(1)
-    assert not problem.caused_by and problem.incident != cause.incident
+    assert not problem.caused_by
+    assert problem.incident != cause.incident
     assert cluster.features.health.report.summary == f"Last known: {DOWN.message}"
 
 
@@ -221,7 +227,9 @@ async def test_problem_and_its_incident_continue_after_a_restart(tmp_path: Path)
         second.monitor.results = [CheckResult(SLOW, skip_reason="No data yet.")]
         assert second.wait(TIMEOUT_SECONDS)[0].unconfirmed_since == first.now
         assert second.observe(1, make_slow()) == [before]
-        assert second.incidents == first.incidents and len(second.incidents) == 2 and not second.events
+        assert second.incidents == first.incidents
+        assert len(second.incidents) == 2
+        assert not second.events
 
 
 async def test_new_incident_is_saved_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

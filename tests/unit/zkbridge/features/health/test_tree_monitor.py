@@ -104,10 +104,12 @@ def test_problem_cannot_resolve_while_worse_ones_fill_the_list() -> None:
     cluster.put("/first", data_length=8_000)
     cluster.put(*worse, data_length=9_900)
     result = cluster.evaluate()["znode-data-size"]
-    assert not result.would_report("/first") and result.would_report("/deleted")
+    assert not result.would_report("/first")
+    assert result.would_report("/deleted")
     cluster.delete(*worse)
     result = cluster.evaluate()["znode-data-size"]
-    assert result.would_report("/first") and [problem.subject for problem in result.problems] == ["/first"]
+    assert result.would_report("/first")
+    assert [problem.subject for problem in result.problems] == ["/first"]
 
 
 def test_warnings_do_not_crowd_out_a_slightly_larger_critical_problem() -> None:
@@ -124,7 +126,8 @@ def test_very_long_path_is_reported_under_an_ancestor() -> None:
     first, second = cluster.find("znode-data-size")
     assert first.id != second.id
     assert first.subject == "/app"
-    assert first.message.startswith("`/app/…` holds") and len(repr(first)) < 2_000
+    assert first.message.startswith("`/app/…` holds")
+    assert len(repr(first)) < 2_000
 
 
 def test_child_list_problem_estimates_when_the_limit_will_be_reached() -> None:
@@ -150,7 +153,8 @@ def test_session_close_size_severity_depends_on_the_server_limits(
     cluster.put(*make_paths("/" + "x" * 88, 100), owner=7)
     assert cluster.get_severities("session-close-size") == severities
     for problem in cluster.find("session-close-size"):
-        assert problem.subject_name == "gateway" and "10,048 bytes" in problem.message
+        assert problem.subject_name == "gateway"
+        assert "10,048 bytes" in problem.message
 
 
 def test_extra_size_has_the_same_minimum_as_on_the_servers() -> None:
@@ -210,7 +214,8 @@ def test_checks_are_skipped_if_tree_is_only_partly_visible() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     assert not list_skipped(cluster)
     cluster.put("/a", data_length=9_900, is_unreadable=True)
-    assert len(list_skipped(cluster)) == 6 and cluster.find("znode-data-size")
+    assert len(list_skipped(cluster)) == 6
+    assert cluster.find("znode-data-size")
     assert len(list_skipped(Cluster(hidden=PathFilter(["/secret"])))) == 6
     assert list_skipped(Cluster(chroot="/app")) == {"session-close-size", "tree-depth", "quota"}
 
@@ -226,13 +231,15 @@ def test_checks_cannot_resolve_problems_during_an_outage_or_while_indexing(monke
     cluster.put("/a", data_length=9_900)
     cluster.context.session = SessionStatus("stale", 0)
     result = cluster.evaluate()["znode-data-size"]
-    assert not result.problems and not result.would_report("/a")
+    assert not result.problems
+    assert not result.would_report("/a")
     cluster.context.session = SessionStatus("live", 0)
     monkeypatch.setattr(tree_index, "ZNODES_PER_STEP", 1)
     children = dict.fromkeys("abc", pack(Znode()))
     cluster.tree.adopt(FreshTree(pack(Znode()), {"/": children}, set()), 2, 2)
     scanning, *_ = cluster.monitor.evaluate(0)
-    assert not scanning.would_report("/a") and "still reading" in scanning.skip_reason
+    assert not scanning.would_report("/a")
+    assert "still reading" in scanning.skip_reason
     assert not cluster.find("znode-data-size")
 
 
@@ -246,10 +253,12 @@ def test_growth_problem_names_the_most_specific_path_and_later_resolves() -> Non
     assert cluster.evaluate()["subtree-growth"].skip_reason
     assert cluster.run(range(2, 40), leak) == {"/app/jobs"}
     (problem,) = cluster.find("subtree-growth")
-    assert problem.subject == "/app/jobs" and numbers_in(problem.message) == [1_278, 36]
+    assert problem.subject == "/app/jobs"
+    assert numbers_in(problem.message) == [1_278, 36]
     cluster.run(range(40, 72), lambda minute: None)
     result = cluster.evaluate()["subtree-growth"]
-    assert not result.problems and not result.skip_reason
+    assert not result.problems
+    assert not result.skip_reason
 
 
 @pytest.mark.parametrize("is_ephemeral", [True, False], ids=["ephemeral", "transaction stream"])

@@ -91,7 +91,9 @@ async def test_marker_covers_a_gap_that_sorts_before_the_cursor(make_bridge: Fac
     bridge = make_bridge(Row(0, GAP_NUMBER, started_ms, "gap"), Row(1, 0, 1_000, "created", "/", "old"))
     (marker,) = await bridge.list_changes(after=format_change_id(Row(7, 0, 9_000, "data", "/", "old")), gaps=True)
     assert marker.kind == "gap"
-    assert marker.since is not None and marker.since <= 9_000 and marker.at >= started_ms
+    assert marker.since is not None
+    assert marker.since <= 9_000
+    assert marker.at >= started_ms
 
 
 async def test_second_gap_at_the_same_position_is_not_skipped(make_bridge: Factory) -> None:

@@ -74,7 +74,8 @@ async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_pa
     harness.cluster.report("atlas", "exited", signal=9)
     await harness.advance(50)
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "diagram"]
-    assert last["patch"]["nodes"]["atlas"]["state"] == "unresponsive" and last["at"] == int(harness.cluster.now)
+    assert last["patch"]["nodes"]["atlas"]["state"] == "unresponsive"
+    assert last["at"] == int(harness.cluster.now)
 
 
 async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
@@ -87,7 +88,8 @@ async def test_process_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
     before = await harness.segment(begin)
     after = await harness.segment(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
-    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == {*LabFrameRecorder.fixed_keys}
+    assert after["gap"]
+    assert {frame["topic"] for frame in after["frames"]} == {*LabFrameRecorder.fixed_keys}
     assert (await harness.recorder.overview(ReadRecordingOverview())).gaps == [(before["end"], after["begin"])]
 
 
@@ -99,7 +101,8 @@ async def test_clock_rewind_is_recorded_as_a_gap(tmp_path: Path) -> None:
     begin = int(harness.cluster.now)
     await harness.advance(0)
     await harness.advance(100)
-    assert (await harness.segment(begin))["begin"] == begin and (await harness.segment(begin))["gap"]
+    assert (await harness.segment(begin))["begin"] == begin
+    assert (await harness.segment(begin))["gap"]
     assert (await harness.segment(begin - 500))["begin"] == begin - 1_000
 
 
@@ -115,9 +118,11 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
         harness.cluster.put("/app", b"x")
     segment_ends = []
     while (segment := await harness.segment(at_ms))["complete"]:
-        assert segment["end"] > at_ms and not (segment_ends and segment.get("gap"))
+        assert segment["end"] > at_ms
+        assert not (segment_ends and segment.get("gap"))
         segment_ends.append(at_ms := segment["end"])
-    assert len(segment_ends) > 2 and begin < segment_ends[0] < segment_ends[-1] <= harness.cluster.now
+    assert len(segment_ends) > 2
+    assert begin < segment_ends[0] < segment_ends[-1] <= harness.cluster.now
     assert not (await harness.recorder.overview(ReadRecordingOverview())).gaps
 
 
@@ -201,7 +206,8 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
     (tmp_path / "file").write_text("not a directory")
     task = asyncio.create_task(harness.recorder.run())
     await harness.wait_for_status(has_problem=True)
-    assert harness.problems[0] is not None and "Time travel" in harness.problems[0].message
+    assert harness.problems[0] is not None
+    assert "Time travel" in harness.problems[0].message
     with pytest.raises(CommandError, match="cannot be read"):
         await harness.recorder.read(harness.cluster.now)
     (tmp_path / "file").unlink()
@@ -217,7 +223,8 @@ async def test_security_advice_is_not_recorded(tmp_path: Path) -> None:
     harness = Harness(tmp_path, cluster)
     await harness.advance(5_000)
     recorded = repr(await harness.frames(cluster.now))
-    assert "size:/public" in recorded and OPEN_ACL.id not in recorded
+    assert "size:/public" in recorded
+    assert OPEN_ACL.id not in recorded
 
 
 @pytest.mark.parametrize("name", ["界" * 3_000, "x" * 400_000], ids=["too long for a topic key", "huge"])

@@ -68,8 +68,10 @@ def test_restart_leaves_a_gap(store: FrameStore, database: Database, tmp_path: P
     database.close().result()
     reopened = FrameStore(open_database(tmp_path))
     reopened.append([Chunk(50, 60, frame(50), is_first=True, is_contiguous=True)])
-    assert read_segment(reopened, 15)["complete"] and read_segment(reopened, 15)["end"] == 20
-    assert read_segment(reopened, 30)["begin"] == 50 and read_segment(reopened, 30)["gap"]
+    assert read_segment(reopened, 15)["complete"]
+    assert read_segment(reopened, 15)["end"] == 20
+    assert read_segment(reopened, 30)["begin"] == 50
+    assert read_segment(reopened, 30)["gap"]
     assert reopened.overview(ReadRecordingOverview(0, 100, 10), 100).gaps == [(20, 50)]
 
 
@@ -98,7 +100,8 @@ def test_oldest_segments_are_deleted_to_fit_the_budget(store: FrameStore, tmp_pa
     assert (tmp_path / DATABASE_FILE).stat().st_size < 1.2 * MB
     seconds = (NOW + 100_000 - first) // 1_000
     overview = store.overview(ReadRecordingOverview(None, None, seconds), NOW + 100_000)
-    assert overview.first == first and overview.change_counts == [1] * seconds
+    assert overview.first == first
+    assert overview.change_counts == [1] * seconds
 
 
 def test_expired_segments_are_deleted(store: FrameStore) -> None:
@@ -144,4 +147,5 @@ def test_full_disk_leaves_a_gap_and_readable_segments(store: FrameStore, databas
     store.append([Chunk(10, 35, frame(31))])
     assert read_segment(store, 33)["end"] == 20, "a segment must not be extended after one of its chunks was lost"
     store.append([Chunk(40, 50, frame(40), is_first=True, is_contiguous=True)])
-    assert read_segment(store, 33)["gap"] and store.overview(ReadRecordingOverview(0, 100), 100).gaps == [(20, 40)]
+    assert read_segment(store, 33)["gap"]
+    assert store.overview(ReadRecordingOverview(0, 100), 100).gaps == [(20, 40)]

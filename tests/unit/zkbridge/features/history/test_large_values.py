@@ -198,8 +198,11 @@ def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeyp
         store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Append([change], NOW), ReadChanges("/a")
     )
     out_of_memory, failed, *later = responses
-    assert isinstance(out_of_memory, QueryFailed) and not out_of_memory.is_slow and "memory limit" in str(out_of_memory)
-    assert isinstance(failed, QueryFailed) and failed.is_slow
+    assert isinstance(out_of_memory, QueryFailed)
+    assert not out_of_memory.is_slow
+    assert "memory limit" in str(out_of_memory)
+    assert isinstance(failed, QueryFailed)
+    assert failed.is_slow
     assert later == [Done(), ChangePage([change])]
 
 

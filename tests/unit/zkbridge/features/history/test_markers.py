@@ -24,7 +24,8 @@ def test_failover_creates_markers_for_the_kill_and_the_change_of_leader() -> Non
 
 def test_quorum_loss_and_recovery_are_marked() -> None:
     kinds = collect_kinds(restore_quorum(lose_quorum(SimulatedCluster())).advance(20_000))
-    assert kinds.count("quorum") == 2 and {"critical", "fault", "gap"} <= set(kinds)
+    assert kinds.count("quorum") == 2
+    assert {"critical", "fault", "gap"} <= set(kinds)
 
 
 def test_warning_is_not_marked_as_critical() -> None:

@@ -31,10 +31,13 @@ async def test_past_values_are_shown_only_if_currently_readable(past: PastTopics
     result = {name: await past.read_topic("znode", 25, path=f"/{name}") for name in (*names, "long")}
     assert {name for name, value in result.items() if value.data} == {"open"}
     assert {name for name, value in result.items() if value.missing_reason == "acl-denied"} == {"unreadable", "closed"}
-    assert result["secret"].redacted and not result["hidden"].exists
+    assert result["secret"].redacted
+    assert not result["hidden"].exists
     assert (result["long"].missing_reason, result["long"].stat.data_length) == ("over-budget", 9)
     past_rows = (await past.read_topic("children", 25, path="/")).rows
-    assert "hidden" not in past_rows and past_rows["secret"].redacted and not past_rows["closed"].unreadable
+    assert "hidden" not in past_rows
+    assert past_rows["secret"].redacted
+    assert not past_rows["closed"].unreadable
     assert (await past.read_topic("children", 31, path="/")).rows["closed"].unreadable
     past.is_live = False
     unchecked = await past.read_topic("znode", 25, path="/open")

@@ -130,7 +130,8 @@ async def test_past_subtree_omits_unreadable_values_and_marks_unknown_acls() -> 
         "redacted",
         "over-budget",
     ]
-    assert result["/open"].acl == list(UNKNOWN_ACL) and result["/with-acl"].acl == [AclEntry("world", "anyone", "r")]
+    assert result["/open"].acl == list(UNKNOWN_ACL)
+    assert result["/with-acl"].acl == [AclEntry("world", "anyone", "r")]
     assert (result["/with-acl"].kind, result["/with-acl"].owner, result["/open"].kind) == (
         "ephemeral",
         "0x7",

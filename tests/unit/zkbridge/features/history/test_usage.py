@@ -58,7 +58,8 @@ async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.Mon
     )
     usage = await make_commands(recorder).read(ReadUsage(hours=1))
     subtrees = {subtree.path: subtree for subtree in usage.subtrees}
-    assert set(recorder.requests[0].paths) == {"/big", "/jobs"} and recorder.requests[0].first_ms == 1_400_000
+    assert set(recorder.requests[0].paths) == {"/big", "/jobs"}
+    assert recorder.requests[0].first_ms == 1_400_000
     znode_bytes = ZNODE_OVERHEAD_BYTES + len("/chroot/jobs/0000") + 10
     assert subtrees["/jobs"] == SubtreeUsage(
         "/jobs",
@@ -83,20 +84,24 @@ async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.Mon
         "gaia",
         "",
     )
-    assert usage.root.znodes == 3_003 and usage.root.writes == 900
+    assert usage.root.znodes == 3_003
+    assert usage.root.writes == 900
 
 
 async def test_sizes_are_reported_if_the_history_is_disabled() -> None:
     usage = await make_commands(FakeRecorder(is_enabled=False)).read(ReadUsage())
-    assert usage.problem is not None and usage.since is None
-    assert usage.root.writes is None and usage.root.bytes > 1_000_000
+    assert usage.problem is not None
+    assert usage.since is None
+    assert usage.root.writes is None
+    assert usage.root.bytes > 1_000_000
 
 
 async def test_results_are_cached_per_time_range() -> None:
     recorder = FakeRecorder()
     commands = make_commands(recorder)
     first, *others = [await commands.read(ReadUsage(hours=24)) for _ in range(3)]
-    assert all(other is first for other in others) and len(recorder.requests) == 1
+    assert all(other is first for other in others)
+    assert len(recorder.requests) == 1
     for hours in range(MAX_CACHE_ENTRIES + 1):
         await commands.read(ReadUsage(hours=hours))
     assert (await commands.read(ReadUsage(hours=24))) is not first

@@ -46,6 +46,7 @@ class Receiver:
         if isinstance(response, str):
             return web.Response(status=307, headers={"Location": response})
         if response < 300 and request.method != "GET":
-            assert request.method == "POST" and request.content_type == "application/json"
+            assert request.method == "POST"
+            assert request.content_type == "application/json"
             self.received.append(await request.json())
         return web.Response(status=response)

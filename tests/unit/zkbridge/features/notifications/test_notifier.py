@@ -231,7 +231,8 @@ async def test_test_notification_resolves_itself_but_not_a_real_alert(receiver: 
         assert await run.notifier.outboxes["chat"].send_test(test, run.now) is None
         await run.drain()
     real, firing, resolved = receiver.received
-    assert real["key"] != firing["key"] == resolved["key"] and resolved["state"] == "resolved"
+    assert real["key"] != firing["key"] == resolved["key"]
+    assert resolved["state"] == "resolved"
 
 
 @pytest.mark.usefixtures("slow_retries")
@@ -278,7 +279,8 @@ async def test_receiver_that_recovers_gets_the_current_state(
             run.update(problem)
         await run.drain()
     assert [(body["state"], body["since"]) for body in receiver.received] == [("firing", 9_500.0)]
-    assert caplog.records and SECRET not in caplog.text
+    assert caplog.records
+    assert SECRET not in caplog.text
 
 
 async def test_new_sender_repeats_active_problems_and_recent_resolutions(receiver: Receiver) -> None:

@@ -98,7 +98,8 @@ async def test_webhook_rejects_an_untrusted_certificate(tmp_path: Path) -> None:
 )
 def test_text_from_znodes_cannot_mention_or_link(markup: str) -> None:
     body = format_for_people(make_notification(f"/a{markup} is full."))["body"]
-    assert markup not in body and markup in body.replace("\u200b", "")
+    assert markup not in body
+    assert markup in body.replace("\u200b", "")
 
 
 def test_message_has_a_bounded_size() -> None:
@@ -148,7 +149,8 @@ async def test_email_is_sent_as_plain_text_and_its_outcome_is_reported(code: int
         url = f"mailto://127.0.0.1:{port}/?from=zooscope@example.com&to=ann@example.com&mode=insecure"
         assert await AppriseReceiver(url, "mail").send(make_notification(text="<img src=x>")) == failure
     sent = message_from_bytes(mail, policy=default)
-    assert sent.get_content_type() == "text/plain" and "<img src=x>" in sent.get_content()
+    assert sent.get_content_type() == "text/plain"
+    assert "<img src=x>" in sent.get_content()
 
 
 def test_error_names_the_position_of_an_invalid_url_without_revealing_it() -> None:

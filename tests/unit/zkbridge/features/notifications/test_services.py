@@ -64,7 +64,8 @@ async def test_pagerduty_alert_is_resolved_with_the_key_that_triggered_it(proxie
     assert trigger["payload"].items() >= {"severity": "critical", "group": "storage"}.items()
     assert "apprise" not in json.dumps(trigger).lower()
     summary = trigger["payload"]["summary"]
-    assert summary.startswith("[CRITICAL] quota on prod") and len(summary) <= 1_024
+    assert summary.startswith("[CRITICAL] quota on prod")
+    assert len(summary) <= 1_024
 
 
 async def test_slack_message_comes_from_zooscope_and_names_the_application(proxied: Requests) -> None:
@@ -72,7 +73,8 @@ async def test_slack_message_comes_from_zooscope_and_names_the_application(proxi
     assert await slack.send(replace(make_notification(), application="Kafka at /@all")) is None
     ((_, body),) = proxied
     assert body["attachments"][0]["title"].startswith("[CRITICAL] Kafka at /@\u200ball on prod")
-    assert body["attachments"][0]["footer"] == "Zooscope" and "apprise" not in json.dumps(body).lower()
+    assert body["attachments"][0]["footer"] == "Zooscope"
+    assert "apprise" not in json.dumps(body).lower()
 
 
 async def test_slack_gets_a_resolution_as_a_message_that_quotes_the_alert(proxied: Requests) -> None:
@@ -80,7 +82,8 @@ async def test_slack_gets_a_resolution_as_a_message_that_quotes_the_alert(proxie
     assert await slack.send(build_resolution(make_notification("It is full."), "Resolved", 9.0)) is None
     ((url, body),) = proxied
     assert (url, body["channel"]) == ("hooks.slack.com/services/TokenA/TokenB/TokenC", "#zookeeper")
-    assert "[RESOLVED]" in body["attachments"][0]["title"] and "It is full." in body["attachments"][0]["text"]
+    assert "[RESOLVED]" in body["attachments"][0]["title"]
+    assert "It is full." in body["attachments"][0]["text"]
 
 
 @pytest.mark.usefixtures("proxied")

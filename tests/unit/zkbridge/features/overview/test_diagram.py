@@ -107,7 +107,8 @@ def test_persistent_first_candidate_blocks_the_election() -> None:
         "0x8",
         "0x9",
         "",
-    ) and persistent not in diagram.nodes
+    )
+    assert persistent not in diagram.nodes
 
 
 def test_cause_changes_to_session_expired_when_a_probe_confirms_the_expiry() -> None:

@@ -22,10 +22,12 @@ def test_truncation_keeps_groups_that_need_attention(monkeypatch: pytest.MonkeyP
     cluster.now += 3_600_000  # A new master may wait for its region servers, but not for this long.
     cluster.advance(60_000)
     complete = cluster.value("groups")
-    assert isinstance(complete, Groups) and (len(complete.groups), complete.omitted_count) == (31, 0)
+    assert isinstance(complete, Groups)
+    assert (len(complete.groups), complete.omitted_count) == (31, 0)
     monkeypatch.setattr(groups_topic, "MAX_TOPIC_BYTES", len(msgspec.json.encode(complete)) // 3)
     truncated = cluster.value("groups")
-    assert "/zz" in truncated.groups and truncated.groups["/zz"].state == "critical"
+    assert "/zz" in truncated.groups
+    assert truncated.groups["/zz"].state == "critical"
     assert truncated.omitted_count == 31 - len(truncated.groups) > 15
     assert truncated.leader_history.keys() <= truncated.groups.keys()
     assert len(msgspec.json.encode(truncated)) <= groups_topic.MAX_TOPIC_BYTES + 100

@@ -67,7 +67,8 @@ def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
     assert "ended_sessions" in {line.kind for line in cluster.value("charts").series}
     poll(cluster, closed=9_250)
-    assert not cluster.rule_problems and not cluster.is_rule_skipped
+    assert not cluster.rule_problems
+    assert not cluster.is_rule_skipped
 
 
 def test_count_restarts_when_the_server_restarts(cluster: MonitoredCluster) -> None:
@@ -88,7 +89,8 @@ def test_transactions_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> No
     close_sessions(cluster, 101)
     assert cluster.measured == {"ensemble": 101}
     cluster.advance(61_000)
-    assert not cluster.rule_problems and not cluster.is_rule_skipped
+    assert not cluster.rule_problems
+    assert not cluster.is_rule_skipped
 
 
 def test_replayed_transactions_are_not_counted(cluster: MonitoredCluster) -> None:

@@ -181,7 +181,8 @@ async def test_rejected_request_is_not_sent_to_a_server(
 ) -> None:
     harness = ExpiryHarness(monkeypatch)
     assert (await harness.expect_error(session, **params)).code == code
-    assert harness.attempts == [] and harness.records == []
+    assert harness.attempts == []
+    assert harness.records == []
 
 
 async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -196,8 +197,11 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
     ):
         harness.registry.fingerprint = current
         problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=original)
-        assert problem.code == "wrong-version" and message in problem.message and "was not expired" in problem.message
-    assert harness.attempts == [] and harness.records == []
+        assert problem.code == "wrong-version"
+        assert message in problem.message
+        assert "was not expired" in problem.message
+    assert harness.attempts == []
+    assert harness.records == []
     # The request is still valid if the session has only lost znodes since the preview.
     harness.registry.fingerprint = preview_fingerprint([4], [])
     assert (await harness.expire(A, ephemeral_count=2, fingerprint=original)).ephemeral_count == 2
@@ -207,20 +211,24 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
 async def test_expire_waits_for_the_mirror_before_validating(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch)
     harness.on_catch_up = lambda: harness.tree.owners[A].add("/kept/x")
-    assert (await harness.expect_error(A, protected_paths=["/kept"])).code == "protected" and harness.attempts == []
+    assert (await harness.expect_error(A, protected_paths=["/kept"])).code == "protected"
+    assert harness.attempts == []
 
     def lose_connection() -> None:
         raise ZooKeeperError(-4)
 
     harness.on_catch_up = lose_connection
     problem = await harness.expect_error(A)
-    assert problem.code == "invalid-state" and "was not expired" in problem.message and harness.attempts == []
+    assert problem.code == "invalid-state"
+    assert "was not expired" in problem.message
+    assert harness.attempts == []
 
 
 async def test_expire_is_always_rejected_if_hidden_paths_are_configured(monkeypatch: pytest.MonkeyPatch) -> None:
     """The error must be the same for all sessions, or it would reveal which ones own hidden znodes."""
     harness = ExpiryHarness(monkeypatch, hidden=PathFilter(["/secret"]))
-    assert await harness.expect_error(A) == await harness.expect_error(B) and harness.attempts == []
+    assert await harness.expect_error(A) == await harness.expect_error(B)
+    assert harness.attempts == []
     assert (await harness.expect_error(A)).code == "not-permitted"
 
 
@@ -237,12 +245,15 @@ async def test_next_server_is_tried_if_the_close_was_not_sent(monkeypatch: pytes
     assert (await harness.expire(A)).server == "c:3"
     harness = ExpiryHarness(monkeypatch, *(SessionNotClosedError("it cannot be reached") for _ in range(3)))
     problem = await harness.expect_error(A)
-    assert problem.code == "not-live" and problem.message.count("cannot be reached") == 3 and len(harness.attempts) == 3
+    assert problem.code == "not-live"
+    assert problem.message.count("cannot be reached") == 3
+    assert len(harness.attempts) == 3
 
 
 async def test_no_other_server_is_tried_if_the_close_may_have_been_sent(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"))
-    assert (await harness.expect_error(A)).code == "unknown" and len(harness.attempts) == 1
+    assert (await harness.expect_error(A)).code == "unknown"
+    assert len(harness.attempts) == 1
 
 
 @pytest.mark.parametrize(
@@ -272,14 +283,16 @@ async def test_unacknowledged_close_succeeds_if_the_session_disappears(
 
     asyncio.get_running_loop().call_later(0.05, remove_session)
     ended = await harness.expire(A, ephemeral_count=2)
-    assert (ended.server, ended.ephemeral_count) == ("b:2", 2) and len(harness.attempts) == 1
+    assert (ended.server, ended.ephemeral_count) == ("b:2", 2)
+    assert len(harness.attempts) == 1
 
 
 async def test_expire_fails_if_it_cannot_be_recorded_or_there_is_no_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch)
     harness.is_disk_full = True
     problem = await harness.expect_error(A)
-    assert problem.code == "failed" and "No space left" in problem.message
+    assert problem.code == "failed"
+    assert "No space left" in problem.message
     harness.client.live = False
     assert (await harness.expect_error(A)).code == "no-quorum"
 
@@ -299,7 +312,8 @@ def watch_commands(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: P
 
 async def test_watches_are_listed_by_znode_and_by_session() -> None:
     result = await watch_commands({"/b": [A], "/a": [B, A, A]}).read(ReadWatches())
-    assert list(result.paths) == ["/a", "/b"] and result.paths["/a"].sessions == [format_hex(A), format_hex(B)]
+    assert list(result.paths) == ["/a", "/b"]
+    assert result.paths["/a"].sessions == [format_hex(A), format_hex(B)]
     assert list(result.sessions) == [format_hex(A), format_hex(B)], "named sessions must come first"
     assert result.sessions[format_hex(A)].name == "name 1"
     assert (result.znodes, result.watchers, result.watches) == (2, 2, 3)
@@ -319,8 +333,10 @@ async def test_watches_on_hidden_paths_or_outside_the_chroot_are_omitted() -> No
     result = await watch_commands(
         {"/app/secret/x": [A], "/app/open": [B], "/elsewhere": [A]}, "a:1/app", PathFilter(["/secret"])
     ).read(ReadWatches())
-    assert list(result.paths) == ["/open"] and list(result.sessions) == [format_hex(B)]
-    assert result.servers[0].watches == 1 and "secret" not in str(result)
+    assert list(result.paths) == ["/open"]
+    assert list(result.sessions) == [format_hex(B)]
+    assert result.servers[0].watches == 1
+    assert "secret" not in str(result)
 
 
 async def test_large_watch_list_is_truncated_and_does_not_block_the_event_loop() -> None:
@@ -336,9 +352,12 @@ async def test_large_watch_list_is_truncated_and_does_not_block_the_event_loop()
     monitor = asyncio.create_task(measure_stalls())
     result = await watch_commands(watchers_by_path).read(ReadWatches())
     monitor.cancel()
-    assert result.znodes == 1_200 and result.watches == 300_000 and len(result.paths) <= MAX_ENTRIES
+    assert result.znodes == 1_200
+    assert result.watches == 300_000
+    assert len(result.paths) <= MAX_ENTRIES
     assert all(len(watchers.sessions) == MAX_ITEMS_PER_ENTRY < watchers.count for watchers in result.paths.values())
     (watch_count,) = {entry.count for entry in result.sessions.values()}
-    assert watch_count == 1_200 and all(len(entry.paths) <= MAX_ITEMS_PER_ENTRY for entry in result.sessions.values())
+    assert watch_count == 1_200
+    assert all(len(entry.paths) <= MAX_ITEMS_PER_ENTRY for entry in result.sessions.values())
     assert len(msgspec.json.encode(result)) < 1_500_000
     assert max(stalls) < 0.2, "the event loop must not be blocked"

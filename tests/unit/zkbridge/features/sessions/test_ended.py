@@ -65,7 +65,8 @@ async def test_ensemble_state_is_unknown_if_the_session_ended_during_a_disconnec
     cluster.advance(2_000)
     ended = read_ended(cluster)["0x2"]
     assert (ended.cause, ended.has_quorum, ended.leader) == ("", None, "")
-    assert ended.earliest is not None and ended.earliest <= disconnected_at
+    assert ended.earliest is not None
+    assert ended.earliest <= disconnected_at
     cluster.stop()
 
 
@@ -77,5 +78,6 @@ async def test_short_lived_sessions_evict_neither_members_nor_expired_sessions(t
         cluster.features.sessions.registry.track(session, cluster.now)
         close_session(cluster, session, is_expiry=False)
     ended = read_ended(cluster)
-    assert len(ended) == MAX_SESSIONS_PER_CATEGORY + 2 and {"0x2", "0x3"} <= ended.keys()
+    assert len(ended) == MAX_SESSIONS_PER_CATEGORY + 2
+    assert {"0x2", "0x3"} <= ended.keys()
     cluster.stop()

@@ -109,7 +109,8 @@ def test_disconnected_session_stays_listed() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS), (B, START_MS)], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     registry = harness.wait(1_000).poll([], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
-    assert registry.sessions[A].connected is False and registry.sessions[B].connected is False
+    assert registry.sessions[A].connected is False
+    assert registry.sessions[B].connected is False
     assert registry.sessions[A].last_seen_at == START_MS, "the time of the last contact must be retained"
 
 
@@ -136,7 +137,8 @@ def test_end_cause_is_inferred(last_seen_offset_ms: float, expiries: bool, owner
         [(A, START_MS + last_seen_offset_ms)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None
     )
     registry = harness.wait(1_000).poll([], expiries={} if expiries else None)
-    assert A not in registry.sessions and get_ended(registry).cause == cause
+    assert A not in registry.sessions
+    assert get_ended(registry).cause == cause
 
 
 def test_session_that_reaches_its_expiry_time_is_expired_and_listed_briefly() -> None:
@@ -194,11 +196,12 @@ def test_sessions_do_not_end_when_their_server_can_no_longer_list_sessions() -> 
     registry = harness.wait(1_000).poll([], lists_sessions=False)
     assert registry.sessions[A].connected is True, "the last report must stay valid for MAX_REPORT_AGE_MS"
     registry = harness.wait(MAX_REPORT_AGE_MS + 1).poll([], lists_sessions=False)
-    assert registry.sessions[A].connected is None and not registry.lists_connections and registry.missing
+    assert registry.sessions[A].connected is None
+    assert not registry.lists_connections
+    assert registry.missing
     registry = harness.wait(SESSION_TIMEOUT_MS + 2 * MAX_REPORT_AGE_MS).poll([], lists_sessions=False)
-    assert A not in registry.sessions and not registry.ended.list_records(), (
-        "a session must not be reported as ended without evidence"
-    )
+    assert A not in registry.sessions, "a session must not be reported as ended without evidence"
+    assert not registry.ended.list_records(), "a session must not be reported as ended without evidence"
 
 
 def test_no_expiry_is_estimated_if_a_server_does_not_list_sessions() -> None:
@@ -213,7 +216,8 @@ def test_sessions_do_not_end_without_a_quorum() -> None:
     harness.poll([(A, START_MS)], expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     for _ in range(60):
         registry = harness.wait(1_000).poll([], lists_sessions=False, has_quorum=False)
-    assert set(registry.sessions) == {A, B} and not registry.ended.list_records()
+    assert set(registry.sessions) == {A, B}
+    assert not registry.ended.list_records()
 
 
 def test_clock_jitter_does_not_change_timestamps() -> None:
@@ -284,7 +288,8 @@ def test_lab_node_is_listed_with_its_name_and_roles() -> None:
         1,
     )
     assert [(role.group, role.is_leader) for role in first.roles] == [("/election", True)]
-    assert sessions.total == sessions.matching == 3 and sessions.ephemerals == 5
+    assert sessions.total == sessions.matching == 3
+    assert sessions.ephemerals == 5
 
 
 def test_several_znodes_in_one_group_count_as_one_role() -> None:
@@ -303,9 +308,13 @@ def test_own_session_is_listed_and_cannot_be_expired() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
     own = session_list(cluster).sessions[format_hex(C)]
-    assert own.is_zooscope and own.name == "Zooscope" and own.connected and own.timeout_ms == 6_000
+    assert own.is_zooscope
+    assert own.name == "Zooscope"
+    assert own.connected
+    assert own.timeout_ms == 6_000
     refusal = expiry_preview(cluster, C).refusal
-    assert refusal is not None and "own session" in refusal.message
+    assert refusal is not None
+    assert "own session" in refusal.message
 
 
 def test_list_is_sorted_filtered_and_paged() -> None:
@@ -321,7 +330,8 @@ def test_list_is_sorted_filtered_and_paged() -> None:
         format_hex(A + n) for n in (0, 3, 6, 9)
     ]
     last_page = session_list(cluster, "sessions?offset=10&limit=5")
-    assert len(last_page.order) == 2 and last_page.matching == 12
+    assert len(last_page.order) == 2
+    assert last_page.matching == 12
     assert session_list(cluster, "sessions?filter=HOST-7").order == [format_hex(A + 7)]
     assert session_list(cluster, "sessions?filter=%2Fother%2F9").order == [format_hex(A + 9)]
     assert session_list(cluster, "sessions?reverse=yes&limit=1").order == [format_hex(A + 11)]
@@ -354,7 +364,8 @@ def test_preview_names_the_successor_of_a_leader() -> None:
     ]
     assert "boreas (c_0000000001)" in impacts[0].message
     second = {impact.group: impact for impact in expiry_preview(cluster, cluster.sessions["boreas"]).impacts}
-    assert not second["/election"].is_leader and "does not change" in second["/election"].message
+    assert not second["/election"].is_leader
+    assert "does not change" in second["/election"].message
     assert second["/service_registry"].remaining_count == 1
 
 
@@ -394,7 +405,9 @@ def test_preview_names_no_successor_for_a_sole_member_or_a_leader_znode() -> Non
     cluster.put("/locks/a/lock-0000000001", owner=A)
     cluster.advance(500)
     (only_impact,) = expiry_preview(cluster, A).impacts
-    assert only_impact.is_leader and only_impact.successor == "" and "it is the only member" in only_impact.message
+    assert only_impact.is_leader
+    assert only_impact.successor == ""
+    assert "it is the only member" in only_impact.message
     cluster.put("/app/leader", b"b", owner=B)
     cluster.put("/app/workers/w-1", b"a", owner=A)
     cluster.put("/app/workers/w-2", b"b", owner=B)

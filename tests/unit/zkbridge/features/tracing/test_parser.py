@@ -66,9 +66,11 @@ def test_frames_are_parsed_regardless_of_fragmentation(sizes: list[int], data: b
     for byte in server_bytes:
         client.tracer.on_server_data(bytes([byte]))
     state = client.sessions[42].state
-    assert state.data_watches == {"/election/c_1"} and not state.untraceable_reason
+    assert state.data_watches == {"/election/c_1"}
+    assert not state.untraceable_reason
     assert state.queues["/election"].own_znodes == {"/election/c_0000000002": "ephemeral"}
-    assert state.queues["/election"].last_read_at and not state.queues["/election"].pending_requests
+    assert state.queues["/election"].last_read_at
+    assert not state.queues["/election"].pending_requests
 
 
 @pytest.mark.parametrize(
@@ -87,7 +89,8 @@ def test_invalid_request_makes_the_client_untraceable(data: bytes) -> None:
     client.tracer.on_client_data(data)
     client.tracer.on_server_data(b"more" * 100)
     state = client.sessions[42].state
-    assert state.untraceable_reason and not state.queues
+    assert state.untraceable_reason
+    assert not state.queues
 
 
 @given(st.binary(max_size=300), st.binary(max_size=300))
@@ -118,7 +121,8 @@ def test_passwords_are_not_retained() -> None:
     client.handshake()
     client.tracer.on_client_data(request_frame(-4, Auth(0, "digest", PASSWORD.decode())))
     state = client.sessions[42].state
-    assert state.last_seen and not state.untraceable_reason
+    assert state.last_seen
+    assert not state.untraceable_reason
     parts = [vars(part) for part in (client.tracer, client.tracer._request_splitter, client.sessions[42])]
     assert PASSWORD.decode() not in str(parts)
 

@@ -22,18 +22,23 @@ def test_any_watch_that_fires_on_deletion_is_correct(kind: str, deleted: str) ->
     """If a candidate other than the predecessor is deleted, the client does not have to list the candidates again."""
     client = idle_client(QueueActivity({OWN: "ephemeral"}, last_read_at=1, deleted_sibling=deleted), **{kind: {MIDDLE}})
     assessment = assess(client, OWN, Ranking(CANDIDATES[1:] if deleted else CANDIDATES))
-    assert assessment is not None and assessment.verdict == "right", assessment
+    assert assessment is not None, assessment
+    assert assessment.verdict == "right", assessment
 
 
 def test_not_relisting_candidates_is_wrong_only_if_another_candidate_is_ahead() -> None:
     client = idle_client(QueueActivity({OWN: "ephemeral"}, last_read_at=1, deleted_sibling=MIDDLE))
     assessment = assess(client, OWN, Ranking(CANDIDATES[2:]))
-    assert assessment is not None and assessment.verdict != "wrong", assessment
+    assert assessment is not None, assessment
+    assert assessment.verdict != "wrong", assessment
     assessment = assess(client, OWN, Ranking([CANDIDATES[0], CANDIDATES[2]]))
-    assert assessment is not None and assessment.verdict == "wrong", assessment
+    assert assessment is not None, assessment
+    assert assessment.verdict == "wrong", assessment
 
 
 def test_verdict_mentions_a_persistent_predecessor() -> None:
     client = idle_client(QueueActivity({OWN: "ephemeral"}, last_read_at=1), data_watches={MIDDLE})
     assessment = assess(client, OWN, Ranking([CANDIDATES[0], Candidate(MIDDLE, 0), CANDIDATES[2]]))
-    assert assessment is not None and assessment.verdict == "right" and "until it is deleted" in assessment.message
+    assert assessment is not None
+    assert assessment.verdict == "right"
+    assert "until it is deleted" in assessment.message

@@ -40,9 +40,12 @@ def test_new_topic_waits_until_its_paths_are_checked() -> None:
     assert not recheck.ready(topic_a)
     assert wakeups == [1]
     due = recheck.due_paths(0)
-    assert due == {"/a"} and not recheck.ready(topic_b)
+    assert due == {"/a"}
+    assert not recheck.ready(topic_b)
     recheck.finish_check(due, succeeded=True)
-    assert recheck.ready(topic_a) and published_data(recheck, topic_a) == "eA==" and not recheck.ready(topic_b)
+    assert recheck.ready(topic_a)
+    assert published_data(recheck, topic_a) == "eA=="
+    assert not recheck.ready(topic_b)
     assert recheck.due_paths(1) == {"/b"}
 
 
@@ -70,10 +73,13 @@ def test_failed_check_withholds_data_only_from_new_topics() -> None:
     recheck.finish_check(recheck.due_paths(0), succeeded=True)
     recheck.ready(new)
     recheck.finish_check(recheck.due_paths(RECHECK_INTERVAL_MS), succeeded=False)
-    assert recheck.ready(new) and published_data(recheck, new) == "" and published_data(recheck, existing) == "eA=="
+    assert recheck.ready(new)
+    assert published_data(recheck, new) == ""
+    assert published_data(recheck, existing) == "eA=="
     revision = recheck.revision(new)
     recheck.finish_check(recheck.due_paths(2 * RECHECK_INTERVAL_MS), succeeded=True)
-    assert recheck.revision(new) > revision and published_data(recheck, new) == "eA=="
+    assert recheck.revision(new) > revision
+    assert published_data(recheck, new) == "eA=="
 
 
 def test_previews_cause_a_bounded_number_of_reads() -> None:

@@ -109,7 +109,8 @@ async def test_unreadable_znode_is_reported_without_its_children() -> None:
     ensemble.unreadable.add("/a/x")
     assert await finish(ensemble.walk("/a")) == ["/a", "/a/x!", "/a/y"]
     walk = ensemble.walk("/a", after="/a/x")
-    assert await finish(walk) == ["/a/y"] and walk.is_cursor_unreadable
+    assert await finish(walk) == ["/a/y"]
+    assert walk.is_cursor_unreadable
 
 
 @pytest.mark.parametrize("code", ["acl-denied", "not-live"])

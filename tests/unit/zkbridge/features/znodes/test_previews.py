@@ -47,30 +47,36 @@ def published_preview(loader: PreviewLoader) -> tuple[str, int]:
 
 def test_missing_data_is_requested_and_then_published_when_it_arrives() -> None:
     _, loader, requested_paths = make_loader()
-    assert published_preview(loader) == (b64encode(b"0123").decode(), 4) and requested_paths == ["/a"]
+    assert published_preview(loader) == (b64encode(b"0123").decode(), 4)
+    assert requested_paths == ["/a"]
     before = loader.revision(TOPIC)
     loader.store("/a", 1, b"0123456789")
-    assert loader.revision(TOPIC) > before and loader.revision(parse_topic("status")) == 5
-    assert published_preview(loader) == (b64encode(b"0123456789").decode(), 10) and requested_paths == ["/a"]
+    assert loader.revision(TOPIC) > before
+    assert loader.revision(parse_topic("status")) == 5
+    assert published_preview(loader) == (b64encode(b"0123456789").decode(), 10)
+    assert requested_paths == ["/a"]
 
 
 def test_short_data_is_not_requested() -> None:
     source, loader, requested_paths = make_loader()
     source.set_data(1, b"0123")
-    assert published_preview(loader)[1] == 4 and requested_paths == []
+    assert published_preview(loader)[1] == 4
+    assert requested_paths == []
 
 
 def test_outdated_cached_data_is_not_published() -> None:
     source, loader, requested_paths = make_loader()
     loader.store("/a", 1, b"0123456789")
     source.set_data(2, b"abcdefghij")
-    assert published_preview(loader) == (b64encode(b"abcd").decode(), 4) and requested_paths == ["/a"]
+    assert published_preview(loader) == (b64encode(b"abcd").decode(), 4)
+    assert requested_paths == ["/a"]
 
 
 def test_data_newer_than_the_mirror_is_withheld_until_the_mirror_catches_up() -> None:
     source, loader, requested_paths = make_loader()
     loader.store("/a", 2, b"abcdefghij")
-    assert published_preview(loader)[1] == 4 and requested_paths == []
+    assert published_preview(loader)[1] == 4
+    assert requested_paths == []
     source.set_data(2, b"abcdefghij")
     assert published_preview(loader)[1] == 10
 
@@ -82,10 +88,12 @@ def test_preview_size_and_cache_size_are_bounded() -> None:
     assert published_preview(loader)[1] == MAX_PREVIEW_BYTES
     for n in range(MAX_CACHED_PREVIEWS):
         loader.store(f"/{n}", 1, b"")
-    assert published_preview(loader)[1] == 4 and requested_paths == ["/a"]
+    assert published_preview(loader)[1] == 4
+    assert requested_paths == ["/a"]
 
 
 def test_missing_znode_is_passed_through() -> None:
     source, loader, requested_paths = make_loader()
     source.znode = Znode("/a", False)
-    assert loader.value(TOPIC, 0) == Znode("/a", False) and requested_paths == []
+    assert loader.value(TOPIC, 0) == Znode("/a", False)
+    assert requested_paths == []

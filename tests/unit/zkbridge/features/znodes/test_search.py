@@ -196,7 +196,8 @@ def test_invalid_query_is_rejected_with_a_reason(
 ) -> None:
     with pytest.raises(InvalidTopicError) as raised:
         Query(text, target, mode)
-    assert raised.value.problem.code == "bad-query" and message in raised.value.problem.message
+    assert raised.value.problem.code == "bad-query"
+    assert message in raised.value.problem.message
 
 
 def test_match_reports_its_span_and_excerpt() -> None:
@@ -204,9 +205,12 @@ def test_match_reports_its_span_and_excerpt() -> None:
     assert (hit.path, hit.start, hit.end, hit.text) == ("/a\u20ac/bc", 3, 5, "")
     long = b"first\n" + b"x" * 100 + "\u20acneedle\u20ac".encode() + b"y" * 300
     (hit,) = Scan(build_tree({"/a": long}), Query("needle", "data")).step(9)
-    assert hit.text[hit.start : hit.end] == "needle" and hit.text[hit.start - 1] == "\u20ac" and len(hit.text) < 160
+    assert hit.text[hit.start : hit.end] == "needle"
+    assert hit.text[hit.start - 1] == "\u20ac"
+    assert len(hit.text) < 160
     (hit,) = Scan(build_tree({"/a": b"\xff\xfeneedle\xff"}), Query("needle", "data")).step(9)
-    assert hit.text == "\ufffd\ufffdneedle\ufffd" and hit.start == 2
+    assert hit.text == "\ufffd\ufffdneedle\ufffd"
+    assert hit.start == 2
     (hit,) = Scan(build_tree({"/a/b": b""}), Query("b*", "path", "glob")).step(9)
     assert hit.path[hit.start : hit.end] == "b"
 
@@ -298,14 +302,17 @@ def flat_tree(count: int = 500) -> Tree:
 
 def test_search_publishes_partial_results_until_it_is_done() -> None:
     harness = SearchHarness(flat_tree())
-    assert harness.value("n00") == Search({}, 0, 502) and harness.wakeups == 1
+    assert harness.value("n00") == Search({}, 0, 502)
+    assert harness.wakeups == 1
     revisions = [harness.searches.revision(topic("n00"))]
     values = []
     while harness.step():
         revisions.append(harness.searches.revision(topic("n00")))
         values.append(harness.value("n00"))
     last = harness.value("n00")
-    assert last.done and not last.truncated and last.searched == last.total == 502
+    assert last.done
+    assert not last.truncated
+    assert last.searched == last.total == 502
     assert hit_paths(last) == [f"/a/n00{n:02}" for n in range(100)]
     assert any(0 < len(value.hits) < 100 and not value.done for value in values)
     assert revisions == sorted(set(revisions))
@@ -317,7 +324,10 @@ def test_hits_are_truncated_at_the_limit() -> None:
     harness.value("n", limit=3)
     harness.finish()
     value = harness.value("n", limit=3)
-    assert value.done and value.truncated and len(value.hits) == 3 and value.searched < value.total == 502
+    assert value.done
+    assert value.truncated
+    assert len(value.hits) == 3
+    assert value.searched < value.total == 502
     for limit in ("0", "1001", "x"):
         with pytest.raises(InvalidTopicError):
             harness.value("n", limit=limit)
@@ -328,8 +338,10 @@ def test_data_search_covers_the_cached_prefix_of_the_data() -> None:
     harness.value("value 7", in_="data")
     harness.finish()
     value = harness.value("value 7", in_="data")
-    assert value.preview_bytes == 1_024 and len(value.hits) == 11
-    assert value.hits["0"].text == "value 7" and value.hits["0"].start == 0
+    assert value.preview_bytes == 1_024
+    assert len(value.hits) == 11
+    assert value.hits["0"].text == "value 7"
+    assert value.hits["0"].start == 0
 
 
 def test_results_follow_changes_to_the_tree() -> None:
@@ -343,7 +355,8 @@ def test_results_follow_changes_to_the_tree() -> None:
     harness.finish()
     value = harness.value("n000")
     assert hit_paths(value) == ["/a/n0000", "/a/n0001", "/a/n0002", *(f"/a/n000{n}" for n in range(4, 10)), "/n000"]
-    assert "3" not in value.hits and "10" in value.hits
+    assert "3" not in value.hits
+    assert "10" in value.hits
     assert "/a/other" in hit_paths(harness.value("value 1", in_="data"))
     revision = harness.searches.revision(topic("n000"))
     harness.change("/a/n0001", b"something else")
@@ -387,10 +400,12 @@ def test_search_restarts_after_the_tree_is_reloaded() -> None:
 
 def test_search_waits_for_the_initial_load() -> None:
     harness = SearchHarness(Tree())
-    assert harness.value("n") == Search({}) and not harness.step()
+    assert harness.value("n") == Search({})
+    assert not harness.step()
     harness.tree.replace(FreshTree(pack(Znode()), {"/": {"n": pack(Znode())}}), 1, 1)
     harness.finish()
-    assert harness.value("n").done and hit_paths(harness.value("n")) == ["/n"]
+    assert harness.value("n").done
+    assert hit_paths(harness.value("n")) == ["/n"]
 
 
 def test_released_search_stops() -> None:
@@ -399,7 +414,8 @@ def test_released_search_stops() -> None:
     harness.step()
     harness.searches.release(topic("n"))
     harness.searches.release(topic("n"))
-    assert not harness.step() and harness.searches.revision(topic("n")) == 0
+    assert not harness.step()
+    assert harness.searches.revision(topic("n")) == 0
 
 
 def test_invalid_search_schedules_no_work() -> None:
@@ -435,7 +451,8 @@ def test_search_is_not_done_while_changes_are_pending() -> None:
     harness.step()
     assert not harness.value("value", in_="data").done
     harness.finish()
-    assert harness.value("value", in_="data").done and not harness.value("value", in_="data").hits
+    assert harness.value("value", in_="data").done
+    assert not harness.value("value", in_="data").hits
 
 
 def test_cost_of_a_change_is_independent_of_the_number_of_searches() -> None:
@@ -495,4 +512,6 @@ def test_step_covers_fewer_znodes_if_their_data_is_large() -> None:
         before = scan.searched
         list(scan.step(2_048))
         steps.append(scan.searched - before)
-    assert scan.searched == len(tree) and max(steps[:2]) >= 2_048 and 0 < max(steps[3:-1]) <= 8
+    assert scan.searched == len(tree)
+    assert max(steps[:2]) >= 2_048
+    assert 0 < max(steps[3:-1]) <= 8

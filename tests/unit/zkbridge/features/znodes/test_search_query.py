@@ -71,7 +71,8 @@ async def test_search_covers_names_and_currently_readable_data() -> None:
 
 async def test_full_data_option_searches_beyond_the_preview() -> None:
     results = await search(FakeClient(), q="orders", full_data=True)
-    assert hit_locations(results)[1:] == [("data", "/limits"), ("data", "/long")] and results.partial_count == 0
+    assert hit_locations(results)[1:] == [("data", "/limits"), ("data", "/long")]
+    assert results.partial_count == 0
     assert (results.hits[-1].text, results.hits[-1].start) == ("orders: 7", 0)
 
 
@@ -79,12 +80,14 @@ async def test_znodes_left_unread_at_the_deadline_count_as_partially_searched(mo
     monkeypatch.setattr(search_query, "READ_DEADLINE_SECONDS", -1.0)
     monkeypatch.setattr(search_query, "READ_BATCH_BYTES", 1)
     results = await search(FakeClient(), q="orders", full_data=True)
-    assert hit_locations(results) == [("name", "/orders"), ("data", "/limits")] and results.partial_count == 1
+    assert hit_locations(results) == [("name", "/orders"), ("data", "/limits")]
+    assert results.partial_count == 1
 
 
 async def test_limit_applies_separately_to_names_and_data() -> None:
     results = await search(FakeClient(), q="r", limit=1)
-    assert [hit.matched_in for hit in results.hits] == ["name", "data"] and results.truncated
+    assert [hit.matched_in for hit in results.hits] == ["name", "data"]
+    assert results.truncated
 
 
 @pytest.mark.parametrize(

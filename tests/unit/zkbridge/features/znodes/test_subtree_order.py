@@ -89,7 +89,8 @@ def test_children_of_a_large_parent_are_sorted_in_chunks_and_cached(monkeypatch:
     assert None not in list(order.parents_first("/a", "/a/50")), "the next page must reuse the sorted names"
     tree.apply({"/a": Znode(czxid=1, pzxid=9), "/a/500": Znode(czxid=9)})
     items = list(order.parents_first("/a", "/a/50"))
-    assert items[0] == "/a/500" and None not in items, "a new child must not cause the others to be sorted again"
+    assert items[0] == "/a/500", "a new child must not cause the others to be sorted again"
+    assert None not in items, "a new child must not cause the others to be sorted again"
 
 
 @given(st.lists(st.tuples(st.sets(names), st.sets(names), names), max_size=8), st.integers(1, 4), st.integers(0, 20))

@@ -109,7 +109,9 @@ def test_unreadable_znode_has_no_stat_or_data() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.tree.apply({"/secret": MirroredZnode(is_unreadable=True)})
     secret = znode_value(cluster, "/secret")
-    assert secret.unreadable and secret.stat is None and secret.data == ""
+    assert secret.unreadable
+    assert secret.stat is None
+    assert secret.data == ""
     assert "no read access" in secret.summary
 
 
@@ -132,6 +134,8 @@ def test_redacted_znodes_and_rows_are_flagged() -> None:
     source = RedactionMarker(cluster.topics, PathFilter([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
         znode = source.value(parse_topic(format_topic("znode", path=path)), cluster.now)
-        assert isinstance(znode, Znode) and znode.redacted is redacted
+        assert isinstance(znode, Znode)
+        assert znode.redacted is redacted
     rows = source.value(parse_topic(format_topic("children", path="/app")), cluster.now)
-    assert isinstance(rows, Children) and {name for name, row in rows.rows.items() if row.redacted} == {"keys"}
+    assert isinstance(rows, Children)
+    assert {name for name, row in rows.rows.items() if row.redacted} == {"keys"}

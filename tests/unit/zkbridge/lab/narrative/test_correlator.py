@@ -200,9 +200,12 @@ def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str,
     for entry in cluster.summary_entries:
         sentence = format_plain(entry.parts)
         assert sentence.endswith((".", ": connection refused")), sentence
-        assert "  " not in sentence and " ." not in sentence and ".." not in sentence, sentence
+        assert "  " not in sentence, sentence
+        assert " ." not in sentence, sentence
+        assert ".." not in sentence, sentence
         numbers = list(dict.fromkeys(mark.number for mark in entry.markers))
-        assert numbers == list(range(1, len(numbers) + 1)) and len(numbers) <= 4, sentence
+        assert numbers == list(range(1, len(numbers) + 1)), sentence
+        assert len(numbers) <= 4, sentence
         assert re.findall(r"\((\d+)\)", sentence) == list(map(str, numbers)), sentence
         assert not re.search(r"\bNone\b|nan|-\d+(\.\d)? m?s\b", sentence), sentence
         assert {part.ref for part in entry.parts if part.kind == "node"} <= node_ids

@@ -31,7 +31,9 @@ def test_five_nodes_form_a_watch_chain() -> None:
     assert (diagram.leader, diagram.successor) == ("atlas", "boreas")
     assert (diagram.min_detection_ms, diagram.max_detection_ms) == (2667, 5500)
     leader = diagram.nodes["atlas"]
-    assert leader.is_leader and leader.lab.elected_at is not None and leader.leader_since is not None
+    assert leader.is_leader
+    assert leader.lab.elected_at is not None
+    assert leader.leader_since is not None
     assert leader.lab.actions == ["stop", "kill", "pause"]
     assert leader.server == "2"
     assert (leader.timeout_ms, leader.lab.requested_timeout_ms) == (SESSION_TIMEOUT_MS, SESSION_TIMEOUT_MS)
@@ -119,7 +121,8 @@ def test_expiry_estimate_uses_the_last_heartbeat() -> None:
     cluster.inputs.probes.send((probe,), cluster.now)
     node = cluster.diagram.nodes["boreas"]
     assert (node.state, node.since, node.last_seen_at) == ("paused", paused_at - 3, last_seen)
-    assert node.expires_at is not None and node.expires_at >= last_seen + SESSION_TIMEOUT_MS
+    assert node.expires_at is not None
+    assert node.expires_at >= last_seen + SESSION_TIMEOUT_MS
     assert node.lab.actions == ["kill", "resume"]
 
 
@@ -180,7 +183,8 @@ def test_fired_watch_is_shown_for_ten_seconds() -> None:
     cluster.expire("atlas")
     take_over(cluster, "boreas", "atlas")
     fired = cluster.diagram.nodes["boreas"].lab.fired_watch
-    assert fired is not None and (fired.owner, fired.path) == ("atlas", "/election/c_0000000000")
+    assert fired is not None
+    assert (fired.owner, fired.path) == ("atlas", "/election/c_0000000000")
     assert cluster.advance(9_900).diagram.nodes["boreas"].lab.fired_watch is not None
     assert cluster.advance(200).diagram.nodes["boreas"].lab.fired_watch is None
 
@@ -191,7 +195,8 @@ def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
     cluster.advance(4200)
     cluster.expire("atlas")
     before = cluster.diagram.nodes
-    assert before["boreas"].is_leader and before["boreas"].lab.elected_at is None
+    assert before["boreas"].is_leader
+    assert before["boreas"].lab.elected_at is None
     cluster.report("boreas", "elected", path=cluster.candidates["boreas"])
     cluster.report("ceres", "acknowledged", path=cluster.candidates["boreas"])
     after = cluster.diagram.nodes

@@ -45,9 +45,8 @@ def test_herd_is_separate_from_the_main_election() -> None:
     assert all(event.lane not in ("draco", "eris") for event in cluster.timeline.events.values())
     nodes = herd_diagram(cluster).nodes
     assert [node.watches for node in nodes.values()] == [[], ["draco"], ["draco"]]
-    assert [node.position for node in nodes.values()] == [1, 2, 3] and all(
-        node.lab.is_managed for node in nodes.values()
-    )
+    assert [node.position for node in nodes.values()] == [1, 2, 3]
+    assert all(node.lab.is_managed for node in nodes.values())
     assert [cluster.lab.narrative.diagram.get_group_of(node_id) for node_id in ("atlas", "eris", "icarus")] == [
         "/election",
         HERD,
@@ -96,7 +95,8 @@ def test_second_herd_acknowledges_its_own_leader() -> None:
     assert [nodes[name].lab.known_leader for name in ("draco", "eris")] == ["draco", "draco"]
     cluster.report("eris", "fired", path=f"{HERD}/c_0000000000")
     fired = herd_diagram(cluster).nodes["eris"].lab.fired_watch
-    assert fired is not None and fired.owner == "draco"
+    assert fired is not None
+    assert fired.owner == "draco"
 
 
 def test_summary_reports_the_herd_effect() -> None:

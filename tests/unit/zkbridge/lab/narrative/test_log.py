@@ -27,11 +27,13 @@ def test_cause_is_linked_and_backdated_when_it_arrives_after_its_effect() -> Non
     log = EventLog()
     killed = log.add(ev.ProcessKilled(1.0, "node-a"), key=("expiry_cause", "a"))
     fired = log.add(ev.WatchFired(10.0, "node-b"), ("deleted", "/x"))
-    assert fired.awaits_cause and fired.cause is None
+    assert fired.awaits_cause
+    assert fired.cause is None
     ended = log.add(ev.SessionEnded(13.0, "node-a"), ("expiry_cause", "a"), ("session_ended", "a"))
     deleted = log.add(ev.EphemeralDeleted(13.0, "node-a", "/x"), ("session_ended", "a"), ("deleted", "/x"))
     # A watch cannot fire before the deletion, so the deletion and its causes are backdated.
-    assert (fired.cause, deleted.cause, ended.cause) == (deleted, ended, killed) and not fired.awaits_cause
+    assert (fired.cause, deleted.cause, ended.cause) == (deleted, ended, killed)
+    assert not fired.awaits_cause
     assert [event.at for event in (killed, ended, deleted, fired)] == [1.0, 10.0, 10.0, 10.0]
     assert log.sorted_events() == [killed, ended, deleted, fired]
 
@@ -69,7 +71,8 @@ def test_evicted_events_are_counted_and_their_open_spans_remain() -> None:
         fixture.log.add(ev.ClientReconnected(float(number), "node-a"))
         fixture.log.add(ev.ZnodeChanged(float(number), path="/x"))
     value = fixture.value(1000.0)
-    assert len(value.events) == 2 * MAX_EVENTS and value.omitted_count == 2001 - 2 * MAX_EVENTS
+    assert len(value.events) == 2 * MAX_EVENTS
+    assert value.omitted_count == 2001 - 2 * MAX_EVENTS
     assert [(span.kind, span.start, span.end) for span in value.spans.values()] == [("alive", 0.0, None)]
 
 

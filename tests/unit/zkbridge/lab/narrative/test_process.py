@@ -49,7 +49,8 @@ def test_dismissing_a_paused_node_does_not_report_the_pause_again() -> None:
     cluster.report("boreas", "exited", signal=9)
     cluster.expire("boreas")
     cluster.report("boreas", "requested", action="node.dismiss", actor="ada")
-    assert sum(text.count("was paused") for text in cluster.summary) == 1 and "boreas" not in cluster.value("lab").ended
+    assert sum(text.count("was paused") for text in cluster.summary) == 1
+    assert "boreas" not in cluster.value("lab").ended
 
 
 def test_node_can_report_its_connection_before_the_supervisor_reports_the_spawn() -> None:

@@ -71,7 +71,8 @@ def test_start_and_join_of_a_new_lab_server_share_one_summary_entry() -> None:
     cluster.report("server-4", "exited", code=143)
     probe(cluster, **THREE_VOTERS)
     assert cluster.headline.startswith("Server 4 was stopped (1). Server 4 left the ensemble: 3 voters")
-    assert cluster.ensemble.processes == {} and cluster.value("lab").faults == {}
+    assert cluster.ensemble.processes == {}
+    assert cluster.value("lab").faults == {}
 
 
 def test_removal_is_the_last_entry_even_soon_after_another_server_restarted() -> None:

@@ -20,7 +20,8 @@ def test_summary_names_the_user_who_expired_a_session() -> None:
     cluster.join("atlas")
     cluster.advance(3_000)
     assert cluster.headline.startswith("atlas's session was expired by ann"), cluster.headline
-    assert "session expired" not in cluster.headline and "joined /election as" in cluster.headline
+    assert "session expired" not in cluster.headline
+    assert "joined /election as" in cluster.headline
     labels = [event.label for event in cluster.timeline.events.values()]
     assert any("session was expired by ann" in label for label in labels), labels
     assert cluster.value("sessions").ended[format_hex(0x200000000001000)].user == "ann"
@@ -35,9 +36,8 @@ def test_expiry_of_a_paused_node_is_attributed_to_the_user() -> None:
     )
     cluster.expire("boreas")
     cluster.advance(3_000)
-    assert "its session was expired by bob" in cluster.headline and "session expired" not in cluster.headline, (
-        cluster.headline
-    )
+    assert "its session was expired by bob" in cluster.headline, cluster.headline
+    assert "session expired" not in cluster.headline, cluster.headline
 
 
 def test_expiry_long_after_the_request_is_not_attributed_to_the_user() -> None:

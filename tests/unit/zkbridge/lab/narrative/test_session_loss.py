@@ -28,7 +28,8 @@ def test_partitioned_leader_keeps_running_and_claims_leadership() -> None:
     node = partition_leader_until_expiry().diagram.nodes["atlas"]
     assert (node.state, node.cause, node.lab.link_fault) == ("dead", "partitioned too long", "partitioned")
     assert node.lab.pid is not None
-    assert node.lab.elected_at is not None and node.lab.connection == "suspended"
+    assert node.lab.elected_at is not None
+    assert node.lab.connection == "suspended"
     assert node.lab.actions == ["stop", "kill", "pause"]
 
 

@@ -137,7 +137,8 @@ def test_node_that_joined_during_the_initial_load_has_a_span() -> None:
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     cluster.advance(2_000)
     spans = {(span.lane, span.kind) for span in cluster.timeline.spans.values()}
-    assert ("atlas", "alive") in spans and len(cluster.summary) <= entry_count + 1, cluster.summary
+    assert ("atlas", "alive") in spans, cluster.summary
+    assert len(cluster.summary) <= entry_count + 1, cluster.summary
 
 
 def test_lanes_of_a_non_lab_election_are_named_after_its_znodes() -> None:

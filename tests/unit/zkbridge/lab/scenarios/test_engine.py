@@ -36,10 +36,13 @@ async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
     harness = EngineHarness(break_lab)
     run = await harness.run_to_end()
     assert (run.state, run.message, run.user) == ("passed", "1 check passed.", "ann")
-    assert harness.lab.down == set() and harness.lab.nodes == 3
+    assert harness.lab.down == set()
+    assert harness.lab.nodes == 3
     assert harness.lab.calls == ["server.kill 2", "node.kill ceres", "server.start 2", "node.add"]
     states = [value.current.state for value in harness.published if value.current is not None]
-    assert states[0] == "running" and "resetting" in states and states[-1] == "passed"
+    assert states[0] == "running"
+    assert "resetting" in states
+    assert states[-1] == "passed"
     assert [(finished.name, finished.state) for finished in harness.published[-1].past] == [("one", "passed")]
 
 
@@ -53,7 +56,9 @@ async def test_failed_check_fails_the_run(stops: bool, numbers: list[int]) -> No
         script.check("Response time", "soon", "5 s", passed=False)
 
     run = await EngineHarness(fail_checks).run_to_end()
-    assert run.state == "failed" and "Woken" in run.message and numbers_in(run.message) == numbers
+    assert run.state == "failed"
+    assert "Woken" in run.message
+    assert numbers_in(run.message) == numbers
 
 
 async def test_run_without_checks_fails() -> None:
@@ -61,7 +66,8 @@ async def test_run_without_checks_fails() -> None:
         script.show("Do nothing")
 
     run = await EngineHarness(idle).run_to_end()
-    assert run.state == "failed" and "no checks" in run.message
+    assert run.state == "failed"
+    assert "no checks" in run.message
 
 
 async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
@@ -72,8 +78,10 @@ async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
 
     harness = EngineHarness(time_out)
     run = await harness.run_to_end()
-    assert run.state == "failed" and "pigs fly" in run.message
-    assert harness.lab.down == set() and harness.lab.nodes == 3
+    assert run.state == "failed"
+    assert "pigs fly" in run.message
+    assert harness.lab.down == set()
+    assert harness.lab.nodes == 3
 
 
 async def test_refused_call_and_exception_fail_the_run_with_a_message() -> None:
@@ -83,7 +91,9 @@ async def test_refused_call_and_exception_fail_the_run_with_a_message() -> None:
     harness = EngineHarness(make_refused_call)
     harness.lab.refused_method = "server.kill"
     run = await harness.run_to_end()
-    assert run.state == "failed" and "server.kill was refused" in run.message and "It did not work" in run.message
+    assert run.state == "failed"
+    assert "server.kill was refused" in run.message
+    assert "It did not work" in run.message
 
     async def crash(script: Script) -> None:
         raise ZeroDivisionError
@@ -97,7 +107,8 @@ async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -
     harness.lab.refused_method = "server.start"
     run = await harness.run_to_end()
     assert run.state == "failed"
-    assert "reset was incomplete" in run.message and "all servers are up" in run.message
+    assert "reset was incomplete" in run.message
+    assert "all servers are up" in run.message
     assert harness.lab.nodes == 3, "the remaining reset steps must still run"
 
 
@@ -108,7 +119,8 @@ async def test_cancel_resets_the_lab() -> None:
     await harness.engine.reset(ScenarioTarget("one"))
     run = await harness.wait_for_end()
     assert run.state == "canceled"
-    assert harness.lab.down == set() and harness.lab.nodes == 3
+    assert harness.lab.down == set()
+    assert harness.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
         await harness.engine.reset(ScenarioTarget())
 
@@ -119,7 +131,8 @@ async def test_second_cancel_does_not_interrupt_the_reset() -> None:
     await wait_until(lambda: harness.lab.nodes == 2)
     for _ in range(2):
         await harness.engine.reset(ScenarioTarget())
-    assert (await harness.wait_for_end()).state == "canceled" and harness.lab.down == set()
+    assert (await harness.wait_for_end()).state == "canceled"
+    assert harness.lab.down == set()
 
 
 async def test_refusals_explain_the_reason() -> None:
@@ -195,7 +208,8 @@ async def test_run_sees_only_records_written_after_its_start() -> None:
     await harness.run()
     harness.engine.on_record(ProcessRecord(2.0, "boreas", "fired", path="/a"))
     harness.engine.on_record(ProcessRecord(3.0, "ceres", "fired", path="/b"))
-    assert (await harness.finish()).state == "passed" and [record.process_id for record in records] == ["boreas"]
+    assert (await harness.finish()).state == "passed"
+    assert [record.process_id for record in records] == ["boreas"]
 
 
 async def test_driver_sets_the_actor_on_calls_and_propagates_refusals() -> None:
@@ -266,7 +280,8 @@ async def test_run_is_refused_if_it_cannot_be_recorded() -> None:
     harness.is_disk_full = True
     with pytest.raises(CommandError, match="No space"):
         await harness.run()
-    assert harness.lab.calls == [] and not harness.engine.is_running
+    assert harness.lab.calls == []
+    assert not harness.engine.is_running
     harness.is_disk_full = False
     assert (await harness.run_to_end()).state == "passed"
 
@@ -283,11 +298,15 @@ async def test_next_bridge_resets_an_interrupted_run() -> None:
         await successor.run()
     successor.engine.on_log_replayed()
     successor.engine.tick()
-    assert successor.published[-1].current is not None and successor.published[-1].current.state == "resetting"
+    assert successor.published[-1].current is not None
+    assert successor.published[-1].current.state == "resetting"
     run = await successor.wait_for_end()
-    assert first.lab.down == set() and first.lab.nodes == 3 and first.lab.non_members == set()
+    assert first.lab.down == set()
+    assert first.lab.nodes == 3
+    assert first.lab.non_members == set()
     assert (run.run, run.name, run.title, run.user) == (first.records[0].run, "one", "One", "ann")
-    assert run.state == "failed" and run.started_at == first.records[0].at
+    assert run.state == "failed"
+    assert run.started_at == first.records[0].at
     assert run.message.startswith("Zooscope stopped during the scenario")
     assert [finished.message for finished in successor.published[-1].past] == [run.message]
     third = EngineHarness(break_lab, first.lab, first.records)
@@ -305,7 +324,8 @@ async def test_later_bridge_does_not_reset_a_finished_run() -> None:
     successor = EngineHarness(break_lab, harness.lab, harness.records)
     successor.engine.on_log_replayed()
     successor.engine.tick()
-    assert not successor.engine.is_running and harness.lab.nodes == 7
+    assert not successor.engine.is_running
+    assert harness.lab.nodes == 7
 
 
 async def test_cancel_waits_for_the_call_in_progress() -> None:
@@ -317,10 +337,12 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
     for _ in range(2):
         await harness.engine.reset(ScenarioTarget("one"))
         await asyncio.sleep(0.02)
-    assert harness.lab.calls == ["server.kill 2"] and harness.lab.down == set()
+    assert harness.lab.calls == ["server.kill 2"]
+    assert harness.lab.down == set()
     harness.lab.gate.set()
     assert (await harness.wait_for_end()).state == "canceled"
-    assert harness.lab.calls == ["server.kill 2", "server.start 2"] and harness.lab.down == set()
+    assert harness.lab.calls == ["server.kill 2", "server.start 2"]
+    assert harness.lab.down == set()
 
 
 async def test_reset_restores_the_original_number_of_herd_variant_nodes() -> None:
@@ -328,7 +350,8 @@ async def test_reset_restores_the_original_number_of_herd_variant_nodes() -> Non
     harness.lab.herd = 2
     harness.lab.znodes = {"/election_herd", "/scenario"}
     await harness.run_to_end()
-    assert harness.lab.herd == 2 and harness.lab.znodes == {"/election_herd", "/scenario"}
+    assert harness.lab.herd == 2
+    assert harness.lab.znodes == {"/election_herd", "/scenario"}
 
     async def change_herd(script: Script) -> None:
         for _ in range(3):
@@ -375,7 +398,9 @@ async def test_reset_tolerates_a_concurrent_repair() -> None:
     original_dispatch = harness.lab.dispatch
     harness.engine._context = msgspec.structs.replace(harness.engine._context, dispatch=dispatch)
     assert (await harness.run_to_end()).state == "passed"
-    assert harness.lab.down == set() and harness.lab.non_members == set() and harness.lab.nodes == 3
+    assert harness.lab.down == set()
+    assert harness.lab.non_members == set()
+    assert harness.lab.nodes == 3
 
 
 async def test_reset_stops_a_node_that_appears_late() -> None:
@@ -388,7 +413,8 @@ async def test_reset_stops_a_node_that_appears_late() -> None:
 
     harness = EngineHarness(add_node)
     assert (await harness.run_to_end()).state == "passed"
-    assert harness.lab.nodes == 3 and harness.lab.calls == ["node.stop draco"]
+    assert harness.lab.nodes == 3
+    assert harness.lab.calls == ["node.stop draco"]
 
 
 def test_text_of_each_question_is_self_contained() -> None:
@@ -405,7 +431,9 @@ def test_text_of_each_question_is_self_contained() -> None:
 def test_first_scenario_runs_in_any_lab() -> None:
     """The list of scenarios relies on this, to tell the lab's problems from a scenario's requirements."""
     first = SCENARIOS[0]
-    assert not (first.sizes or first.min_nodes or first.needs_network_faults)
+    assert not (first.sizes)
+    assert not (first.min_nodes)
+    assert not (first.needs_network_faults)
 
 
 def test_lesson_and_guide_follow_the_course_order() -> None:

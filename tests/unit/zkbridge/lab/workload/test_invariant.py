@@ -65,7 +65,8 @@ def test_queues_are_balanced_and_bounded(tasks: list[str], queues: dict[str, int
 def test_ledger_tracks_numbers_and_counts_duplicates(first: list[int], second: list[int]) -> None:
     ledger = CompletedTasks().with_numbers(first).with_numbers(second)
     assert [number for number in range(62) if ledger.contains(number)] == sorted({*first, *second})
-    assert ledger.done == len({*first, *second}) and ledger.twice == len({*first} & {*second})
+    assert ledger.done == len({*first, *second})
+    assert ledger.twice == len({*first} & {*second})
     assert all(high + 1 < low for (_, high), (low, _) in zip(ledger.spans, ledger.spans[1:], strict=False))
     assert decode_json(encode_json(ledger), CompletedTasks) == ledger
 
@@ -136,7 +137,8 @@ def test_suspect_becomes_a_violation_only_after_the_grace_period() -> None:
     checker.check(make_locations(waiting={5}), 0)
     checker.check(make_locations(), GRACE_PERIOD_MS - 1)
     checker.check(make_locations(waiting={5}), GRACE_PERIOD_MS)
-    assert checker.violation_count == 0 and checker.verified_count == 5
+    assert checker.violation_count == 0
+    assert checker.verified_count == 5
     checker.check(make_locations(waiting={5}), 2 * GRACE_PERIOD_MS)
     assert [(violation.task, violation.kind) for violation in checker.violations] == [(4, "lost")]
     checker.clear_suspects()

@@ -92,7 +92,8 @@ def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
     assert value.oldest_waiting_since is not None
     worker = value.workers[cluster.entry(2)]
     assert (worker.node, worker.queue_length, worker.done, worker.gone) == ("boreas", 1, 1, False)
-    assert cluster.advance(1_000).workload.rate == 0.2 and sum(cluster.workload.rates) == 1
+    assert cluster.advance(1_000).workload.rate == 0.2
+    assert sum(cluster.workload.rates) == 1
 
 
 def test_dead_worker_is_listed_while_it_has_tasks() -> None:
