@@ -905,7 +905,17 @@ async def start_job(
     # Django cancels a view when its client disconnects. Use a shielded task so that the job is not left half-started.
     try:
         return await asyncio.shield(
-            asyncio.create_task(_start_job(request, kind, path, parameters, create_work, audited, destination))
+            asyncio.create_task(
+                _start_job(
+                    request=request,
+                    kind=kind,
+                    path=path,
+                    parameters=parameters,
+                    create_work=create_work,
+                    audited=audited,
+                    destination=destination,
+                )
+            )
         )
     except audit_log.DuplicateRequestError as duplicate:
         return await _respond_to_duplicate_request(duplicate.entry)

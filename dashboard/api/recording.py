@@ -225,14 +225,14 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
     header = recording_file.Header(
-        recording_file.VERSION,
-        cluster.title,
-        cluster.label,
-        since,
-        until,
-        query.at if query.at is not None and since <= query.at <= until else None,
-        recording_file.export_overview(overview, tree.scope),
-        msgspec.to_builtins([serialize_change(change) for change in tree.log]),
+        version=recording_file.VERSION,
+        cluster=cluster.title,
+        label=cluster.label,
+        since=since,
+        until=until,
+        at=query.at if query.at is not None and since <= query.at <= until else None,
+        overview=recording_file.export_overview(overview, tree.scope),
+        changes=msgspec.to_builtins([serialize_change(change) for change in tree.log]),
     )
 
     async def generate_chunks() -> AsyncIterator[str]:

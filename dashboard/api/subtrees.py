@@ -212,7 +212,16 @@ async def _build_export_response(
     # reveal which subtrees contain hidden paths.
     partial = subtree.is_partial or bool(cluster.hidden or cluster.redacted)
     exported_at = f"{now:%Y-%m-%dT%H:%M:%SZ}"
-    header = Header("export", FORMAT_VERSION, path, cluster.name, exported_at, subtree.zxid, acl, partial)
+    header = Header(
+        zooscope="export",
+        format=FORMAT_VERSION,
+        path=path,
+        cluster=cluster.name,
+        at=exported_at,
+        zxid=subtree.zxid,
+        acl=acl,
+        partial=partial,
+    )
     extension = ".ndjson"
     if stale_since is not None:
         header = replace(header, stale_since=format_utc(stale_since))

@@ -137,7 +137,13 @@ def build_notification_config(cluster: Cluster, public_url: str) -> Notification
     heartbeat = cluster.heartbeat
     heartbeat_url = _read_url("heartbeat", heartbeat.url, heartbeat.url_env, heartbeat.url_file) if heartbeat else ""
     return NotificationConfig(
-        cluster.name, public_url, cluster.alerts, routes, tuple(receivers), cluster.election_path, heartbeat_url
+        cluster=cluster.name,
+        public_url=public_url,
+        rules=cluster.alerts,
+        routes=routes,
+        receivers=tuple(receivers),
+        election_path=cluster.election_path,
+        heartbeat_url=heartbeat_url,
     )
 
 

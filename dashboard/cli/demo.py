@@ -37,7 +37,15 @@ def demo(host: str, port: int, no_browser: bool, servers: int, nodes: int, trace
         host,
         port,
         lambda run, address, terminal: Demo(
-            run, site.COMMANDS, address, runtime, servers, nodes, preview_bytes, terminal, trace_port
+            run=run,
+            commands=site.COMMANDS,
+            address=address,
+            java=runtime,
+            servers=servers,
+            nodes=nodes,
+            preview=preview_bytes,
+            terminal=terminal,
+            trace_port=trace_port,
         ),
         opens_browser=not no_browser,
     )

@@ -119,7 +119,16 @@ def _run_in_temporary_lab(servers: int, names: list[str], terminal: Terminal) ->
     terminal.print_line(f"Starting a temporary lab with {servers} {noun} and {NODE_COUNT} nodes.")
 
     async def main() -> list[ScenarioOutcome]:
-        lab = ScenarioDemo(run, COMMANDS, address, runtime, servers, NODE_COUNT, terminal, names)
+        lab = ScenarioDemo(
+            run=run,
+            commands=COMMANDS,
+            address=address,
+            java=runtime,
+            servers=servers,
+            nodes=NODE_COUNT,
+            terminal=terminal,
+            names=names,
+        )
         await lab.run()
         return lab.outcomes
 

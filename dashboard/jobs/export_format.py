@@ -252,13 +252,13 @@ class ExportReader:
             )
             raise InvalidExportError(self._line_number, message)
         return ZnodeItem(
-            znode_line.path,
-            znode_line.kind,
-            znode_line.ttl,
-            data,
-            acl,
-            znode_line.unreadable,
-            znode_line.owner,
+            path=znode_line.path,
+            kind=znode_line.kind,
+            ttl=znode_line.ttl,
+            data=data,
+            acl=acl,
+            unreadable=znode_line.unreadable,
+            owner=znode_line.owner,
             unlisted=znode_line.unlisted,
             sequence_counter=znode_line.sequence_counter,
             missing_reason=znode_line.missing_reason,
@@ -306,18 +306,18 @@ def to_line(item: ZnodeItem) -> ZnodeLine:
     # An import infers the sequence counter from the children's names, so export it only if all children were deleted.
     counter = item.sequence_counter if item.is_drained else 0
     return ZnodeLine(
-        item.path,
-        item.kind,
-        item.ttl,
-        item.owner,
-        acl,
-        text,
-        binary,
-        item.unreadable,
-        item.unlisted,
-        counter,
-        item.missing_reason,
-        is_acl_missing,
+        path=item.path,
+        kind=item.kind,
+        ttl=item.ttl,
+        owner=item.owner,
+        acl=acl,
+        text=text,
+        base64=binary,
+        unreadable=item.unreadable,
+        unlisted=item.unlisted,
+        sequence_counter=counter,
+        missing_reason=item.missing_reason,
+        missing_acl=is_acl_missing,
     )
 
 

@@ -62,19 +62,19 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
 def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
     """Convert an entry that was read at or under ``root``."""
     return ZnodeItem(
-        relative_path(entry.path, root),
-        entry.kind,
-        entry.ttl,
-        entry.data,
-        [mask_digest(ace) for ace in entry.acl]
+        path=relative_path(entry.path, root),
+        kind=entry.kind,
+        ttl=entry.ttl,
+        data=entry.data,
+        acl=[mask_digest(ace) for ace in entry.acl]
         if mask_digests and entry.acl and not is_unknown_acl(entry.acl)
         else entry.acl,
-        entry.unreadable,
-        entry.owner,
-        entry.version,
-        entry.aversion,
-        int(entry.mzxid, 16),
-        entry.unlisted,
+        unreadable=entry.unreadable,
+        owner=entry.owner,
+        version=entry.version,
+        aversion=entry.aversion,
+        mzxid=int(entry.mzxid, 16),
+        unlisted=entry.unlisted,
         sequence_counter=entry.sequence_counter,
         is_drained=entry.sequence_counter > 0 and not entry.children,
         missing_reason=entry.missing_reason,

@@ -161,18 +161,18 @@ def read_all_znodes(client: KazooClient, root: str = "/") -> dict[str, Znode]:
         for path, result in zip(level, results, strict=True):
             data, stat = result.get()
             znodes[path] = Znode(
-                stat.czxid,
-                stat.mzxid,
-                stat.pzxid,
-                stat.ctime,
-                stat.mtime,
-                stat.version,
-                stat.cversion,
-                stat.aversion,
-                stat.ephemeralOwner,
-                stat.dataLength,
-                stat.numChildren,
-                data[:DEFAULT_PREVIEW_BYTES],
+                czxid=stat.czxid,
+                mzxid=stat.mzxid,
+                pzxid=stat.pzxid,
+                ctime=stat.ctime,
+                mtime=stat.mtime,
+                version=stat.version,
+                cversion=stat.cversion,
+                aversion=stat.aversion,
+                owner=stat.ephemeralOwner,
+                data_length=stat.dataLength,
+                num_children=stat.numChildren,
+                data=data[:DEFAULT_PREVIEW_BYTES],
             )
         listings = [(path, client.get_children_async(path)) for path in level if znodes[path].num_children]
         level = [join(path, name) for path, names in listings for name in names.get()]

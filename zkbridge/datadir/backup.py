@@ -236,7 +236,14 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         protected = _find_protected(older, last_zxid, recovery.znode_count, undone)
         files = _measure_files(recovery.output)
         manifest = Manifest(
-            name, source.name, int(now * 1000), format_hex(last_zxid), recovery.znode_count, files, protected, recent
+            name=name,
+            zookeeper=source.name,
+            time_ms=int(now * 1000),
+            zxid=format_hex(last_zxid),
+            znode_count=recovery.znode_count,
+            files=files,
+            protects=protected,
+            recent=recent,
         )
         (recovery.output / MANIFEST_FILE).write_bytes(msgspec.json.format(msgspec.json.encode(manifest)) + b"\n")
         sync(recovery.output / MANIFEST_FILE)

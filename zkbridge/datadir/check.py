@@ -188,7 +188,18 @@ class _Check:
         self, code: str, file: Path, message: str, remedy: str, offset: int | None = None, zxid: int | None = None
     ) -> None:
         self._report.will_start = False
-        self._add_problem(Problem("error", code, file, message, remedy, offset, zxid, prevents_start=True))
+        self._add_problem(
+            Problem(
+                severity="error",
+                code=code,
+                file=file,
+                message=message,
+                remedy=remedy,
+                offset=offset,
+                zxid=zxid,
+                prevents_start=True,
+            )
+        )
 
     def _load_snapshot(self) -> Snapshot | None:
         """Return the newest snapshot that the server can load, and verify the checksums of the remaining snapshots."""
@@ -316,7 +327,15 @@ class _Check:
                 "snapshot has their effects. This is normal if the server has received a snapshot from the leader."
             )
             self._add_problem(
-                Problem("warning", "old-gap", record.file.path, message, OLD_FILE_REMEDY, record.offset, zxid)
+                Problem(
+                    severity="warning",
+                    code="old-gap",
+                    file=record.file.path,
+                    message=message,
+                    remedy=OLD_FILE_REMEDY,
+                    offset=record.offset,
+                    zxid=zxid,
+                )
             )
 
     def _apply(self, replay: Replay, record: LogRecord) -> None:
@@ -377,7 +396,17 @@ class _Check:
         elif not is_read_by_server and self._report.will_start:
             message += " The server does not read it."
             remedy = OLD_FILE_REMEDY
-        self._add_problem(Problem("warning", code, damage.file.path, message, remedy, damage.offset, last_zxid))
+        self._add_problem(
+            Problem(
+                severity="warning",
+                code=code,
+                file=damage.file.path,
+                message=message,
+                remedy=remedy,
+                offset=damage.offset,
+                zxid=last_zxid,
+            )
+        )
 
     def _add_oversized_record(self, record: LogRecord) -> None:
         transaction = record.transaction

@@ -153,7 +153,15 @@ def locate(path: Path, log_path: Path | None = None) -> DataDirectory:
         misplaced_snapshots, separate_logs = _list_files(log_dir)
     except OSError as error:
         raise DataDirectoryError(describe_os_error(error)) from None
-    return DataDirectory(path, log_path, snapshot_dir, log_dir, snapshots, separate_logs, logs + misplaced_snapshots)
+    return DataDirectory(
+        path=path,
+        log_path=log_path,
+        snapshot_dir=snapshot_dir,
+        log_dir=log_dir,
+        snapshots=snapshots,
+        logs=separate_logs,
+        misplaced=logs + misplaced_snapshots,
+    )
 
 
 def read_epoch(path: Path) -> int | None:

@@ -195,13 +195,13 @@ class LabExtension:
             features.ensemble.reconfig_commands, lab.client, connection.read_ensemble, self._report_progress
         )
         LabCommands(
-            features.context.topics,
-            lambda node_id: feature.narrative.diagram.find_node(node_id, services.clock()),
-            feature.narrative.dismiss,
-            lab.client,
-            connection.write_record,
-            services.clock,
-            servers,
+            topics=features.context.topics,
+            find_node=lambda node_id: feature.narrative.diagram.find_node(node_id, services.clock()),
+            remove_node=feature.narrative.dismiss,
+            lab=lab.client,
+            write_record=connection.write_record,
+            clock=services.clock,
+            servers=servers,
         ).register(services.dispatcher)
         restarter = ServerRestarter(features.ensemble.restart_plan, services.dispatcher.dispatch, services.clock)
         features.context.event_observed.connect(restarter.on_event)
@@ -219,18 +219,18 @@ class LabExtension:
         context = features.context
         config = connection.config
         scenario_context = ScenarioContext(
-            context.topics.value,
-            services.dispatcher.dispatch,
-            services.clock,
-            lambda: Session(
+            value=context.topics.value,
+            dispatch=services.dispatcher.dispatch,
+            clock=services.clock,
+            session=lambda: Session(
                 connection.session.hosts,
                 services.clock,
                 timeout_seconds=SCENARIO_SESSION_TIMEOUT_SECONDS,
                 credentials=config.credentials,
             ),
-            connection.get_members,
-            self._description.tick_ms,
-            connection.write_record,
+            members=connection.get_members,
+            tick_ms=self._description.tick_ms,
+            write_record=connection.write_record,
             lock=self._lock_scenarios,
             drop_connection=features.tracing.drop_connection,
             messages=messages,

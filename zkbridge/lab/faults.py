@@ -103,7 +103,13 @@ class FaultInjector:
     async def cut(self, origin: str, target: str, bidirectional: bool, seconds: float | None, actor: str) -> str:
         """Block traffic from ``origin`` to ``target``, or in both directions, and return the fault's ID."""
         return await self._add_link_fault(
-            "link.cut", origin, target, bidirectional, seconds, actor, LinkState(cut=True)
+            kind="link.cut",
+            origin=origin,
+            target=target,
+            bidirectional=bidirectional,
+            seconds=seconds,
+            actor=actor,
+            state=LinkState(cut=True),
         )
 
     async def slow(
@@ -115,7 +121,15 @@ class FaultInjector:
                 "bad-request", "A slow link needs at least one nonzero setting.", "Set latency, jitter, rate or loss."
             )
         state = msgspec.structs.replace(state, cut=False)
-        return await self._add_link_fault("link.slow", origin, target, bidirectional, seconds, actor, state)
+        return await self._add_link_fault(
+            kind="link.slow",
+            origin=origin,
+            target=target,
+            bidirectional=bidirectional,
+            seconds=seconds,
+            actor=actor,
+            state=state,
+        )
 
     async def heal(self, origin: str, target: str, bidirectional: bool, actor: str) -> None:
         """Heal one link and leave the others as they are. Raise `CommandError` if the link has no fault."""
@@ -236,7 +250,15 @@ class FaultInjector:
         state: LinkState,
     ) -> str:
         self._validate_link(origin, target)
-        fault = self._create_fault(kind, origin, seconds or DEFAULT_FAULT_SECONDS, actor, target, bidirectional, state)
+        fault = self._create_fault(
+            kind=kind,
+            subject=origin,
+            seconds=seconds or DEFAULT_FAULT_SECONDS,
+            actor=actor,
+            to=target,
+            bidirectional=bidirectional,
+            state=state,
+        )
         directions = set(self._directions_of(fault))
         if not directions:
             message = f"There is no link from {origin} to {target}."
@@ -332,7 +354,17 @@ class FaultInjector:
     ) -> Fault:
         now_ms = _now_ms()
         until_ms = None if seconds is None else now_ms + seconds * 1000
-        return Fault(self._next_id(), kind, subject, now_ms, until_ms, actor, to, bidirectional, state)
+        return Fault(
+            id=self._next_id(),
+            kind=kind,
+            subject=subject,
+            since_ms=now_ms,
+            until_ms=until_ms,
+            actor=actor,
+            to=to,
+            bidirectional=bidirectional,
+            state=state,
+        )
 
     def _next_id(self) -> str:
         self._last_id += 1

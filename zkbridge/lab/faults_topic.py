@@ -183,16 +183,16 @@ class LabTopicState:
                 reported_servers.add(record.process_id)
             kind: FaultKind = record.action  # type: ignore[assignment]
             yield Fault(
-                fault_id,
-                kind,
-                record.process_id,
-                record.since or record.at,
-                _UNDO_METHODS.get(kind, "server.start"),
-                record.to,
-                record.bidirectional,
-                record.until or None,
-                record.actor,
-                format_record_slowdown(record) if kind == "link.slow" else "",
+                id=fault_id,
+                kind=kind,
+                subject=record.process_id,
+                since=record.since or record.at,
+                undo_command=_UNDO_METHODS.get(kind, "server.start"),
+                to=record.to,
+                bidirectional=record.bidirectional,
+                until=record.until or None,
+                user=record.actor,
+                message=format_record_slowdown(record) if kind == "link.slow" else "",
             )
         # A server that exited on its own has no fault record.
         for name, lab_process in self._processes.items():

@@ -564,7 +564,15 @@ def main() -> None:
     journal = FileJournal(options.journal, options.name) if options.journal else None
     records = ProcessLogWriter(options.records)
     variant = VARIANTS[options.variant]
-    node = Node(client, options.name, records, variant, options.storage, journal, secret)
+    node = Node(
+        client=client,
+        name=options.name,
+        records=records,
+        variant=variant,
+        storage=options.storage,
+        journal=journal,
+        secret=secret,
+    )
     signal.signal(signal.SIGTERM, node.stop)
     signal.signal(signal.SIGINT, node.stop)
     node.run()

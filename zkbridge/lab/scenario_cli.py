@@ -223,7 +223,16 @@ class ScenarioDemo(Demo):
         terminal: Terminal,
         names: Sequence[str],
     ) -> None:
-        super().__init__(run, commands, address, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
+        super().__init__(
+            run=run,
+            commands=commands,
+            address=address,
+            java=java,
+            servers=servers,
+            nodes=nodes,
+            preview=DEFAULT_PREVIEW_BYTES,
+            terminal=terminal,
+        )
         self.names = names
         self.outcomes: list[ScenarioOutcome] = []
 

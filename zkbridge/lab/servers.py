@@ -162,7 +162,15 @@ def plan_ensemble(
     """Plan an ensemble of ``size`` servers on free ports, without writing or starting anything."""
     ports = free_ports(4 * size)
     server_ports = tuple(ServerPorts(*ports[offset : offset + 4]) for offset in range(0, 4 * size, 4))
-    return EnsemblePlan(directory, server_ports, TICK_TIME_MS, heap_mb, relayed, super_digest, password)
+    return EnsemblePlan(
+        directory=directory,
+        ports=server_ports,
+        tick_ms=TICK_TIME_MS,
+        heap_mb=heap_mb,
+        relayed=relayed,
+        super_digest=super_digest,
+        password=password,
+    )
 
 
 def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str] | None = None) -> str:

@@ -220,7 +220,14 @@ def _describe(cluster: Cluster, table: Mapping[str, Any]) -> Entry:
         zookeeper = parse_connect_string(zookeeper).normalized
     redacted = tuple(table.get("redacted", ()))  # The cluster has the paths of their quotas too.
     connection = Connection(
-        cluster.name, cluster.title, zookeeper, "", "", redacted, cluster.allow_changes, cluster.on_demand
+        name=cluster.name,
+        title=cluster.title,
+        zookeeper=zookeeper,
+        scheme="",
+        user="",
+        redacted=redacted,
+        allow_changes=cluster.allow_changes,
+        on_demand=cluster.on_demand,
     )
     credentials = [table[key] for key in ("tls", "digest_file", "digest_env", "sasl") if key in table]
     secret_file = table.get("digest_file") or table.get("sasl", {}).get("password_file", "")

@@ -426,7 +426,17 @@ class Site(ABC):
         # Also exclude the environment variables that define a cluster. Their values are already in the configuration
         # file, and a child process refuses to start if it is given both.
         excluded = tuple({*secrets, *list_cluster_variables()} - set(needed_secrets))
-        return Program(name, "helper", command, log, environment, excluded, IMPORT_ROOT, respawn, grace_seconds=1.5)
+        return Program(
+            name=name,
+            kind="helper",
+            command=command,
+            log=log,
+            env=environment,
+            excluded_env=excluded,
+            cwd=IMPORT_ROOT,
+            respawn=respawn,
+            grace_seconds=1.5,
+        )
 
     def _format_failure(self, name: str, reason: str) -> str:
         log = self.run_dir.logs / f"{name}.log"

@@ -107,7 +107,15 @@ def _parse_server_spec(server_id: str, text: str) -> ServerSpec | None:
     # ZooKeeper writes the role once, after the last address, but accepts it after any of them.
     role: PeerType = "observer" if any("observer" in fields[2:] for _, fields in addresses) else "participant"
     client_port = _parse_port(client_fields[0] if client_fields else "")
-    return ServerSpec(server_id, host, ports[0], ports[1], client_port, role, client_host)
+    return ServerSpec(
+        id=server_id,
+        host=host,
+        quorum_port=ports[0],
+        election_port=ports[1],
+        client_port=client_port,
+        role=role,
+        client_host=client_host,
+    )
 
 
 def _split_address(address: str) -> tuple[str, list[str]]:

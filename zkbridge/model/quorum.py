@@ -179,7 +179,15 @@ def compute_quorum(
         message += "but has no leader"
     else:
         message += f"can lose {_format_tolerance(tolerance, rule) if tolerance else 'none'}"
-    return Quorum(size, required, available, tolerance if has_quorum else 0, has_quorum, message, rule.unit)
+    return Quorum(
+        size=size,
+        required=required,
+        up=available,
+        fault_tolerance=tolerance if has_quorum else 0,
+        has_quorum=has_quorum,
+        message=message,
+        unit=rule.unit,
+    )
 
 
 def format_requirement(rule: QuorumRule) -> str:

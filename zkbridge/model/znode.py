@@ -219,17 +219,17 @@ def join(parent: str, name: str) -> str:
 def to_stat(znode: Znode) -> Stat:
     """Return the znode's Stat in the form that the bridge sends to the dashboard."""
     return Stat(
-        format_hex(znode.czxid),
-        format_hex(znode.mzxid),
-        format_hex(znode.pzxid),
-        znode.ctime,
-        znode.mtime,
-        znode.version,
-        znode.cversion,
-        znode.aversion,
-        format_hex(znode.owner),
-        znode.data_length,
-        znode.num_children,
+        czxid=format_hex(znode.czxid),
+        mzxid=format_hex(znode.mzxid),
+        pzxid=format_hex(znode.pzxid),
+        ctime=znode.ctime,
+        mtime=znode.mtime,
+        version=znode.version,
+        cversion=znode.cversion,
+        aversion=znode.aversion,
+        owner=format_hex(znode.owner),
+        data_length=znode.data_length,
+        children=znode.num_children,
     )
 
 

@@ -106,7 +106,13 @@ class CommandClient:
     def paced_by(self, wait_for_budget: Callable[[int], Awaitable[None]]) -> CommandClient:
         """Return a client that awaits this function, with the number of znodes, before it reads."""
         return CommandClient(
-            self.session, self._get_status, self.clock, self._servers, self._tls, self._on_write, wait_for_budget
+            session=self.session,
+            get_status=self._get_status,
+            clock=self.clock,
+            servers=self._servers,
+            tls=self._tls,
+            on_write=self._on_write,
+            wait_for_budget=wait_for_budget,
         )
 
     def with_session(self, session: Session) -> CommandClient:

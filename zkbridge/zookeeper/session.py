@@ -552,15 +552,15 @@ def build_session_status(
     elif state != previous.state:
         since = min(now, session.last_received_at or now) if state == "stale" else now
     return SessionStatus(
-        state,
-        since,
-        session.epoch,
-        zxid,
-        session.server,
-        session.id,
-        session.timeout_ms,
-        znodes_read,
-        session.problem,
-        uses_transaction_stream,
+        state=state,
+        since=since,
+        epoch=session.epoch,
+        zxid=zxid,
+        server=session.server,
+        session=session.id,
+        timeout_ms=session.timeout_ms,
+        znodes_read=znodes_read,
+        problem=session.problem,
+        uses_transaction_stream=uses_transaction_stream,
         on_demand=on_demand,
     )

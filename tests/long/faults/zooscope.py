@@ -175,14 +175,14 @@ class Zooscope:
     def read_events(self) -> list[Event]:
         return [
             Event(
-                event["kind"],
-                event["at"] / 1000,
-                _seconds(event.get("earliest")),
-                event.get("server", ""),
-                event.get("role", ""),
-                event.get("epoch"),
-                _seconds(event.get("duration_ms")),
-                event["message"],
+                kind=event["kind"],
+                at=event["at"] / 1000,
+                earliest=_seconds(event.get("earliest")),
+                server=event.get("server", ""),
+                role=event.get("role", ""),
+                epoch=event.get("epoch"),
+                duration=_seconds(event.get("duration_ms")),
+                message=event["message"],
             )
             for kind in EVENT_KINDS
             for event in self._read_list("events", f"kind={kind}&limit=1000")

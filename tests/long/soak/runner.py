@@ -343,7 +343,15 @@ async def start_soak_run(
         for client in (status_client, children_client, znode_client):
             await exit_stack.enter_async_context(client)
         injector = FaultInjector(ensemble, proxies, stack, status_client)
-        run = SoakRun(injector, writers, status_client, children_client, znode_client, collector, history_root)
+        run = SoakRun(
+            injector=injector,
+            writers=writers,
+            status_client=status_client,
+            children_client=children_client,
+            znode_client=znode_client,
+            collector=collector,
+            history_root=history_root,
+        )
         await run.begin()
         yield run
 

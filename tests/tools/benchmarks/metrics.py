@@ -95,7 +95,17 @@ def summarize(rounds: Iterable[Sequence[Metric]]) -> list[Summary]:
         ratio = compute_statistics([own / peer for own, peer in pairs]) if pairs else None
         target, meets_target = evaluate_target(first, value, ratio)
         summaries.append(
-            Summary(name, first.unit, len(metrics), value, first.baseline_name, baseline, ratio, target, meets_target)
+            Summary(
+                name=name,
+                unit=first.unit,
+                rounds=len(metrics),
+                value=value,
+                baseline_name=first.baseline_name,
+                baseline=baseline,
+                ratio=ratio,
+                target=target,
+                meets_target=meets_target,
+            )
         )
     return summaries
 

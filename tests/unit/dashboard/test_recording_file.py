@@ -127,8 +127,20 @@ def test_summary_entry_is_exported_only_if_its_parts_and_the_whole_tree_are_publ
 
 def test_scenario_text_is_omitted_unless_the_whole_tree_is_public() -> None:
     step = Step(1, "failure", "secret", Picture(0))
-    run = ScenarioRun("1", "one", "One", "failed", "ann", 0, step, activity="secret", message="secret")
-    finished = FinishedRun("1", "one", "One", "failed", "ann", 0, 1, "secret")
+    run = ScenarioRun(
+        run="1",
+        name="one",
+        title="One",
+        state="failed",
+        user="ann",
+        started_at=0,
+        step=step,
+        activity="secret",
+        message="secret",
+    )
+    finished = FinishedRun(
+        run="1", name="one", title="One", state="failed", user="ann", started_at=0, ended_at=1, message="secret"
+    )
     exported = export("scenario", Scenarios({}, [], run, [finished]))
     assert exported["past"]
     assert "secret" not in str(exported)

@@ -310,7 +310,19 @@ class HistoryBuilder:
         if not is_unchanged and znode.mzxid < run.first_zxid:
             number = self._next_number("data")
             writes = max(znode.version, 1) if is_new else 1
-            self._add_row(Row(znode.mzxid, number, znode.mtime, "data", parent, name, znode.version, writes, data=data))
+            self._add_row(
+                Row(
+                    zxid=znode.mzxid,
+                    number=number,
+                    time_ms=znode.mtime,
+                    kind="data",
+                    parent=parent,
+                    name=name,
+                    version=znode.version,
+                    writes=writes,
+                    data=data,
+                )
+            )
 
     def _build_undated_row(self, run: _Run, kind: Literal["deleted", "acl"], path: Path) -> Row:
         """Build the row for a deletion or an ACL change. A snapshot does not record when these happened."""

@@ -397,7 +397,15 @@ class GroupHistory:
         previous_length_ms = (previous.until or 0) - previous.since if previous else 0
         if is_promoted_again:
             detail = f"it was promoted again, to timeline {new.timeline}"
-            self._report("application-leader-elected", group, interval, new.leader, new.session, history.role, detail)
+            self._report(
+                kind="application-leader-elected",
+                group=group,
+                interval=interval,
+                name=new.leader,
+                session=new.session,
+                role=history.role,
+                detail=detail,
+            )
         elif (group.is_layout_certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
             if current and current.leader:
                 self._report("application-leader-lost", group, interval, current.leader, current.session, history.role)

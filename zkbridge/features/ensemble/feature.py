@@ -204,15 +204,15 @@ class EnsembleFeature:
     def _build_status(self, topic: Topic, now_ms: Ms) -> Status:
         context = self._context
         status = build_status(
-            context.session,
-            self.state.quorum() if self.state.has_probes else None,
-            self.state.quorum_lost_at,
-            context.name,
-            context.profile.is_managed,
-            len(context.tree),
-            self.change_rates,
-            self._overhead_meter.value,
-            now_ms,
+            session_status=context.session,
+            quorum=self.state.quorum() if self.state.has_probes else None,
+            quorum_lost_at=self.state.quorum_lost_at,
+            cluster=context.name,
+            is_managed=context.profile.is_managed,
+            znodes=len(context.tree),
+            rates=self.change_rates,
+            overhead=self._overhead_meter.value,
+            now=now_ms,
         )
         return msgspec.structs.replace(
             mark_stale(status, context.session, self._history_end),

@@ -164,14 +164,14 @@ def preview_change(
     synced_voters = [server_id for server_id in after if statuses[server_id].counts_toward_quorum]
     has_leader = bool(ensemble.leader)
     preview = ReconfigPreview(
-        change.before.version_hex,
-        list(change.before.specs.values()),
-        list(change.after.values()),
-        _summarize_quorum(len(before), len(voters_up), has_leader),
-        _summarize_quorum(len(after), len(synced_voters), has_leader),
-        format_quorum_change(len(before), len(after)),
-        statuses,
-        list(_generate_warnings(change, ensemble)),
+        version=change.before.version_hex,
+        before=list(change.before.specs.values()),
+        after=list(change.after.values()),
+        quorum_before=_summarize_quorum(len(before), len(voters_up), has_leader),
+        quorum_after=_summarize_quorum(len(after), len(synced_voters), has_leader),
+        message=format_quorum_change(len(before), len(after)),
+        member_status=statuses,
+        notes=list(_generate_warnings(change, ensemble)),
     )
     if not (change.joining or change.leaving):
         return preview

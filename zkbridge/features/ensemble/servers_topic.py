@@ -84,18 +84,20 @@ class ServerDetails:
         if details is None or now - details.at > MAX_DETAILS_AGE_MS:
             return ServerDetail(latency_min, latency_max)
         return ServerDetail(
-            latency_min,
-            latency_max,
-            details.source,
-            details.watches,
-            details.ephemerals,
-            details.data_size,
-            details.serving_since,
-            details.open_files,
-            details.max_files,
-            details.followers,
-            details.observers,
-            format_hex(details.snapshot_zxid) if details.snapshot_zxid is not None else "",
-            details.snapshot_at,
-            [MissingMetrics(missing.source, missing.reason, missing.setting) for missing in details.missing_metrics],
+            min_latency_ms=latency_min,
+            max_latency_ms=latency_max,
+            source=details.source,
+            watches=details.watches,
+            ephemerals=details.ephemerals,
+            data_size=details.data_size,
+            serving_since=details.serving_since,
+            open_files=details.open_files,
+            max_open_files=details.max_files,
+            synced_followers=details.followers,
+            synced_observers=details.observers,
+            snapshot_zxid=format_hex(details.snapshot_zxid) if details.snapshot_zxid is not None else "",
+            snapshot_at=details.snapshot_at,
+            missing_sources=[
+                MissingMetrics(missing.source, missing.reason, missing.setting) for missing in details.missing_metrics
+            ],
         )

@@ -237,38 +237,40 @@ class TreeMonitor:
     def _check_child_lists(self, now_ms: Ms) -> CheckResult:
         list_sizes = self._child_list_thresholds.select(self._index.child_lists.large)
         return _check_znodes(
-            CHILD_LIST_SIZE,
-            self._child_list_thresholds,
-            {path: size + REPLY_OVERHEAD_BYTES for path, size in list_sizes.items()},
-            "bytes",
-            self._context.limits.packet_bytes,
-            lambda path, size: (
+            check=CHILD_LIST_SIZE,
+            thresholds=self._child_list_thresholds,
+            values={path: size + REPLY_OVERHEAD_BYTES for path, size in list_sizes.items()},
+            unit="bytes",
+            limit=self._context.limits.packet_bytes,
+            describe=lambda path, size: (
                 f"has {format_count(self._tree.count_children(path), 'child', 'children')}. "
                 f"Listing them takes a reply of {size:,} bytes."
             ),
-            now_ms,
+            now_ms=now_ms,
         )
 
     def _check_sequence_counters(self, now_ms: Ms) -> CheckResult:
         return _check_znodes(
-            SEQUENCE_COUNTER,
-            self._sequence_thresholds,
-            self._sequence_thresholds.select(self._index.sequence_numbers),
-            "count",
-            SEQUENCE_LIMIT,
-            lambda path, number: f"has used {number:,} sequence numbers. Every child that is created uses one.",
-            now_ms,
+            check=SEQUENCE_COUNTER,
+            thresholds=self._sequence_thresholds,
+            values=self._sequence_thresholds.select(self._index.sequence_numbers),
+            unit="count",
+            limit=SEQUENCE_LIMIT,
+            describe=lambda path, number: (
+                f"has used {number:,} sequence numbers. Every child that is created uses one."
+            ),
+            now_ms=now_ms,
         )
 
     def _check_depths(self, now_ms: Ms) -> CheckResult:
         return _check_znodes(
-            TREE_DEPTH,
-            self._depth_thresholds,
-            {branch: max(depths.values()) for branch, depths in self._index.deep_branches.items()},
-            "count",
-            DEPTH_LIMIT,
-            lambda path, depth: f"has descendants that are {depth:,} levels deep.",
-            now_ms,
+            check=TREE_DEPTH,
+            thresholds=self._depth_thresholds,
+            values={branch: max(depths.values()) for branch, depths in self._index.deep_branches.items()},
+            unit="count",
+            limit=DEPTH_LIMIT,
+            describe=lambda path, depth: f"has descendants that are {depth:,} levels deep.",
+            now_ms=now_ms,
         )
 
     def _check_sessions(self, now_ms: Ms) -> Iterator[Problem]:

@@ -203,14 +203,14 @@ def to_change_entry(log_entry: LogEntry) -> ChangeEntry:
     if row.kind == "gap":
         return ChangeEntry("gap", "/", row.time_ms, row.zxid, gap_ms=float(row.time_ms - row.since_ms))
     return ChangeEntry(
-        row.kind,
-        join(row.parent, row.name),
-        row.time_ms,
-        row.zxid,
-        row.is_exact,
-        None if row.version == -1 else row.version,
-        row.writes,
-        log_entry.owner,
+        kind=row.kind,
+        path=join(row.parent, row.name),
+        at=row.time_ms,
+        zxid=row.zxid,
+        is_zxid_certain=row.is_exact,
+        version=None if row.version == -1 else row.version,
+        writes=row.writes,
+        owner=log_entry.owner,
         is_inferred=_is_reconciled(row),
         gap_ms=float(row.time_ms - row.since_ms) if 0 < row.since_ms < row.time_ms else None,
     )

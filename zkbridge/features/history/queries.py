@@ -231,20 +231,20 @@ def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
     is_gap = row.kind == "gap"
     path = join(row.parent, row.name) if row.name else "/"
     return PastChange(
-        format_change_id(row),
-        format_hex(row.zxid),
-        row.time_ms,
-        row.kind,
-        "" if is_gap else path,
-        format_hex(row.session) if row.session else "",
-        row.author,
-        None if row.version == -1 else row.version,
-        row.writes,
-        row.is_exact,
-        None if missing_reason else row.data,
-        missing_reason,
-        msgspec.json.decode(row.acl, type=list[AclEntry]) if row.acl else None,
-        row.since_ms if is_gap or 0 < row.since_ms < row.time_ms else None,
+        id=format_change_id(row),
+        zxid=format_hex(row.zxid),
+        at=row.time_ms,
+        kind=row.kind,
+        path="" if is_gap else path,
+        session=format_hex(row.session) if row.session else "",
+        author=row.author,
+        version=None if row.version == -1 else row.version,
+        writes=row.writes,
+        is_zxid_exact=row.is_exact,
+        data=None if missing_reason else row.data,
+        missing_reason=missing_reason,
+        acl=msgspec.json.decode(row.acl, type=list[AclEntry]) if row.acl else None,
+        since=row.since_ms if is_gap or 0 < row.since_ms < row.time_ms else None,
     )
 
 

@@ -105,18 +105,18 @@ class SessionActivityCommands:
         else:
             cause = "closed"
         return SessionActivity(
-            format_hex(past.session),
-            (live_session.name if live_session is not None else "") or past.name,
-            (live_session.client if live_session is not None else "") or past.client,
-            past.writes,
-            past.created,
-            past.deleted,
-            past.first_ms or None,
-            past.last_ms or None,
-            past.opened_ms or None,
-            past.timeout_ms or (live_session.timeout_ms if live_session is not None else 0),
-            past.closed_ms or None,
-            cause,  # type: ignore[arg-type]
-            past.ended_by,
-            exists,
+            id=format_hex(past.session),
+            name=(live_session.name if live_session is not None else "") or past.name,
+            client=(live_session.client if live_session is not None else "") or past.client,
+            writes=past.writes,
+            created=past.created,
+            deleted=past.deleted,
+            first_write_at=past.first_ms or None,
+            last_write_at=past.last_ms or None,
+            started_at=past.opened_ms or None,
+            timeout_ms=past.timeout_ms or (live_session.timeout_ms if live_session is not None else 0),
+            ended_at=past.closed_ms or None,
+            cause=cause,  # type: ignore[arg-type]
+            user=past.ended_by,
+            exists=exists,
         )

@@ -244,7 +244,14 @@ class PastTreeReader:
         }
         preceding_log = self.build_log(preceding)
         return TreeAndChanges(
-            znode_count, change_count, tree, counters, preceding_log, rows, restricted_paths, baseline_aversions
+            znode_count=znode_count,
+            change_count=change_count,
+            tree=tree,
+            counters=counters,
+            preceding_log=preceding_log,
+            rows=rows,
+            restricted_paths=restricted_paths,
+            baseline_aversions=baseline_aversions,
         )
 
     def _query_rows(self, query: str, **values: Any) -> list[Row]:

@@ -73,7 +73,15 @@ class DiagramRenderer:
         is_ordered = group is not None and group.is_queue and is_succession_order(group.members, group.leader)
         queue = [member.path for member in group.members] if group is not None and is_ordered else []
         nodes = {
-            member_id: self._render_node(member_id, i, slot, group_slots.path, queue, watches.get(member_id, []), now)
+            member_id: self._render_node(
+                member_id=member_id,
+                index=i,
+                slot=slot,
+                path=group_slots.path,
+                queue=queue,
+                watches=watches.get(member_id, []),
+                now=now,
+            )
             for i, (member_id, slot) in enumerate(self._list_members(group_slots))
         }
         timeout_ms = max((node.timeout_ms for node in nodes.values() if node.state != "dead"), default=0)

@@ -200,7 +200,14 @@ class SessionExpiryCommands:
                 continue
             try:
                 return await close_other_session(
-                    session, host, port, timeout_ms, self._client.clock, before_close, self._tls, self._identity
+                    session=session,
+                    host=host,
+                    port=port,
+                    timeout_ms=timeout_ms,
+                    clock=self._client.clock,
+                    before_close=before_close,
+                    tls=self._tls,
+                    credentials=self._identity,
                 )
             except NoSuchSessionError:
                 # If the session is global, it has ended. If it is local (localSessionsEnabled), it may still exist,

@@ -70,17 +70,23 @@ def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], st
         )
     else:
         description = _describe_recipe_impact(
-            group, len(removed), len(remaining), is_leader, successor, successor_name, is_ordered
+            group=group,
+            removed_count=len(removed),
+            remaining_count=len(remaining),
+            is_leader=is_leader,
+            successor=successor,
+            successor_name=successor_name,
+            is_ordered=is_ordered,
         )
     return GroupImpact(
-        group.path,
-        group.kind,
-        removed[:MAX_LISTED_MEMBERS],
-        len(remaining),
-        is_leader,
-        successor_path,
-        successor_name,
-        description,
+        group=group.path,
+        kind=group.kind,
+        members=removed[:MAX_LISTED_MEMBERS],
+        remaining_count=len(remaining),
+        is_leader=is_leader,
+        successor=successor_path,
+        successor_name=successor_name,
+        message=description,
     )
 
 

@@ -45,13 +45,13 @@ class SessionsFeature:
         self.ended = EndedSessionLog(events)
         self.registry = SessionRegistry(ensemble.state, applications.names, self.ended)
         self.topics = SessionTopics(
-            context.tree,
-            self.registry,
-            applications.names,
-            applications.detector,
-            context.chroot,
-            bool(context.hidden.hidden),
-            context.limits.packet_bytes.value,
+            tree=context.tree,
+            registry=self.registry,
+            names=applications.names,
+            detector=applications.detector,
+            chroot=context.chroot,
+            has_hidden_paths=bool(context.hidden.hidden),
+            max_request_bytes=context.limits.packet_bytes.value,
         )
         self.churn = self.topics.churn
         self.expiry_requested: Signal[[int, str, Ms]] = Signal()

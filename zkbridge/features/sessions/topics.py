@@ -222,23 +222,23 @@ class SessionTopics:
         matches.sort(key=_SORT_KEYS[order], reverse=reverse)
         page = {format_hex(row.tracked.session): row for row in matches[offset : offset + limit]}
         return Sessions(
-            {hex_id: self._build_session(row, hex_id) for hex_id, row in page.items()},
-            list(page),
-            offset,
-            len(matches),
-            len(rows),
-            sum(row.tracked.connected is False for row in rows),
-            sum(row.ephemeral_count for row in rows),
-            {
+            sessions={hex_id: self._build_session(row, hex_id) for hex_id, row in page.items()},
+            order=list(page),
+            offset=offset,
+            matching=len(matches),
+            total=len(rows),
+            unconnected=sum(row.tracked.connected is False for row in rows),
+            ephemerals=sum(row.ephemeral_count for row in rows),
+            ended={
                 ended.id: ended
                 for ended in self._recently_ended
                 if parse_hex(ended.id) not in registry.sessions and registry.ended.get(ended.id)
             },
-            registry.has_quorum,
-            registry.lists_connections,
-            registry.lists_expiries,
-            registry.missing,
-            self._watches.at,
+            has_leader=registry.has_quorum,
+            lists_connections=registry.lists_connections,
+            reports_expiry=registry.lists_expiries,
+            limitations=registry.missing,
+            watches_counted_at=self._watches.at,
             churn=self.churn.value,
         )
 
@@ -266,17 +266,17 @@ class SessionTopics:
         elif close_bytes > self.max_close_bytes:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return ExpiryPreview(
-            hex_id,
-            True,
-            self._build_session(row, hex_id),
-            sorted(owned)[:MAX_PREVIEW_EPHEMERALS],
-            impacts[:MAX_PREVIEW_IMPACTS],
-            len(impacts),
-            _expiry_warnings(len(owned), len(impacts), row, is_lower_bound),
-            refusal,
-            preview_fingerprint(self._czxids(owned), impacts),
-            close_bytes,
-            is_lower_bound,
+            id=hex_id,
+            exists=True,
+            session=self._build_session(row, hex_id),
+            ephemerals=sorted(owned)[:MAX_PREVIEW_EPHEMERALS],
+            impacts=impacts[:MAX_PREVIEW_IMPACTS],
+            group_count=len(impacts),
+            warnings=_expiry_warnings(len(owned), len(impacts), row, is_lower_bound),
+            refusal=refusal,
+            fingerprint=preview_fingerprint(self._czxids(owned), impacts),
+            close_bytes=close_bytes,
+            close_bytes_is_lower_bound=is_lower_bound,
         )
 
     def _czxids(self, owned: Collection[str]) -> Iterator[int]:

@@ -131,15 +131,15 @@ class WatchCommands:
                 break
             paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
         return Watches(
-            listing.at,
-            listing.duration_ms,
-            self._list_sources(listing, is_shown),
-            paths,
-            self._list_sessions(by_session, known_sessions),
-            len(by_path),
-            len(by_session),
-            sum(map(len, by_path.values())),
-            [CHILD_WATCHES_NOTE, *notes],
+            at=listing.at,
+            duration_ms=listing.duration_ms,
+            servers=self._list_sources(listing, is_shown),
+            paths=paths,
+            sessions=self._list_sessions(by_session, known_sessions),
+            znodes=len(by_path),
+            watchers=len(by_session),
+            watches=sum(map(len, by_path.values())),
+            notes=[CHILD_WATCHES_NOTE, *notes],
         )
 
     def _list_sessions(

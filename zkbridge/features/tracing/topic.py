@@ -178,24 +178,24 @@ class TracingTopic:
         client = self._redact(client)
         child_watches = client.child_watches | client.persistent_watches | client.recursive_watches
         return TracedClient(
-            session,
-            [] if self.is_on_demand else sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
-            sorted(client.data_watches | client.exists_watches | child_watches)[:MAX_SHOWN_PATHS],
-            result.assessment.verdict,
-            result.assessment.message,
-            sorted(child_watches)[:MAX_SHOWN_PATHS],
-            self._names.get(session),
-            client.address,
-            client.first_connected_at,
-            client.timeout_ms,
-            client.disconnected_at or None,
-            bool(client.disconnected_at)
+            session=session,
+            znodes=[] if self.is_on_demand else sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
+            watches=sorted(client.data_watches | client.exists_watches | child_watches)[:MAX_SHOWN_PATHS],
+            verdict=result.assessment.verdict,
+            message=result.assessment.message,
+            child_watches=sorted(child_watches)[:MAX_SHOWN_PATHS],
+            name=self._names.get(session),
+            address=client.address,
+            since=client.first_connected_at,
+            timeout_ms=client.timeout_ms,
+            disconnected_at=client.disconnected_at or None,
+            ended=bool(client.disconnected_at)
             and (client.is_closed or not (self.is_on_demand or self._tree.owners.get(client.session))),
-            result.group,
-            result.position,
-            result.last_activity_at,
-            result.is_outdated or bool(client.disconnected_at),
-            client.steps,
+            group=result.group,
+            position=result.position,
+            verdict_at=result.last_activity_at,
+            is_outdated=result.is_outdated or bool(client.disconnected_at),
+            steps=client.steps,
         )
 
     def _redact(self, client: ClientTrace) -> ClientTrace:

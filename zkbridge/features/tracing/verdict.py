@@ -184,12 +184,28 @@ def assess(
     parent = parent_of(path)
     activity = client.queues.get(parent)
     if activity is None:
-        assessment = _assess(client, QueueActivity(), path, ranking, (), is_known_election, has_helper)
+        assessment = _assess(
+            client=client,
+            activity=QueueActivity(),
+            path=path,
+            ranking=ranking,
+            stale_paths=(),
+            is_known_election=is_known_election,
+            has_helper=has_helper,
+        )
         if assessment is not None and assessment.verdict == "right":
             return assessment
         return Assessment("unknown", _UNTRACED_MESSAGE)
     is_known_election = is_known_election or is_election_by_name(parent, ()) is True
-    assessment = _assess(client, activity, path, ranking, stale_paths, is_known_election, has_helper)
+    assessment = _assess(
+        client=client,
+        activity=activity,
+        path=path,
+        ranking=ranking,
+        stale_paths=stale_paths,
+        is_known_election=is_known_election,
+        has_helper=has_helper,
+    )
     if assessment is None or assessment.verdict != "wrong":
         return assessment
     if LIBRARY_ZNODE_NAME.match(name_of(path)):
@@ -250,7 +266,15 @@ def _assess(
         return Assessment("right", message + herd_note)
     if _is_busy(client, activity) and not _is_polling(activity):
         return None
-    return _assess_without_predecessor_watch(client, activity, path, ranking, ahead, is_known_election, has_helper)
+    return _assess_without_predecessor_watch(
+        client=client,
+        activity=activity,
+        path=path,
+        ranking=ranking,
+        ahead=ahead,
+        is_known_election=is_known_election,
+        has_helper=has_helper,
+    )
 
 
 def _assess_first(client: ClientTrace, activity: QueueActivity, herd_note: str, has_helper: bool) -> Assessment | None:

@@ -107,14 +107,14 @@ class ApplicationTableCommand:
             rows = selection.rows[request.offset : request.offset + request.limit]
             if entry.cache.is_valid:
                 return ApplicationTable(
-                    query.table.id,
-                    [_summarize(table, selection) for table in declaration.tables],
-                    [*query.table.columns],
-                    [_serialize(row) for row in rows],
-                    len(selection.rows),
-                    progress,
-                    selection.warning or (_INCOMPLETE_WARNING if group.incomplete else ""),
-                    stale_since,
+                    table=query.table.id,
+                    tables=[_summarize(table, selection) for table in declaration.tables],
+                    columns=[*query.table.columns],
+                    rows=[_serialize(row) for row in rows],
+                    matching=len(selection.rows),
+                    progress=progress,
+                    warning=selection.warning or (_INCOMPLETE_WARNING if group.incomplete else ""),
+                    stale_since=stale_since,
                 )
 
     def _find_application(self, path: Path) -> tuple[Group, Declaration]:

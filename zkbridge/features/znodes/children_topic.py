@@ -290,4 +290,13 @@ class ChildrenTopic:
                 mtime=znode.mtime,
             )
         names = [name for name in names if name in rows]
-        return Children(path, True, total, query.offset, names, rows, deleted, unlisted)
+        return Children(
+            path=path,
+            exists=True,
+            total=total,
+            offset=query.offset,
+            order=names,
+            rows=rows,
+            deleted=deleted,
+            unlisted=unlisted,
+        )

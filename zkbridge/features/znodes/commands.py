@@ -325,19 +325,19 @@ class ZnodeCommands:
         ):
             acl_denied = False
         return ZnodeContents(
-            path,
-            True,
-            znode.kind,
-            get_sequence_number(name_of(path)) is not None,
-            znode.is_unreadable and not redacted,
-            znode.data,
-            None if znode == Znode(is_unreadable=True) else to_stat(znode),
-            entries,
-            zxid,
-            redacted,
-            acl_denied_error("admin", path, identities).problem if acl_denied else None,
-            acl_denied_error("write", path, identities).problem if write_denied else None,
-            identities,
+            path=path,
+            exists=True,
+            kind=znode.kind,
+            sequential=get_sequence_number(name_of(path)) is not None,
+            unreadable=znode.is_unreadable and not redacted,
+            data=znode.data,
+            stat=None if znode == Znode(is_unreadable=True) else to_stat(znode),
+            acl=entries,
+            zxid=zxid,
+            redacted=redacted,
+            acl_problem=acl_denied_error("admin", path, identities).problem if acl_denied else None,
+            data_problem=acl_denied_error("write", path, identities).problem if write_denied else None,
+            identities=identities,
         )
 
     async def _skips_acls(self, probe: ZooKeeperRequest) -> bool:

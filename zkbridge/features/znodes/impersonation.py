@@ -97,14 +97,14 @@ class ImpersonationCommand:
             granted = _sort_permissions(granted + possibly_granted)
             possibly_granted = ""
         return IdentityReadResult(
-            msgspec.structs.replace(identity_view, acl_problem=None, data_problem=None, identities=None),
-            _sort_permissions(granted + "r") if can_read else granted,
-            possibly_granted.replace("r", "") if can_read else possibly_granted,
-            verdict,
-            acl is not None,
-            can_read and "r" not in granted + possibly_granted,
-            children,
-            skipped_count + len(names or []) - len(listed_names),
+            znode=msgspec.structs.replace(identity_view, acl_problem=None, data_problem=None, identities=None),
+            permissions=_sort_permissions(granted + "r") if can_read else granted,
+            unverified_permissions=possibly_granted.replace("r", "") if can_read else possibly_granted,
+            password=verdict,
+            acl_known=acl is not None,
+            no_acl_entry=can_read and "r" not in granted + possibly_granted,
+            children=children,
+            omitted_count=skipped_count + len(names or []) - len(listed_names),
         )
 
     @asynccontextmanager

@@ -377,13 +377,13 @@ class _LiveSearch:
         total = self._searched if self._published_done and not self._truncated else max(len(self._tree), self._searched)
         omitted_count = self._count_omitted() if self._published_done else 0
         return Search(
-            dict(self._hits),
-            self._searched,
-            total,
-            self._published_done,
-            self._truncated,
-            self._preview_bytes,
-            omitted_count,
+            hits=dict(self._hits),
+            searched=self._searched,
+            total=total,
+            done=self._published_done,
+            truncated=self._truncated,
+            preview_bytes=self._preview_bytes,
+            omitted_count=omitted_count,
         )
 
     def _count_omitted(self) -> int:

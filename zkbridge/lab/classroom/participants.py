@@ -430,15 +430,15 @@ class ClassroomElection:
         wave = find_wave(list(self._departures.values()))
         is_unreachable = self._is_unreachable(now)
         return Classroom(
-            admission,
-            int(SESSION_TIMEOUT_SECONDS * 1000),
-            shown,
-            leader,
-            last_departure,
-            wave,
-            question,
-            is_unreachable,
-            self.shown_url,
+            admission=admission,
+            timeout_ms=int(SESSION_TIMEOUT_SECONDS * 1000),
+            participants=shown,
+            leader=leader,
+            last_departure=last_departure,
+            departure_wave=wave,
+            question=question,
+            unreachable=is_unreachable,
+            follow_url=self.shown_url,
         )
 
     def _is_unreachable(self, now: Ms) -> bool:

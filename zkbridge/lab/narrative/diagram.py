@@ -197,7 +197,9 @@ class LabDiagram(DiagramRenderer):
     def _render_node(
         self, member_id: str, index: int, slot: Slot, path: Path, queue: list[Path], watches: list[str], now: Ms
     ) -> Node:
-        node = super()._render_node(member_id, index, slot, path, queue, watches, now)
+        node = super()._render_node(
+            member_id=member_id, index=index, slot=slot, path=path, queue=queue, watches=watches, now=now
+        )
         process = self._correlator.get_process(member_id)
         reported_server = self._sessions.server_ids_by_address.get(process.server, "") if node.state != "dead" else ""
         lab_node = LabNode(

@@ -90,7 +90,18 @@ class Sentence:
     ) -> Sentence:
         """Append a numbered mark that links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
-        self.marks.append(SummaryMarker(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
+        self.marks.append(
+            SummaryMarker(
+                number=number,
+                at=at,
+                target_kind=on,
+                target=ref,
+                event=event_id,
+                path=path,
+                label=sanitize_name(label),
+                other_targets=list(other_refs),
+            )
+        )
         self.text(" ")
         return self._add_reference(str(number), "marker", "")
 

@@ -571,7 +571,15 @@ class SummaryBuilder:
             other.subject.removeprefix("server-") for other in clause_events if other.subject != event.subject
         )
         label = format_label(event, self._correlator)
-        sentence.mark(target, ref, event.at, f"m{event.id}", path, label, list(other_refs))
+        sentence.mark(
+            on=target,
+            ref=ref,
+            at=event.at,
+            event_id=f"m{event.id}",
+            path=path,
+            label=label,
+            other_refs=list(other_refs),
+        )
 
     # Describing the resulting state
 

@@ -222,16 +222,16 @@ class TimelineBuilder:
 
     def _render(self, event: Event, lane: str, delta_ms: float | None) -> TimelineEvent:
         return TimelineEvent(
-            f"m{event.id}",
-            lane,
-            event.at,
-            get_template(event, self._correlator).kind,
-            format_label(event, self._correlator),
-            event.zxid,
-            delta_ms,
-            f"m{event.cause.id}" if event.cause is not None else "",
-            event.path,
-            format_short_label(event),
+            id=f"m{event.id}",
+            lane=lane,
+            at=event.at,
+            kind=get_template(event, self._correlator).kind,
+            label=format_label(event, self._correlator),
+            zxid=event.zxid,
+            delay_ms=delta_ms,
+            cause=f"m{event.cause.id}" if event.cause is not None else "",
+            path=event.path,
+            short_label=format_short_label(event),
         )
 
     def _choose_lane(self, event: Event, lane_ids: set[str], group: Path) -> str:

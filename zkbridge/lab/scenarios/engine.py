@@ -161,13 +161,13 @@ class ScenarioEngine:
             self._is_lab_quiet = conditions.live and not conditions.problem and not self.is_running
             self._catalog = {
                 name: CatalogEntry(
-                    name,
-                    scenario.title,
-                    scenario.summary,
-                    self._get_blocked_reason(scenario, conditions),
-                    _find_required_size(scenario, conditions.servers),
-                    max(0, scenario.min_nodes - conditions.nodes) if conditions.live else 0,
-                    scenario.heading,
+                    name=name,
+                    title=scenario.title,
+                    description=scenario.summary,
+                    blocked_reason=self._get_blocked_reason(scenario, conditions),
+                    required_servers=_find_required_size(scenario, conditions.servers),
+                    missing_nodes=max(0, scenario.min_nodes - conditions.nodes) if conditions.live else 0,
+                    heading=scenario.heading,
                 )
                 for name, scenario in self._scenarios.items()
             }
@@ -321,15 +321,15 @@ class ScenarioEngine:
         assert finished.state in ("passed", "failed", "canceled")
         self._finished_runs.appendleft(
             FinishedRun(
-                finished.run,
-                finished.name,
-                finished.title,
-                finished.state,
-                finished.user,
-                finished.started_at,
-                finished.ended_at,
-                finished.message,
-                script.session,
+                run=finished.run,
+                name=finished.name,
+                title=finished.title,
+                state=finished.state,
+                user=finished.user,
+                started_at=finished.started_at,
+                ended_at=finished.ended_at,
+                message=finished.message,
+                session=script.session,
             )
         )
         self._script = None

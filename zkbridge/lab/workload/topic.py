@@ -300,13 +300,13 @@ class WorkloadView:
         assigned = {name: parse_task_numbers(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)}
         self._checker.check(
             TaskLocations(
-                spec.first,
-                next_task_number,
-                parse_task_numbers(tree.names(TASKS_PATH)),
-                assigned,
-                parse_task_numbers(tree.names(STATUS_PATH)),
-                ledger,
-                ledger_complete_below,
+                first=spec.first,
+                next_number=next_task_number,
+                waiting=parse_task_numbers(tree.names(TASKS_PATH)),
+                assigned=assigned,
+                results=parse_task_numbers(tree.names(STATUS_PATH)),
+                ledger=ledger,
+                ledger_complete_below=ledger_complete_below,
             ),
             now,
         )

@@ -213,20 +213,27 @@ async def test_closing_other_session_requires_credentials(server: SecuredServer,
         with pytest.raises(SessionNotClosedError):
             # Without credentials, the server does not close the session.
             await close_other_session(
-                session_id,
-                HOST,
-                port_number,
-                6_000,
-                clock,
-                AsyncMock(),
-                TlsContext(cluster.tls) if cluster.tls else None,
+                session=session_id,
+                host=HOST,
+                port=port_number,
+                timeout_ms=6_000,
+                clock=clock,
+                before_close=AsyncMock(),
+                tls=TlsContext(cluster.tls) if cluster.tls else None,
             )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
             # Retry, because the mirror may reconnect and take its session back before the session has been closed.
             with contextlib.suppress(CloseUnconfirmedError, SessionNotClosedError):
                 result = await close_other_session(
-                    session_id, HOST, port_number, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
+                    session=session_id,
+                    host=HOST,
+                    port=port_number,
+                    timeout_ms=6_000,
+                    clock=clock,
+                    before_close=AsyncMock(),
+                    tls=tls,
+                    credentials=ClusterCredentials(cluster),
                 )
                 assert result.server == f"{HOST}:{port_number}"
                 break

@@ -356,7 +356,9 @@ def test_tokens_are_masked_in_logs() -> None:
         f"b'{secret}'",
         f"GET /x?token={secret}&a=b",
     ):
-        record = logging.LogRecord("x", logging.INFO, "", 1, "%s", (message,), None)
+        record = logging.LogRecord(
+            name="x", level=logging.INFO, pathname="", lineno=1, msg="%s", args=(message,), exc_info=None
+        )
         MaskTokens().filter(record)
         assert secret[3:12] not in record.getMessage()
         assert "zs_…" in record.getMessage()
@@ -364,7 +366,7 @@ def test_tokens_are_masked_in_logs() -> None:
 
 def test_path_with_the_token_prefix_is_not_masked() -> None:
     message = "Cannot read /var/tmp/zs_k3x9a1bq/clusters/production/history/changes.duckdb"
-    record = logging.LogRecord("x", logging.INFO, "", 1, message, (), None)
+    record = logging.LogRecord(name="x", level=logging.INFO, pathname="", lineno=1, msg=message, args=(), exc_info=None)
     MaskTokens().filter(record)
     assert record.getMessage() == message
 

@@ -20,7 +20,19 @@ from zkbridge.protocol.znodes import Stat
 
 TEXT_DATA = {"encoding": "text", "value": "a"}
 
-STAT = Stat("0x1", "0x2f", "0x1", 1, 1, 7, 0, 0, "0x0", len(GZIP), 0)
+STAT = Stat(
+    czxid="0x1",
+    mzxid="0x2f",
+    pzxid="0x1",
+    ctime=1,
+    mtime=1,
+    version=7,
+    cversion=0,
+    aversion=0,
+    owner="0x0",
+    data_length=len(GZIP),
+    children=0,
+)
 
 
 @pytest.fixture

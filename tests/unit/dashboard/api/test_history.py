@@ -19,7 +19,18 @@ from zkbridge.protocol.history import DiffPage, History, PastChange, PastSubtree
 
 CHANGES = [
     PastChange("0-ffffffff", "0x0", 9.0, "gap", since=0.0),
-    PastChange("12-0", "0x12", 10.0, "created", "/a", "0x1", "ann", 0, data=b"\0", client="10.0.0.7:5"),
+    PastChange(
+        id="12-0",
+        zxid="0x12",
+        at=10.0,
+        kind="created",
+        path="/a",
+        session="0x1",
+        author="ann",
+        version=0,
+        data=b"\0",
+        client="10.0.0.7:5",
+    ),
     PastChange("13-1", "0x13", 11.0, "acl", "/a", version=1, acl=[AclEntry("digest", "bob:c2VjcmV0", "r")]),
 ]
 

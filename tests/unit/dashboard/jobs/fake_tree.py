@@ -180,21 +180,21 @@ class FakeTree(ScriptedHub):
     def _entry(self, path: str, request: ReadSubtreePage) -> SubtreeEntry:
         node = self.nodes[path]
         return SubtreeEntry(
-            path,
-            node.kind,
-            node.version,
-            node.aversion,
-            hex(node.czxid),
-            hex(node.mzxid),
-            len(node.data or b""),  # type: ignore[arg-type]
-            len(self.list_subtree(path)) - 1,
-            node.owner,
-            node.ttl,
-            node.data if request.data and not node.unreadable else None,
-            node.acl if request.acl and not node.unreadable else None,
-            node.unreadable,
-            node.unlisted,
-            node.sequence_counter,
+            path=path,
+            kind=node.kind,
+            version=node.version,
+            aversion=node.aversion,
+            czxid=hex(node.czxid),
+            mzxid=hex(node.mzxid),
+            length=len(node.data or b""),  # type: ignore[arg-type]
+            children=len(self.list_subtree(path)) - 1,
+            owner=node.owner,
+            ttl=node.ttl,
+            data=node.data if request.data and not node.unreadable else None,
+            acl=node.acl if request.acl and not node.unreadable else None,
+            unreadable=node.unreadable,
+            unlisted=node.unlisted,
+            sequence_counter=node.sequence_counter,
             pzxid=hex(node.pzxid),
             mtime=node.mtime_ms,
         )

@@ -38,7 +38,15 @@ def items(draw: st.DrawFn, path: str) -> ZnodeItem:
     )
     ttl = draw(st.integers(1, (1 << 40) - 1)) if kind == "ttl" else 0
     acl = draw(st.none() | st.lists(acl_entries, min_size=1, max_size=3))
-    return ZnodeItem(path, kind, ttl, data, acl, unreadable, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
+    return ZnodeItem(
+        path=path,
+        kind=kind,
+        ttl=ttl,
+        data=data,
+        acl=acl,
+        unreadable=unreadable,
+        owner="0x1f" if kind == "ephemeral" else "",
+    )  # type: ignore[arg-type]
 
 
 @st.composite

@@ -25,7 +25,22 @@ from zkbridge.protocol.znodes import Stat
 
 STUDENT_COUNT = 300
 ZNODE = ZnodeContents(
-    path="/a", exists=True, stat=Stat("0x1", "0x2", "0x1", 1, 1, 7, 0, 0, "0x0", 8, 0), data=b'{"a": 1}'
+    path="/a",
+    exists=True,
+    stat=Stat(
+        czxid="0x1",
+        mzxid="0x2",
+        pzxid="0x1",
+        ctime=1,
+        mtime=1,
+        version=7,
+        cversion=0,
+        aversion=0,
+        owner="0x0",
+        data_length=8,
+        children=0,
+    ),
+    data=b'{"a": 1}',
 )
 
 

@@ -52,22 +52,22 @@ zookeeper = "zk9"
 def test_full_configuration_is_parsed() -> None:
     prod, test = parse_clusters(tomllib.loads(FULL_CONFIG), "zooscope.toml", "/etc/zooscope")
     assert prod == Cluster(
-        "prod",
-        "zk1:2281,zk2:2281/app",
-        "Production",
-        "production",
-        "",
-        Tls(
+        name="prod",
+        zookeeper="zk1:2281,zk2:2281/app",
+        title="Production",
+        label="production",
+        socket="",
+        tls=Tls(
             "/etc/ssl/zk-ca.pem",
             "/etc/zooscope/bridge.pem",
             "/etc/zooscope/bridge.key",
             "/etc/zooscope/bridge.password",
         ),
-        Sasl("DIGEST-MD5", "zooscope", password_env="ZK_PASSWORD"),  # noqa: S106 - a variable name, not a password
-        "/etc/zooscope/digest",
-        "",
-        True,
-        ("/kafka",),
+        sasl=Sasl("DIGEST-MD5", "zooscope", password_env="ZK_PASSWORD"),  # noqa: S106 - a variable name, not a password
+        digest_file="/etc/zooscope/digest",
+        digest_env="",
+        allow_changes=True,
+        protected=("/kafka",),
         preview_bytes=4096,
         admin_port=8081,
     )

@@ -124,13 +124,13 @@ class CommandHarness:
         state = self.cluster_state
         self.dispatcher = make_dispatcher(
             LabCommands(
-                state,
-                state.find_node,
-                state.dismissed.append,
-                lab,
-                write,
-                lambda: self.now,
-                FakeServerCommands(self.actions_log),
+                topics=state,
+                find_node=state.find_node,
+                remove_node=state.dismissed.append,
+                lab=lab,
+                write_record=write,
+                clock=lambda: self.now,
+                servers=FakeServerCommands(self.actions_log),
             ),
         )
 

@@ -130,7 +130,11 @@ def test_follower_that_closes_its_connection_is_looking_unless_it_exits(exits: l
 
 def test_lone_leader_has_no_log_and_connection_loss_is_no_reply() -> None:
     kills = [ProcessChange(3, server, "killed") for server in "12"]
-    calls = [ClientCall("A", "3", 9, "set()", 5, "ConnectionLoss", 6)]
+    calls = [
+        ClientCall(
+            client="A", server="3", session=9, request="set()", sent_at=5, response="ConnectionLoss", answered_at=6
+        )
+    ]
     diagram = draw_slide(Evidence(Capture(LED_BY_3), kills, ("1", "2", "3")), 3, 100, calls, ("call", "log"))
     assert [lane.id for lane in diagram.lanes if lane.log is not None] == ["1", "2"]
     assert [arrow.kind for arrow in diagram.arrows] == ["call"]

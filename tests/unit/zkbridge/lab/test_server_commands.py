@@ -49,7 +49,16 @@ class FakeLab:
         return parse_config(self.config + "version=5\n")
 
     async def preview(self, request: Reconfigure) -> ReconfigPreview:
-        return ReconfigPreview("0x5", [], [], QUORUM, QUORUM, "", {}, refusal=self.reconfig_problem)
+        return ReconfigPreview(
+            version="0x5",
+            before=[],
+            after=[],
+            quorum_before=QUORUM,
+            quorum_after=QUORUM,
+            message="",
+            member_status={},
+            refusal=self.reconfig_problem,
+        )
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         await asyncio.sleep(0)

@@ -70,7 +70,9 @@ def test_parse_config_accepts_zookeepers_formats() -> None:
     assert list(config.specs) == ["1", "2", "10", "11"]
     assert not config.is_hierarchical
     assert config.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
-    assert config.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
+    assert config.specs["2"] == ServerSpec(
+        id="2", host="::1", quorum_port=2888, election_port=3888, client_port=2182, role="observer", client_host="::1"
+    )
     assert config.specs["10"].host == "a"
     assert config.specs["11"].client_port == 0
     assert config.voters == ["1", "10", "11"]

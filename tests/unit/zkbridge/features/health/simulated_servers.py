@@ -18,7 +18,17 @@ from zkbridge.storage.database import Database
 from zkbridge.storage.records import RecordStore
 
 # The counters of a healthy server: fast fsyncs, short pauses and no errors.
-QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0, 0)
+QUIET = FaultCounters(
+    fsyncs=MetricSummary(100, 100),
+    longest_fsync_ms=5,
+    pauses=MetricSummary(100, 20),
+    longest_pause_ms=2,
+    digest_mismatches=0,
+    unrecoverable_errors=0,
+    rejected_connections=0,
+    expired_sessions=0,
+    throttled_requests=0,
+)
 
 
 @contextlib.asynccontextmanager

@@ -52,15 +52,15 @@ class Harness:
             async def read_subtree(_, request: ReadSubtree) -> PastSubtree:  # noqa: N805
                 znodes = [
                     PastZnode(
-                        join(change.parent, change.name),
-                        change.znode_kind,
-                        7,
-                        change.acl,
-                        0,
-                        change.zxid,
-                        0,
-                        change.data,
-                        change.missing,
+                        path=join(change.parent, change.name),
+                        kind=change.znode_kind,
+                        owner=7,
+                        acl=change.acl,
+                        ttl_ms=0,
+                        zxid=change.zxid,
+                        version=0,
+                        data=change.data,
+                        missing=change.missing,
                     )
                     for change in rows
                 ]

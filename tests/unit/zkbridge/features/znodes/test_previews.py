@@ -17,7 +17,19 @@ class FakeSource:
         self.set_data(1, b"0123456789")
 
     def set_data(self, mzxid: int, data: bytes, mirrored_bytes: int = 4) -> None:
-        stat = Stat("0x1", hex(mzxid), "0x1", 0, 0, 0, 0, 0, "0x0", len(data), 0)
+        stat = Stat(
+            czxid="0x1",
+            mzxid=hex(mzxid),
+            pzxid="0x1",
+            ctime=0,
+            mtime=0,
+            version=0,
+            cversion=0,
+            aversion=0,
+            owner="0x0",
+            data_length=len(data),
+            children=0,
+        )
         self.znode = Znode(
             "/a",
             True,

@@ -124,7 +124,13 @@ def test_any_distribution_is_valid_and_any_missing_task_is_found(order: list[int
     a, b, c, d = cuts
     ledger = CompletedTasks().with_numbers(order[d:])
     locations = TaskLocations(
-        0, 30, set(order[:a]), {"n_1": set(order[a:b]), "n_2": set(order[b:c])}, set(order[c:d]), ledger, 30
+        first=0,
+        next_number=30,
+        waiting=set(order[:a]),
+        assigned={"n_1": set(order[a:b]), "n_2": set(order[b:c])},
+        results=set(order[c:d]),
+        ledger=ledger,
+        ledger_complete_below=30,
     )
     assert not find_suspects(locations)
     if order[:a]:
