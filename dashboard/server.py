@@ -173,7 +173,7 @@ class LimitedChannel(HTTPChannel):
     def lineLengthExceeded(self, line: bytes) -> None:
         """Send an error response. Twisted would close the connection without one."""
         message = f"The URL or a header is longer than {self.MAX_LENGTH:,} bytes."
-        self._write_error(errors.make_problem("uri-too-long", message, "Send a shorter request."))
+        self._write_error(errors.make_error("uri-too-long", message, "Send a shorter request."))
         self.loseConnection()
 
     def allHeadersReceived(self) -> None:
@@ -220,7 +220,7 @@ class LimitedChannel(HTTPChannel):
             self.transport.abortConnection()
             return
         if self._state is ChannelState.RECEIVING and not any(request.startedWriting for request in self.requests):
-            self._write_error(errors.make_problem("request-timeout"))
+            self._write_error(errors.make_error("request-timeout"))
         super().timeoutConnection()
 
     def pauseProducing(self) -> None:
@@ -283,8 +283,8 @@ class LimitedChannel(HTTPChannel):
     def _now(self) -> float:
         return float(self.factory.reactor.seconds())
 
-    def _write_error(self, problem: ErrorInfo) -> None:
-        response = errors.json_response(problem)
+    def _write_error(self, error: ErrorInfo) -> None:
+        response = errors.json_response(error)
         status = HTTPStatus(response.status_code)
         headers = [
             (b"Content-Type", b"application/json"),

@@ -96,7 +96,7 @@ class Features:
         """Register the commands and the background tasks of all features."""
         database = Database(HistoryConfig() if config.history.is_set_aside else config.history, config.hidden)
         records = RecordStore(database, services.clock)
-        records.problem_changed.connect(partial(self.context.inputs.storage_error.send, "records"))
+        records.error_changed.connect(partial(self.context.inputs.storage_error.send, "records"))
         services.on_startup.append(records.synchronize)
         services.tasks.append(records.run)
         services.on_cleanup.connect(records.save_in_background)

@@ -83,7 +83,7 @@ def find_invite_token(cluster: Cluster) -> str:
     if not load_group_grants(Group.objects.get(name=viewers.VIEWERS)).visible([cluster]):
         message = f"An invite link cannot open {cluster.name}, because the viewers group has no access to it."
         hint = "Add a user instead, or grant the group cluster.view on this cluster."
-        raise RequestError(errors.make_problem("not-permitted", message, hint))
+        raise RequestError(errors.make_error("not-permitted", message, hint))
     links = AccessLink.objects.filter(**_get_binding_fields(cluster), revoked_at=None)
     for link in links.filter(expires_at__gt=timezone.now() + MIN_REMAINING_INVITE_LIFETIME).order_by("-id"):
         token = _derive_invite_token(link.seed)
@@ -114,7 +114,7 @@ def _get_binding_fields(cluster: Cluster) -> dict[str, str]:
     binding = clusters.bindings.get(cluster.name)
     if binding is None and cluster.has_credentials:
         message = f"An invite link is bound to the credentials of {cluster.name}, but its bridge is not running."
-        raise RequestError(errors.make_problem("bridge-unavailable", message, "Start it, and try again."))
+        raise RequestError(errors.make_error("bridge-unavailable", message, "Start it, and try again."))
     credentials = binding.credentials if binding else ""
     return {"cluster": cluster.name, "connect_string": cluster.zookeeper, "credentials": credentials}
 

@@ -24,7 +24,7 @@ from dashboard.accounts.permissions import AnyUser
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.audit.audit_log import Actor
 from dashboard.core import lab
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 
 MANAGE_USERS = "users.manage"
 
@@ -48,8 +48,8 @@ class UserAdministration:
         if not self.grant_set.covers(MANAGE_USERS, "/", ""):
             message = f"You need the {MANAGE_USERS} permission on all clusters."
             raise RequestError(
-                permissions.missing_scope_problem(user, MANAGE_USERS)
-                or make_problem("not-permitted", message, "Ask an administrator.")
+                permissions.missing_scope_error(user, MANAGE_USERS)
+                or make_error("not-permitted", message, "Ask an administrator.")
             )
         self._actor = Actor(user.get_username(), address, permissions.get_token_label(user))
 

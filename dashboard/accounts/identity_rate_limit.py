@@ -26,7 +26,7 @@ async def count_attempt(request: ApiRequest, zookeeper_user: str) -> None:
     if wait_seconds:
         message = "Too many attempts with ZooKeeper credentials."
         raise RequestError(
-            errors.make_problem("rate-limited", message, f"Wait {ceil(wait_seconds)} s, then try again."),
+            errors.make_error("rate-limited", message, f"Wait {ceil(wait_seconds)} s, then try again."),
             ceil(wait_seconds),
         )
 

@@ -33,7 +33,7 @@ from dashboard.accounts import login, open_sockets, sso
 from dashboard.accounts.models import SsoAccount
 from dashboard.core import csrf, errors
 from dashboard.core.addresses import get_client_network
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.core.limits import CapacityError, WorkQueue
 
 # Limits on requests to the provider. They are high because a whole organization can share one IP address.
@@ -54,8 +54,8 @@ class Adapter(DefaultSocialAccountAdapter):
             response = _sign_in_user(request, sociallogin)
         except RequestError as error:
             name = str(_get_claims(sociallogin).get(settings.OIDC_USERNAME_CLAIM, ""))
-            logger.warning("OIDC sign-in refused for %.150r: %s %s", name, error.problem.message, error.problem.hint)
-            response = errors.error_response(request, error.problem)
+            logger.warning("OIDC sign-in refused for %.150r: %s %s", name, error.info.message, error.info.hint)
+            response = errors.error_response(request, error.info)
         raise ImmediateHttpResponse(response)
 
     def on_authentication_error(
@@ -78,7 +78,7 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
             user = _claim_new_account(_read_username(claims))
         if not user.is_active:
             raise RequestError(
-                make_problem("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator.")
+                make_error("not-permitted", "Your account is deactivated.", "Ask a Zooscope administrator.")
             )
         account.user = user
         account.extra_data = {}  # The claims are not needed later, so they are not stored.
@@ -100,7 +100,7 @@ def _check_subject(data: dict[str, Any]) -> None:
     if not subject or subject != data["userinfo"].get("sub"):
         message = "Your identity provider sent no ID token for the user that its UserInfo endpoint describes."
         hint = "Ask an administrator to check the provider, and that ZOOSCOPE_OIDC_SCOPES includes openid."
-        raise RequestError(make_problem("not-authenticated", message, hint))
+        raise RequestError(make_error("not-authenticated", message, hint))
 
 
 def _get_claims(social_login: SocialLogin) -> dict[str, Any]:
@@ -145,7 +145,7 @@ def _read_username(claims: dict[str, Any]) -> str:
     else:
         return name
     advice = "Ask an administrator to check your account there, ZOOSCOPE_OIDC_SCOPES and ZOOSCOPE_OIDC_USERNAME_CLAIM."
-    raise RequestError(make_problem("not-permitted", message, f"{_describe_exchange(claims)} {advice}"))
+    raise RequestError(make_error("not-permitted", message, f"{_describe_exchange(claims)} {advice}"))
 
 
 def _is_owned_by_oidc(name: str) -> bool:
@@ -189,7 +189,7 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
         hint = "Ask an administrator to allow them at the provider, or to change ZOOSCOPE_OIDC_SCOPES."
     else:
         message = "The identity provider denied the sign-in."
-    return errors.error_response(request, make_problem("not-authenticated", message, hint))
+    return errors.error_response(request, make_error("not-authenticated", message, hint))
 
 
 def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
@@ -210,7 +210,7 @@ def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
             response = await sync_to_async(_render_failure)(request, error)
         except CapacityError:
             message = "Too many sign-ins are in progress."
-            return errors.error_response(request, make_problem("too-many", message, "Try again in a few seconds."))
+            return errors.error_response(request, make_error("too-many", message, "Try again in a few seconds."))
         open_sockets.close_session_sockets(request, old_session_key)
         return response
 

@@ -38,7 +38,7 @@ from dashboard.accounts.viewers import CLUSTER_SESSION_KEY, VIEWERS, SessionStor
 from dashboard.audit.search import Visibility
 from dashboard.core import lab
 from dashboard.core.clusters import bindings, get_default_cluster
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import ErrorInfo
@@ -191,7 +191,7 @@ async def require_view(user: AnyUser) -> None:
     """Raise `RequestError` unless ``user`` can view the current cluster."""
     context = _get_context(user)
     if not await get_visible_clusters(user, [context.cluster]):
-        raise RequestError(no_access_problem(context.cluster))
+        raise RequestError(no_access_error(context.cluster))
 
 
 async def check(user: AnyUser, name: str, path: str, *, recursive: bool = False) -> None:
@@ -210,7 +210,7 @@ def _enforce(user: AnyUser, permissions: ClusterPermissions, name: str, path: st
     cluster = _get_context(user).cluster
     _check_writable(cluster, name)
     if not permissions.allows(name, path):
-        raise RequestError(missing_permission_problem(user, name, permissions.path_prefixes.get(name, ())))
+        raise RequestError(missing_permission_error(user, name, permissions.path_prefixes.get(name, ())))
     if name in TREE_WRITE_PERMISSIONS:
         paths = get_protected_paths(cluster)
         # At the root, these permissions are used only by copies and imports, which skip /zookeeper.
@@ -224,7 +224,7 @@ async def require_anywhere(user: AnyUser, name: str) -> None:
     """Raise `RequestError` unless ``user`` has the permission for some path. The caller must still check the path."""
     _check_writable(_get_context(user).cluster, name)
     if name not in (await get_permissions(user)).names:
-        raise RequestError(missing_permission_problem(user, name))
+        raise RequestError(missing_permission_error(user, name))
 
 
 async def require(user: AnyUser, name: str) -> None:
@@ -232,7 +232,7 @@ async def require(user: AnyUser, name: str) -> None:
     if not await allows(user, name):
         logger.info("Denied %s to %s", name, user.get_username())
         _check_writable(_get_context(user).cluster, name)
-        raise RequestError(missing_permission_problem(user, name))
+        raise RequestError(missing_permission_error(user, name))
 
 
 async def allows(user: AnyUser, name: str, path: str = "/") -> bool:
@@ -303,7 +303,7 @@ async def recheck(user: AnyUser) -> None:
         bind_cluster(current_user, context.cluster, context.scopes, context.token_label)
     )
     if not permissions.can_view:
-        raise RequestError(no_access_problem(context.cluster))
+        raise RequestError(no_access_error(context.cluster))
     for name, path, recursive in authorization.required:
         _enforce(current_user, permissions, name, path, recursive)
     authorization.user = current_user
@@ -319,7 +319,7 @@ def pin_binding(user: AnyUser) -> None:
         authorization.binding = authorization.binding or current
         if authorization.binding != current:
             message = "The cluster's connect string or credentials have changed in the meantime."
-            raise RequestError(make_problem("invalid-state", message, "Check the current state, and start again."))
+            raise RequestError(make_error("invalid-state", message, "Check the current state, and start again."))
 
 
 def _record_requirement(user: AnyUser, name: str, path: str, recursive: bool = False) -> None:
@@ -328,7 +328,7 @@ def _record_requirement(user: AnyUser, name: str, path: str, recursive: bool = F
         authorization.required.add((name, path, recursive))
 
 
-def no_access_problem(cluster: Cluster, groups_explanation: str = "") -> ErrorInfo:
+def no_access_error(cluster: Cluster, groups_explanation: str = "") -> ErrorInfo:
     """Build the problem for a user who cannot view ``cluster``.
 
     Args:
@@ -336,44 +336,44 @@ def no_access_problem(cluster: Cluster, groups_explanation: str = "") -> ErrorIn
     """
     groups = [group for group in settings.ROLES if group != "*"]
     if cluster.private or not groups:
-        return make_problem(
+        return make_error(
             "not-permitted",
             "You do not have access to this cluster.",
             f"Ask an administrator for the {VIEW} permission.",
         )
     advice = groups_explanation or "If you are in one of them, ask an administrator which groups Zooscope received."
-    return make_problem(
+    return make_error(
         "not-permitted",
         "You are signed in, but you have no role in Zooscope.",
         f"Single sign-on gives a role to these groups: {', '.join(groups)}. {advice}",
     )
 
 
-_CREDENTIALS_EXPIRED = make_problem(
+_CREDENTIALS_EXPIRED = make_error(
     "not-authenticated",
     "Your session or API token is no longer valid, or your account was deactivated.",
     "Sign in again or create a new token, then check how much of the operation completed.",
 )
 
 
-def missing_permission_problem(user: AnyUser, name: str, granted_paths: tuple[str, ...] = ()) -> ErrorInfo:
+def missing_permission_error(user: AnyUser, name: str, granted_paths: tuple[str, ...] = ()) -> ErrorInfo:
     """Build the problem for a user who lacks the permission ``name``, or has it only under ``granted_paths``."""
-    scope_problem = missing_scope_problem(user, name)
-    if scope_problem is not None:
-        return scope_problem
+    scope_error = missing_scope_error(user, name)
+    if scope_error is not None:
+        return scope_error
     if granted_paths:
         message = f"You do not have the {name} permission for this path."
-        return make_problem("not-permitted", message, f"You have it under {_format_paths(granted_paths)}.")
-    return make_problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
+        return make_error("not-permitted", message, f"You have it under {_format_paths(granted_paths)}.")
+    return make_error("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
-def missing_scope_problem(user: AnyUser, name: str) -> ErrorInfo | None:
+def missing_scope_error(user: AnyUser, name: str) -> ErrorInfo | None:
     """Return a problem if the request uses an API token without the scope ``name``."""
     scopes = _get_context(user).scopes
     if scopes is None or name in scopes:
         return None
     message = f"This API token does not have the {name} scope."
-    return make_problem("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
+    return make_error("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
 
 
 def bind_cluster(user: UserT, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> UserT:
@@ -574,20 +574,18 @@ def _validate_path(path: str) -> None:
     try:
         check_path(path)
     except InvalidTopicError as error:
-        raise RequestError(
-            make_problem("bad-path", error.problem.message, "Use an absolute path, such as /a/b.")
-        ) from None
+        raise RequestError(make_error("bad-path", error.info.message, "Use an absolute path, such as /a/b.")) from None
 
 
 def _check_writable(cluster: Cluster, name: str) -> None:
     if cluster.is_data_directory and name in PERMISSIONS and name not in DATA_DIRECTORY_PERMISSIONS:
-        raise RequestError(make_problem("not-permitted", "A data directory has no servers and cannot be changed."))
+        raise RequestError(make_error("not-permitted", "A data directory has no servers and cannot be changed."))
     if name in WRITE_PERMISSIONS and not cluster.allow_changes:
         if settings.CONNECT_SOCKET:
             hint = "An admin can allow changes under Manage clusters."
-            raise RequestError(make_problem("not-permitted", "The cluster is read-only.", hint))
+            raise RequestError(make_error("not-permitted", "The cluster is read-only.", hint))
         raise RequestError(
-            make_problem(
+            make_error(
                 "not-permitted",
                 "The cluster is read-only because Zooscope was started without --allow-changes.",
                 "Ask an administrator to restart it with --allow-changes.",
@@ -602,7 +600,7 @@ def _check_not_protected(paths: tuple[str, ...], path: str, recursive: bool) -> 
         if is_protected or contains_protected:
             subject = f"{prefix} is" if is_protected else f"This subtree contains {prefix}, which is"
             message = f"{subject} protected and cannot be modified through Zooscope."
-            raise RequestError(make_problem("protected", message, "Use zkCli.sh or another ZooKeeper client."))
+            raise RequestError(make_error("protected", message, "Use zkCli.sh or another ZooKeeper client."))
 
 
 def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -> None:
@@ -615,12 +613,12 @@ def _check_not_hidden(cluster: Cluster, name: str, path: str, recursive: bool) -
         return
     if recursive and name in TREE_WRITE_PERMISSIONS and prefixes.get_prefixes_under(cluster.hidden, path):
         message = "This subtree contains hidden znodes, so it cannot be modified recursively."
-        raise RequestError(make_problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
+        raise RequestError(make_error("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
     if name == "subtree.move" and (
         prefixes.is_covered(cluster.redacted, path) or prefixes.get_prefixes_under(cluster.redacted, path)
     ):
         message = "This subtree contains redacted data, so it cannot be moved."
-        raise RequestError(make_problem("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
+        raise RequestError(make_error("not-permitted", message, _RESTRICTED_CLUSTER_HINT))
 
 
 _RESTRICTED_CLUSTER_HINT = (

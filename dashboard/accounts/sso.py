@@ -23,7 +23,7 @@ from dashboard.accounts.models import SsoAccount, SsoGroupMembership
 from dashboard.accounts.users import LINK_USERNAME_PATTERN, ROLES, fold_username, resembles_other_username
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 
 # The username that the audit log shows for changes made by single sign-on.
 SSO_ACTOR = "single sign-on"
@@ -35,7 +35,7 @@ WILDCARD_GROUP = "*"
 GROUPS_EXPLANATION_KEY = "sso_groups_explanation"
 
 MAX_USERNAME_LENGTH = 150  # The limit of Django's User model.
-NAME_CONFLICT = make_problem(
+NAME_CONFLICT = make_error(
     "not-permitted",
     "Zooscope already has a user with your name, or a variant of it, who signs in differently.",
     "Sign in with that account's password, or ask a Zooscope administrator to release it for single sign-on.",

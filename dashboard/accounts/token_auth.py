@@ -34,7 +34,7 @@ async def authenticate(request: HttpRequest, secret: str) -> User:
         wait_seconds = await rate_limit.count_attempt(rate_limit.token_buckets(address))
         logger.warning("Invalid API token from %s", address)
         if wait_seconds:
-            raise RequestError(errors.make_problem("rate-limited"), math.ceil(wait_seconds))
+            raise RequestError(errors.make_error("rate-limited"), math.ceil(wait_seconds))
         raise RequestError(_INVALID_TOKEN)
     return permissions.bind_cluster(
         token.user,
@@ -50,7 +50,7 @@ async def get_token_user(secret: str) -> permissions.AnyUser:
     return AnonymousUser() if token is None else token.user
 
 
-_INVALID_TOKEN = errors.make_problem(
+_INVALID_TOKEN = errors.make_error(
     "not-authenticated",
     "Invalid API token. It may have expired or been revoked, or its user may be deactivated.",
     "Create a new token at /tokens.",

@@ -136,7 +136,7 @@ def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, act
     try:
         check_path(prefix)
     except InvalidTopicError as error:
-        raise UserChangeError(error.problem.message) from None
+        raise UserChangeError(error.info.message) from None
     Grant.objects.get_or_create(permission=permission, prefix=prefix, cluster=cluster, **grantee_fields(grantee))
     audit_log.record(
         actor, "permission.grant", _format_grantee(grantee), _audit_parameters(permission, prefix, cluster)

@@ -180,8 +180,8 @@ async def openapi_view(request: HttpRequest) -> HttpResponse:
 
 @api.exception_handler(RequestError)
 def handle_request_error(request: HttpRequest, error: RequestError) -> HttpResponse:
-    response = errors.json_response(error.problem, **error.details)
-    if error.problem.code == "not-authenticated":
+    response = errors.json_response(error.info, **error.details)
+    if error.info.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
     if error.retry_after_seconds:
         response["Retry-After"] = str(error.retry_after_seconds)

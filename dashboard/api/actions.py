@@ -50,7 +50,7 @@ async def query_bridge(request: ApiRequest, command: Command[ParamsT, ResultT], 
     try:
         return await get_hub(request).call(command, params)
     except CallError as error:
-        raise RequestError(BRIDGE_UNRESPONSIVE if error.problem.code == "unknown" else error.problem) from None
+        raise RequestError(BRIDGE_UNRESPONSIVE if error.info.code == "unknown" else error.info) from None
 
 
 async def run_action(
@@ -142,7 +142,7 @@ def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
     except audit_log.DuplicateRequestError as duplicate:
         if _request_fingerprint(duplicate.entry) != _request_fingerprint(entry):
             raise RequestError(
-                errors.make_problem("bad-request", "This X-Request-Id was already used for another action.")
+                errors.make_error("bad-request", "This X-Request-Id was already used for another action.")
             ) from None
         raise
     except RequestError:
@@ -150,7 +150,7 @@ def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
     except Exception as error:
         logger.exception("Could not write the audit log entry for %s; the action was not run", entry.action)
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "database-unavailable" if isinstance(error, errors.DATABASE_ERRORS) else "failed",
                 "The action was not run because it could not be written to the audit log in the Zooscope database.",
                 "The web process log has the details.",
@@ -168,7 +168,7 @@ async def audit_download(entry: AuditEntry, get_message: Callable[[], str]) -> A
         result = Result.OK
         code = ""
     except RequestError as error:
-        code = error.problem.code
+        code = error.info.code
         raise
     finally:
         await audit_log.close_entry(entry, result, {"message": get_message()}, code)
@@ -186,7 +186,7 @@ async def _execute_and_record(
     try:
         outcome = Done(await get_hub(request).call(command, params))
     except CallError as error:
-        outcome = error.problem
+        outcome = error.info
     except Exception:
         logger.exception("Unexpected error in %s", entry.action)
     finally:
@@ -200,9 +200,9 @@ async def _execute_and_record(
     return outcome
 
 
-async def record_failure(entry: AuditEntry, problem: ErrorInfo) -> None:
-    result = Result.UNKNOWN if problem.code == "unknown" else Result.FAILED
-    await audit_log.close_entry(entry, result, {"problem": msgspec.structs.asdict(problem)}, problem.code)
+async def record_failure(entry: AuditEntry, error: ErrorInfo) -> None:
+    result = Result.UNKNOWN if error.code == "unknown" else Result.FAILED
+    await audit_log.close_entry(entry, result, {"problem": msgspec.structs.asdict(error)}, error.code)
 
 
 async def _replay_result(command: Command[ParamsT, ResultT], entry: AuditEntry) -> Done[ResultT]:
@@ -229,9 +229,7 @@ def get_hub(request: ApiRequest) -> AuthorizedHub:
     hub = find_hub(request)
     if hub is None:
         raise CallError(
-            errors.make_problem(
-                "bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed."
-            )
+            errors.make_error("bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed.")
         )
     return AuthorizedHub(hub, request.auth, request.META.get("REMOTE_ADDR") or "")
 
@@ -243,7 +241,7 @@ def _get_request_id(request: ApiRequest) -> UUID | None:
     try:
         return UUID(text)
     except ValueError:
-        raise RequestError(errors.make_problem("bad-request", "X-Request-Id is not a UUID.")) from None
+        raise RequestError(errors.make_error("bad-request", "X-Request-Id is not a UUID.")) from None
 
 
 async def read_topic(request: ApiRequest, topic: str, value_type: type[TopicValue]) -> TopicValue:
@@ -254,11 +252,11 @@ async def read_topic(request: ApiRequest, topic: str, value_type: type[TopicValu
     return msgspec.convert(snapshots[topic], value_type)
 
 
-_RESULT_LOST = errors.make_problem(
+_RESULT_LOST = errors.make_error(
     "unknown",
     "The result was lost: the action may or may not have happened.",
     "Check the current state before you try again.",
 )
-BRIDGE_UNRESPONSIVE = errors.make_problem(
+BRIDGE_UNRESPONSIVE = errors.make_error(
     "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
 )

@@ -54,13 +54,13 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
     snapshots = await actions.get_hub(request).get_snapshots(("status", "groups"), actions.SNAPSHOT_TIMEOUT_SECONDS)
     if "status" not in snapshots or "groups" not in snapshots:
         reason = "Applications cannot be listed because the bridge is unavailable."
-        raise RequestError(errors.make_problem("bridge-unavailable", reason, "Try again soon."))
+        raise RequestError(errors.make_error("bridge-unavailable", reason, "Try again soon."))
     status = msgspec.convert(snapshots["status"], Status)
     if status.on_demand is not None:
         raise RequestError(explain_needs_mirror("Application monitoring"))
     if status.state not in SERVED_STATES:
         reason = "Applications cannot be listed because Zooscope does not have the current tree."
-        raise RequestError(errors.make_problem("not-live", reason, "Try again when the status is LIVE."))
+        raise RequestError(errors.make_error("not-live", reason, "Try again when the status is LIVE."))
     groups = msgspec.convert(snapshots["groups"], Groups)
     applications = [
         Application(

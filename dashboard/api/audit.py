@@ -127,4 +127,4 @@ def _reject_invalid_filters() -> Iterator[None]:
     try:
         yield
     except InvalidFilterError as error:
-        raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None
+        raise RequestError(errors.make_error("bad-request", str(error), "See /api/docs.")) from None

@@ -40,16 +40,16 @@ async def authenticate(request: HttpRequest) -> SignedInUser:
         cluster = clusters.get_cluster(request)
         user, cluster_permissions, _ = await permissions.load_session_access(request.session, cluster)
         if not user.is_authenticated:
-            raise RequestError(errors.make_problem("not-authenticated"))
+            raise RequestError(errors.make_error("not-authenticated"))
         if not cluster_permissions.can_view:
-            raise RequestError(permissions.no_access_problem(cluster))
+            raise RequestError(permissions.no_access_error(cluster))
     if request.method not in SAFE_METHODS:
         content_type = settings.UPLOADS.get(request.path_info, "application/json")
         has_body = request.headers.get("Content-Length", "0") not in ("", "0")
         if has_body and request.content_type != content_type:
             expected = {"application/json": "JSON", "application/zip": "a zip file"}.get(content_type, "an export")
             raise RequestError(
-                errors.make_problem("bad-request", f"The body is not {expected}.", f"Send it as {content_type}.")
+                errors.make_error("bad-request", f"The body is not {expected}.", f"Send it as {content_type}.")
             )
         if token is None:
             csrf.verify_request(request)
@@ -67,4 +67,4 @@ async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
             await request.read_deferred_body()
     except CapacityError:
         message = "Too many large requests are in progress."
-        raise RequestError(errors.make_problem("too-many", message, "Try again in a minute.")) from None
+        raise RequestError(errors.make_error("too-many", message, "Try again in a minute.")) from None

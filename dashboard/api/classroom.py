@@ -57,7 +57,7 @@ async def _call_as_participant(
 ) -> ParticipantIdentity:
     if permissions.uses_api_token(request.auth):
         raise RequestError(
-            errors.make_problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser.")
+            errors.make_error("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser.")
         )
     return await get_hub(request).call(command, params)
 

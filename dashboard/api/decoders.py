@@ -84,7 +84,7 @@ async def decode(request: ApiRequest, body: DecodeRequest) -> Decoded:
 async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
     encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.encoding), None)
     if encoding is None:
-        raise RequestError(errors.make_problem("bad-request", "Unknown encoding.", "See /api/decoders."))
+        raise RequestError(errors.make_error("bad-request", "Unknown encoding.", "See /api/decoders."))
     try:
         return Encoded(encoding.encode(body.text))
     except UnicodeEncodeError as error:
@@ -92,7 +92,7 @@ async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
         column = error.start - body.text.rfind("\n", 0, error.start)
         message = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
         raise RequestError(
-            errors.make_problem("bad-request", message, "Use another character, or save the text as UTF-8.")
+            errors.make_error("bad-request", message, "Use another character, or save the text as UTF-8.")
         ) from None
 
 
@@ -104,7 +104,7 @@ async def list_decoders(request: ApiRequest) -> DecoderList:
         raise RequestError(_BUSY) from None
     except WorkerError:
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "failed", "Could not load the decoder plugins because no worker process could be started."
             )
         ) from None

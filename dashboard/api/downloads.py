@@ -50,7 +50,7 @@ async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale
 def _check_znode_count(count: int) -> None:
     if count > MAX_ZNODES:
         message = f"The subtree has {format_znodes(count)}. The limit for a zip is {MAX_ZNODES:,}."
-        raise RequestError(errors.make_problem("too-large", message, "Export it instead, or download it in parts."))
+        raise RequestError(errors.make_error("too-large", message, "Export it instead, or download it in parts."))
 
 
 async def _stream_zip(subtree: SubtreeDownload, entry: AuditEntry) -> AsyncIterator[bytes]:

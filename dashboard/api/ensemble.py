@@ -62,7 +62,7 @@ async def reconfig(request: ApiRequest, body: Reconfigure) -> Done[Reconfigured]
     """Applies the change only if ``version`` matches the current configuration. Zooscope never retries the change."""
     if not body.version:
         message = "The configuration version is required."
-        raise RequestError(errors.make_problem("bad-request", message, "Use the version that the preview returns."))
+        raise RequestError(errors.make_error("bad-request", message, "Use the version that the preview returns."))
     server_ids = [*(server.id for server in body.add), *body.remove, *body.roles]
     return await run_action(request, calls.ENSEMBLE_RECONFIG, body, ", ".join(server_ids)[:200])
 

@@ -27,7 +27,7 @@ async def get_health(request: ApiRequest) -> Health:
     try:
         health, security = await read_reports(request)
     except RequestError as error:
-        if error.problem.code != "bridge-unavailable":
+        if error.info.code != "bridge-unavailable":
             raise
         return BRIDGE_NOT_RESPONDING
     return health.with_security(security)

@@ -202,7 +202,7 @@ async def stream_changes(request: ApiRequest, query: StreamQuery) -> StreamingHt
     username = request.auth.get_username()
     if not open_streams.has_capacity(username):
         message = "Too many change streams are open."
-        raise RequestError(errors.make_problem("too-many", message, "Close one, or try again later."))
+        raise RequestError(errors.make_error("too-many", message, "Close one, or try again later."))
     return StreamingHttpResponse(
         _stream_events(request, parameters, after, initial_changes, username),
         content_type="text/event-stream",

@@ -73,7 +73,7 @@ async def view_as_identity(request: ApiRequest, body: IdentityRequest) -> Identi
             request, calls.IDENTITY_USE, params, body.path, {"user": body.user}, is_result_secret=True
         )
     except RequestError as error:  # The command only reads, so an unknown outcome is a plain failure.
-        raise RequestError(BRIDGE_UNRESPONSIVE if error.problem.code == "unknown" else error.problem) from None
+        raise RequestError(BRIDGE_UNRESPONSIVE if error.info.code == "unknown" else error.info) from None
     fields = msgspec.structs.asdict(done.result)
     fields["znode"] = schemas.serialize_znode(done.result.znode)
     return IdentityView(**fields, ticket=signing.dumps(credentials_mac, salt=_SALT))

@@ -13,7 +13,7 @@ from dashboard.api.actions import query_bridge
 from dashboard.api.incident_markdown import format_incident
 from dashboard.api.routing import File, Router
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from zkbridge.protocol import calls
 from zkbridge.protocol.charts import ReadCharts
 from zkbridge.protocol.events import (
@@ -73,7 +73,7 @@ async def _read_report(request: ApiRequest, incident_id: str) -> IncidentReport:
     matches = (await query_bridge(request, calls.INCIDENTS_READ, ReadIncidents(incident_id))).incidents
     if not matches:
         hint = "It may be older than the retention period."
-        raise RequestError(make_problem("not-found", "The incident does not exist.", hint))
+        raise RequestError(make_error("not-found", "The incident does not exist.", hint))
     incident = matches[0]
     now_ms = time.time() * 1000
     since = incident.since - MARGIN_MS

@@ -11,7 +11,7 @@ from dashboard.api.actions import read_topic
 from dashboard.api.routing import Router
 from dashboard.audit.audit_log import Actor
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.live.access import wait_for_binding
 from zkbridge.protocol.problems import UNREDACTED_CREDENTIALS, Health, Problem
 
@@ -39,7 +39,7 @@ async def get_invite(request: ApiRequest) -> Invite:
         # This one check needs no health.security, because it names only znodes that the user can read.
         report = await read_topic(request, "security", Health)
     except RequestError as error:
-        return Invite(url, skip_reason=error.problem.message)
+        return Invite(url, skip_reason=error.info.message)
     credentials = next((problem for problem in report.advice if problem.check == UNREDACTED_CREDENTIALS), None)
     has_passed = any(name.check == UNREDACTED_CREDENTIALS for name in report.passed)
     reasons = (
@@ -67,7 +67,7 @@ async def _require_operator_session(request: ApiRequest) -> None:
     ):
         message = "Only a signed-in operator or admin can invite viewers."
         raise RequestError(
-            make_problem("not-permitted", message, "Ask one of them, or run 'zooscope links --role viewer'.")
+            make_error("not-permitted", message, "Ask one of them, or run 'zooscope links --role viewer'.")
         )
 
 

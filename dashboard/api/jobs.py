@@ -305,11 +305,11 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
     await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
         hint = "Set pattern, older_than_seconds or keep_newest."
-        raise RequestError(errors.make_problem("bad-request", "The filter is empty.", hint))
+        raise RequestError(errors.make_error("bad-request", "The filter is empty.", hint))
     try:
         pattern = await asyncio.to_thread(compile_name_pattern, body.pattern, body.syntax) if body.pattern else None
     except InvalidTopicError as error:
-        raise RequestError(errors.make_problem("bad-request", error.problem.message, error.problem.hint)) from None
+        raise RequestError(errors.make_error("bad-request", error.info.message, error.info.hint)) from None
     delete_filter = DeleteFilter(
         pattern, body.older_than_seconds, body.keep_newest or 0, body.depth, body.recursive, body.include_ephemerals
     )
@@ -469,10 +469,10 @@ async def _get_original_path(source: FileSource) -> str:
     try:
         original_path = await source.get_original_path()
     except JobFailedError as error:
-        raise RequestError(error.problem) from None
+        raise RequestError(error.info) from None
     if not original_path:
         message = "This file does not record its original path."
-        raise RequestError(errors.make_problem("bad-request", message, "Specify the path parameter."))
+        raise RequestError(errors.make_error("bad-request", message, "Specify the path parameter."))
     return original_path
 
 
@@ -553,7 +553,7 @@ async def _find_last_deletion(request: ApiRequest, path: str) -> str:
         return changes[0].id
     hint = "Check the path. To restore an earlier state instead, specify a time."
     hint = f"{hint} {await explain_set_aside(request)}".rstrip()
-    raise RequestError(errors.make_problem("no-znode", f"The history has no deletion of {path}.", hint))
+    raise RequestError(errors.make_error("no-znode", f"The history has no deletion of {path}.", hint))
 
 
 @router.post("/diff", status=202, summary="Diff two subtrees")
@@ -616,12 +616,12 @@ async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry
             f"You do not have the subtree.export permission at {path}, so Zooscope cannot copy its password "
             "digests to the descendants."
         )
-        raise RequestError(errors.make_problem("not-permitted", message, "Provide the password instead."))
+        raise RequestError(errors.make_error("not-permitted", message, "Provide the password instead."))
     znode = await read_existing_znode(request, ReadZnode(path))
     try:
         return acl.restore_digests(entries, znode.acl or [])
     except acl.InvalidAclError as error:
-        raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
+        raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
 
 
 def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
@@ -653,7 +653,7 @@ async def _get_remote_subtree(request: ApiRequest, name: str, path: str) -> Remo
         if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
             return RemoteSubtree(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
     message = "The other cluster does not exist, or you do not have access to it."
-    raise RequestError(errors.make_problem("bad-request", message, "Check its name, and your permissions there."))
+    raise RequestError(errors.make_error("bad-request", message, "Check its name, and your permissions there."))
 
 
 def _format_cluster(cluster: Cluster) -> str:
@@ -667,7 +667,7 @@ def _format_cluster(cluster: Cluster) -> str:
 def _check_confirmation(body: JobRequest, confirm: str) -> None:
     if not body.dry_run and body.path != confirm:
         raise RequestError(
-            errors.make_problem("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
+            errors.make_error("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
         )
 
 
@@ -679,7 +679,7 @@ def _validate_diff_path(path: str) -> None:
 def _validate_non_root_path(path: str) -> str:
     if validate_path(path) == "/":
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "bad-path", "This operation is not allowed on the root znode.", "Choose one of its descendants."
             )
         )
@@ -691,11 +691,11 @@ def _check_disjoint(path: str, to: str) -> None:
     if prefixes.covers(validate_path(path), validate_path(to)):
         relation = "is the same as the source" if path == to else "is inside the source subtree"
         raise RequestError(
-            errors.make_problem("bad-path", f"{to} {relation}.", "Choose a destination outside the source.")
+            errors.make_error("bad-path", f"{to} {relation}.", "Choose a destination outside the source.")
         )
     if prefixes.covers(to, path):
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "bad-path",
                 f"{path} is inside {to}, so it would be overwritten.",
                 "Choose a destination outside the source.",
@@ -751,7 +751,7 @@ async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
         or await permissions.allows(request.auth, job.kind, job.path)
     ):
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "not-permitted",
                 "This job belongs to another user.",
                 "To cancel it, you need users.manage, or the permission that the job required.",
@@ -770,7 +770,7 @@ async def _get_visible_job(request: ApiRequest, id: str) -> models.Job:
         if await _can_view_all_jobs(request):
             return _omit_private_details(request, job)
     message = "This job does not exist, or you do not have access to it."
-    raise RequestError(errors.make_problem("no-such-job", message, "See /api/jobs."))
+    raise RequestError(errors.make_error("no-such-job", message, "See /api/jobs."))
 
 
 async def _find_job(request: ApiRequest, id: str) -> models.Job | None:
@@ -831,11 +831,11 @@ async def start_operation(
         dry_run = await _get_dry_run(request, body.dry_run_id)
         if (dry_run.kind, dry_run.parameters) != (kind, parameters):
             message = "The request differs from the dry run."
-            raise RequestError(errors.make_problem("bad-request", message, "Start another dry run."))
+            raise RequestError(errors.make_error("bad-request", message, "Start another dry run."))
         if dry_run.binding != await _read_binding(request, destination):
             message = "The connect string or the credentials have changed since the dry run, or a bridge is down."
             hint = "Nothing was changed. Start another dry run and review its report."
-            raise RequestError(errors.make_problem("invalid-state", message, hint))
+            raise RequestError(errors.make_error("invalid-state", message, hint))
         approved = dry_run.report
         parameters |= {"dry_run": False, "dry_run_id": body.dry_run_id}
 
@@ -877,11 +877,11 @@ async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
     ):
         message = "This job requires the ID of a dry run that you have completed."
         hint = "Send the request with dry_run first, and pass the job's ID as dry_run_id."
-        raise RequestError(errors.make_problem("bad-request", message, hint))
+        raise RequestError(errors.make_error("bad-request", message, hint))
     if timezone.now() > _get_expiry(job):
         message = f"The dry run has expired, because it finished more than {store.PLAN_EXPIRY_MINUTES} minutes ago."
         hint = "Nothing was changed. Start another dry run and review its report."
-        raise RequestError(errors.make_problem("invalid-state", message, hint))
+        raise RequestError(errors.make_error("invalid-state", message, hint))
     return job
 
 
@@ -960,7 +960,7 @@ async def _start_job(
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None
     except RequestError as error:
-        raise await _abort_job(job, error.problem) from None
+        raise await _abort_job(job, error.info) from None
     runner.start(job, client, create_work, slot)
     return JobResponse(serialize_job(job))
 
@@ -989,7 +989,7 @@ async def _respond_to_duplicate_request(entry: AuditEntry) -> JobResponse:
     job = await store.get_by_audit_entry(entry)
     if job is None:
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "invalid-state",
                 "The first request with this X-Request-Id did not start a job.",
                 "Check /api/jobs, then send another request.",
@@ -998,9 +998,9 @@ async def _respond_to_duplicate_request(entry: AuditEntry) -> JobResponse:
     return JobResponse(serialize_job(job))
 
 
-async def _abort_job(job: models.Job, problem: ErrorInfo) -> RequestError:
+async def _abort_job(job: models.Job, error: ErrorInfo) -> RequestError:
     """Delete a job that could not start, record the reason in its audit log entries, and return the error to raise."""
     for entry in job.audit_entries:
-        await actions.record_failure(entry, problem)
+        await actions.record_failure(entry, error)
     await store.delete_unstarted(job)
-    return RequestError(problem)
+    return RequestError(error)

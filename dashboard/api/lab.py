@@ -154,7 +154,7 @@ async def _check_no_running_jobs(request: ApiRequest) -> None:
     """Reject the request while a subtree job is running, because killing servers could make the job fail."""
     if await store.has_running_job(clusters.get_cluster(request).name):
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "invalid-state",
                 "A subtree job is running, and a scenario could make it fail.",
                 "Wait for it to finish, or cancel it.",

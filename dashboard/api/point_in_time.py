@@ -14,7 +14,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, read_topic
 from dashboard.api.routing import Router
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.jobs.context import format_utc
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import UnixMs
@@ -34,7 +34,7 @@ At = Annotated[UnixMs | None, Meta(description="answer from the history, as of t
 # A position in the history consists of a zxid and a number. This number sorts after all changes of a transaction.
 END_OF_TRANSACTION = "ffffffff"
 
-NOT_IN_HISTORY = make_problem(
+NOT_IN_HISTORY = make_error(
     "no-znode", "The history has no znode at this path at that time.", "It may be older than the history."
 )
 
@@ -63,7 +63,7 @@ async def _read_topic(request: ApiRequest, query: ReadTopic) -> bytes:
     try:
         return msgspec.json.encode(await query_bridge(request, calls.HISTORY_TOPIC, query))
     except RequestError as error:
-        if error.problem.code == "no-recording":
+        if error.info.code == "no-recording":
             await check_not_set_aside(request, query.at)
         raise
 
@@ -78,7 +78,7 @@ async def find_position(request: ApiRequest, at: float) -> str:
     outage_start = (await read_topic(request, "status", Status)).stale_since
     if outage_start is not None and outage_start < at:
         message = f"The ensemble is unavailable, so Zooscope has recorded no history since {format_utc(outage_start)}."
-        raise RequestError(make_problem("no-recording", message, "Choose an earlier time."))
+        raise RequestError(make_error("no-recording", message, "Choose an earlier time."))
     return await _find_recorded_position(request, at, allows_gap=False)
 
 
@@ -86,7 +86,7 @@ async def find_position_before_loss(request: ApiRequest) -> str:
     """Return the value of ``before`` that selects the last state that Zooscope saw before the latest data loss."""
     loss = await _find_event(request, ReadEvents(kind=["data-lost"], limit=1))
     if loss is None or loss.earliest is None:
-        raise RequestError(make_problem("no-recording", "Zooscope has no state from before a data loss."))
+        raise RequestError(make_error("no-recording", "Zooscope has no state from before a data loss."))
     # The gap that contains the loss begins at the last recorded change, which can be long before the loss.
     return await _find_recorded_position(request, loss.earliest, allows_gap=True)
 
@@ -120,10 +120,10 @@ async def _find_recorded_position(request: ApiRequest, at: float, *, allows_gap:
     for gap in (change for change in around.changes if change.kind == "gap"):
         if not gap.since:
             hint = await explain_set_aside(request, at) or "Choose another time."
-            raise RequestError(make_problem("no-recording", f"The history begins at {format_utc(gap.at)}.", hint))
+            raise RequestError(make_error("no-recording", f"The history begins at {format_utc(gap.at)}.", hint))
         if not allows_gap:
             message = f"Zooscope recorded no history from {format_utc(gap.since)} to {format_utc(gap.at)}."
-            raise RequestError(make_problem("no-recording", message, "Choose another time."))
+            raise RequestError(make_error("no-recording", message, "Choose another time."))
     last_change = ReadHistory("/", recursive=True, until=at, latest=True, limit=1, data=False)
     changes = (await query_bridge(request, calls.HISTORY_READ, last_change)).changes
     return f"{int(changes[0].zxid, 16) if changes else 0:x}-{END_OF_TRANSACTION}"

@@ -204,7 +204,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
     until = min(query.until, overview.last)
     if since >= until:
         raise RequestError(
-            errors.make_problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
+            errors.make_error("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
         )
     size = overview.size_bytes * BASE64_EXPANSION
     if size > MAX_FILE_BYTES:
@@ -214,12 +214,12 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         )
         max_duration = _format_duration((until - since) * MAX_FILE_BYTES / size)
         raise RequestError(
-            errors.make_problem("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")
+            errors.make_error("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")
         )
     try:
         html_start, html_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
     except NotBuiltError as error:
-        raise RequestError(errors.make_problem("failed", str(error))) from None
+        raise RequestError(errors.make_error("failed", str(error))) from None
     tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until))
     audit_parameters = {"from": int(since), "to": int(until)}
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)

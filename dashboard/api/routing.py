@@ -269,4 +269,4 @@ def _define_struct(name: str, fields: Iterable[FieldInfo], doc: str | None = Non
 
 
 def _bad_request(message: str) -> RequestError:
-    return RequestError(errors.make_problem("bad-request", message, "See /api/docs for the parameters."))
+    return RequestError(errors.make_error("bad-request", message, "See /api/docs for the parameters."))

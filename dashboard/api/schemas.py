@@ -126,7 +126,7 @@ class Data(Request, frozen=True):
         if body_size - len(self.value) > settings.MAX_BODY:
             message = "The body is too large, even excluding data.value."
             hint = f"Send at most {settings.MAX_BODY // 1024:,} KiB in addition to data.value."
-            raise RequestError(errors.make_problem("too-large", message, hint))
+            raise RequestError(errors.make_error("too-large", message, hint))
         if self.encoding == "json":
             return bytes(self.value)
         try:
@@ -144,7 +144,7 @@ class Data(Request, frozen=True):
 
     def _invalid(self, reason: str) -> RequestError:
         return RequestError(
-            errors.make_problem("bad-request", f"The data is not valid {self.encoding}: {reason}.", "Nothing was done.")
+            errors.make_error("bad-request", f"The data is not valid {self.encoding}: {reason}.", "Nothing was done.")
         )
 
 

@@ -14,7 +14,7 @@ from dashboard.api.point_in_time import NOT_IN_HISTORY, At, find_position
 from dashboard.api.routing import Router
 from dashboard.api.schemas import StaleSince
 from dashboard.api.znodes import NO_ZNODE, validate_path
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.jobs.filtered_delete import compile_name_pattern
 from dashboard.jobs.subtree import from_entry, name_of
 from zkbridge.common.abbreviation import abbreviate_path
@@ -90,7 +90,7 @@ class FoundZnodes(Struct):
 async def find(request: ApiRequest, query: FindQuery) -> FoundZnodes:
     """Each request examines one page of the subtree, parents first. Any page can be empty."""
     if query.at is not None and (query.older_than_seconds or query.min_children):
-        raise RequestError(make_problem("bad-request", "The past can be searched only by name and by data."))
+        raise RequestError(make_error("bad-request", "The past can be searched only by name and by data."))
     validate_path(query.path)
     before = "" if query.at is None else await find_position(request, query.at)
     result = FoundZnodes([], query.after or "")
@@ -99,7 +99,7 @@ async def find(request: ApiRequest, query: FindQuery) -> FoundZnodes:
         try:
             matches, omitted_count = await asyncio.to_thread(_filter, page.entries, query)
         except InvalidTopicError as error:
-            raise RequestError(make_problem("bad-request", error.problem.message, error.problem.hint)) from None
+            raise RequestError(make_error("bad-request", error.info.message, error.info.hint)) from None
         result.znodes += [_describe(entry, is_past=bool(before)) for entry in matches]
         result.next = page.next
         result.omitted_count += omitted_count

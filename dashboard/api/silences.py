@@ -7,7 +7,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import execute_action
 from dashboard.api.health import read_reports
 from dashboard.api.routing import Done, Router
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.problems import CreateSilence, EndSilence, Silence
@@ -37,7 +37,7 @@ async def create_silence(request: ApiRequest, body: CreateSilence) -> Done[Silen
     if any(problem.id == body.problem for problem in security.advice):
         parameters |= _RESTRICTED
     elif body.problem and all(problem.id != body.problem for problem in (*health.problems, *health.advice)):
-        raise RequestError(make_problem("no-such-problem", "The problem does not exist.", "It may have been resolved."))
+        raise RequestError(make_error("no-such-problem", "The problem does not exist.", "It may have been resolved."))
     return await execute_action(request, calls.HEALTH_SILENCE, body, _format_target(body), parameters)
 
 
@@ -47,7 +47,7 @@ async def end_silence(request: ApiRequest, id: str) -> Done[Message]:
     health, security = await read_reports(request)
     silence = next((item for item in (*health.silences, *security.silences) if item.id == id), None)
     if silence is None:
-        raise RequestError(make_problem("no-such-silence", "The silence does not exist.", "It may have ended."))
+        raise RequestError(make_error("no-such-silence", "The silence does not exist.", "It may have ended."))
     parameters = {"id": id} | (_RESTRICTED if silence in security.silences else {})
     return await execute_action(request, calls.HEALTH_UNSILENCE, EndSilence(id), _format_target(silence), parameters)
 

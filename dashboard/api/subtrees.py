@@ -64,7 +64,7 @@ async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HiddenAcls:
     try:
         page = await query_bridge(request, calls.SUBTREE_PAGE, page_request)
     except RequestError as error:
-        if error.problem.code != "many-children":
+        if error.info.code != "many-children":
             raise
         return HiddenAcls(0, truncated=True)
     hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
@@ -96,10 +96,10 @@ async def export(
     before = before if at is None else await find_position(request, at)
     if before_loss:
         if before:
-            raise RequestError(errors.make_problem("bad-request", "before_loss cannot be combined with before or at."))
+            raise RequestError(errors.make_error("bad-request", "before_loss cannot be combined with before or at."))
         # Zooscope keeps its tree while the ensemble is behind it. Otherwise only the history has the earlier state.
-        problem = (await actions.read_topic(request, "status", Status)).problem
-        before = "" if problem and problem.code == "moved-backwards" else await find_position_before_loss(request)
+        error = (await actions.read_topic(request, "status", Status)).problem
+        before = "" if error and error.code == "moved-backwards" else await find_position_before_loss(request)
     subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale)
     parameters = {"path": path, "acl": acl} | ({"before": before} if before else {})
     return await _build_export_response(request, parameters, subtree)
@@ -128,7 +128,7 @@ async def open_download(
     try:
         subtree_count = await _count_for_download(client, path, allow_stale=allow_stale)
     except CallError as error:
-        if error.problem.code != "no-tree":
+        if error.info.code != "no-tree":
             raise
         return await _open_end_of_history(request, client, path, error)
     if not subtree_count.exists:
@@ -139,7 +139,7 @@ async def open_download(
             f"The export limit is {MAX_DATA_BYTES:,} bytes per znode."
         )
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "too-large", message, "Export the other znodes, and copy this one with a ZooKeeper client."
             )
         )

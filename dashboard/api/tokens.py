@@ -66,7 +66,7 @@ async def create(request: ApiRequest, body: TokenRequest) -> CreatedToken:
             user, body.name, body.scopes, body.days, user.get_username(), link_id
         )
     except api_tokens.TokenCreationError as error:
-        raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None
+        raise RequestError(errors.make_error("bad-request", str(error), "See /api/docs.")) from None
     return CreatedToken(**msgspec.structs.asdict(_serialize_token(token)), token=secret)
 
 
@@ -75,7 +75,7 @@ async def revoke(request: ApiRequest, id: int) -> Done[Message]:
     user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
         raise RequestError(
-            errors.make_problem("no-such-token", "You have no active API token with this ID.", "See /tokens.")
+            errors.make_error("no-such-token", "You have no active API token with this ID.", "See /tokens.")
         )
     return Done(Message())
 
@@ -87,7 +87,7 @@ def _require_session_user(request: ApiRequest) -> permissions.SignedInUser:
     """
     if permissions.uses_api_token(request.auth):
         raise RequestError(
-            errors.make_problem(
+            errors.make_error(
                 "not-permitted", "API tokens cannot be used to manage API tokens.", "Sign in and open /tokens."
             )
         )

@@ -58,7 +58,7 @@ class UploadSpace:
         except OSError as error:
             message = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
             hint = "Free space in its temporary directory, then upload the file again."
-            raise RequestError(errors.make_problem("failed", message, hint)) from None
+            raise RequestError(errors.make_error("failed", message, hint)) from None
         try:
             yield upload
         except Exception:
@@ -92,7 +92,7 @@ class UploadSpace:
         capacity_bytes = MAX_FULL_SIZE_UPLOADS * settings.MAX_UPLOAD
         if total_bytes > capacity_bytes or user_bytes > capacity_bytes // 2:
             message = "The upload quota is in use by other large files."
-            raise RequestError(errors.make_problem("too-many", message, "Try again in a few minutes."))
+            raise RequestError(errors.make_error("too-many", message, "Try again in a few minutes."))
 
 
 async def _iterate_body(request: ApiRequest) -> AsyncIterator[bytes]:

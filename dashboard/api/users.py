@@ -109,17 +109,17 @@ async def list_users(request: ApiRequest) -> dict[str, Any]:
 async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> Done[Message]:
     if action not in administration.ACTIONS:
         hint = f"Available actions: {', '.join(administration.ACTIONS)}."
-        raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", hint))
+        raise RequestError(errors.make_error("no-such-method", "Unknown user management action.", hint))
     parameters = msgspec.to_builtins(body)
     parameters.pop("force", None)
     try:
         await sync_to_async(lambda: _get_administration(request).perform(action, parameters, body.force))()
     except LastAdministratorError as error:
         raise RequestError(
-            errors.make_problem("last-administrator", str(error), "Set 'force' to true to proceed anyway.")
+            errors.make_error("last-administrator", str(error), "Set 'force' to true to proceed anyway.")
         ) from None
     except UserChangeError as error:
-        raise RequestError(errors.make_problem("bad-request", str(error), "Nothing was changed.")) from None
+        raise RequestError(errors.make_error("bad-request", str(error), "Nothing was changed.")) from None
     return Done(Message())
 
 

@@ -50,7 +50,7 @@ SEQUENCE_PLACEHOLDER = "0000000000"
 
 MAX_CREATED_PARENTS = 64
 
-NO_ZNODE = errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
+NO_ZNODE = errors.make_error("no-znode", "There is no znode at this path.", "It may have been deleted.")
 
 DryRun = Annotated[bool, Meta(description="Only check for a reason to refuse the write that Zooscope can know.")]
 
@@ -144,17 +144,17 @@ async def _read_inherited_acl(request: ApiRequest, path: str) -> list[AclEntry]:
             break
     if not ancestor.exists:
         message = f"None of the znode's nearest {MAX_CREATED_PARENTS} ancestors exists."
-        raise RequestError(errors.make_problem("bad-request", message, "Create some of them first."))
+        raise RequestError(errors.make_error("bad-request", message, "Create some of them first."))
     hint = "Create the znode with an explicit ACL, in the browser or through the API."
     if not ancestor.acl or has_hidden_digests(ancestor.acl):
         message = "The new znode cannot inherit its parent's ACL, because Zooscope cannot fully read it."
-        raise RequestError(errors.make_problem("acl-denied", message, hint))
+        raise RequestError(errors.make_error("acl-denied", message, hint))
     # Otherwise a user who may export only the new znode could obtain the ancestor's digests.
     if any(ace.scheme == "digest" for ace in ancestor.acl) and not await permissions.allows(
         request.auth, "subtree.export", path
     ):
         message = "Inheriting the password digests in the parent's ACL needs the subtree.export permission there."
-        raise RequestError(errors.make_problem("not-permitted", message, hint))
+        raise RequestError(errors.make_error("not-permitted", message, hint))
     return ancestor.acl
 
 
@@ -167,7 +167,7 @@ async def set_data(
     try:
         return await _write(request, calls.ZNODE_SET, params, dry_run)
     except RequestError as error:
-        if error.problem.code == "wrong-version":
+        if error.info.code == "wrong-version":
             with contextlib.suppress(RequestError):
                 error.details = {"current": await _read_current_state(request, path)}
         raise
@@ -178,7 +178,7 @@ async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = Fals
     await permissions.check(request.auth, calls.ZNODE_DELETE.permission, validate_path(query.path))
     if query.path == "/":
         raise RequestError(
-            errors.make_problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
+            errors.make_error("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
     return await _write(request, calls.ZNODE_DELETE, query, dry_run)
 
@@ -203,7 +203,7 @@ async def _check_write(request: ApiRequest, params: CreateZnode | SetData | Dele
     if isinstance(params, CreateZnode):
         path = params.path + SEQUENCE_PLACEHOLDER if params.sequential else params.path
         if not params.sequential and (await read_znode(request, ReadZnode(path))).exists:
-            raise RequestError(errors.make_problem("exists", "The znode already exists."))
+            raise RequestError(errors.make_error("exists", "The znode already exists."))
         await _check_parents(request, path, params)
         op = Operation("create", path, params.data, acl=params.acl)
         await query_bridge(request, calls.SUBTREE_CHECK, ApplyBatch([op]))
@@ -220,12 +220,12 @@ async def _check_write(request: ApiRequest, params: CreateZnode | SetData | Dele
 async def _check_parents(request: ApiRequest, path: str, params: CreateZnode) -> None:
     while not (parent := await read_znode(request, ReadZnode(path := parent_of(path) or "/"))).exists:
         if not params.parents or path == "/":
-            raise RequestError(errors.make_problem("no-znode", "The parent does not exist.", "Create it first."))
+            raise RequestError(errors.make_error("no-znode", "The parent does not exist.", "Create it first."))
         if not prefixes.covers(params.topmost_parent, path):
             message = "A parent does not exist, and Zooscope cannot create it for you."
-            raise RequestError(errors.make_problem("not-permitted", message, "Ask an administrator to create it."))
+            raise RequestError(errors.make_error("not-permitted", message, "Ask an administrator to create it."))
     if parent.kind == "ephemeral":
-        raise RequestError(errors.make_problem("ephemeral-parent", "Ephemeral znodes cannot have children."))
+        raise RequestError(errors.make_error("ephemeral-parent", "Ephemeral znodes cannot have children."))
 
 
 async def _read_current_state(request: ApiRequest, path: str) -> dict[str, Any]:
@@ -260,7 +260,7 @@ async def get_acl(request: ApiRequest, query: ReadZnode) -> Acl:
     znode = await read_existing_znode(request, query)
     if znode.stale_since is not None and znode.acl is None and not znode.unreadable:
         message = "The ensemble is unavailable, and the history does not have this ACL."
-        raise RequestError(errors.make_problem("not-live", message, "Only the transaction stream records ACLs."))
+        raise RequestError(errors.make_error("not-live", message, "Only the transaction stream records ACLs."))
     entries = schemas.serialize_acl(_require_readable_acl(znode.acl))
     assert znode.stat is not None  # The reply to getACL includes it.
     return Acl(entries, znode.stat.aversion, znode.acl_problem, znode.data_problem, znode.identities, znode.stale_since)
@@ -282,7 +282,7 @@ async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest, dry_ru
         try:
             entries = acl.restore_digests(entries, _require_readable_acl(znode.acl))
         except acl.InvalidAclError as error:
-            raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
+            raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
     return await _write(request, calls.ZNODE_ACL, SetAcl(path, entries, body.aversion), dry_run)
 
 
@@ -291,7 +291,7 @@ def _parse_new_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:
     acl_entries = parse_acl(entries)
     if any(map(acl.is_masked, acl_entries)):
         message = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
-        raise RequestError(errors.make_problem("bad-acl", message, "Nothing was changed."))
+        raise RequestError(errors.make_error("bad-acl", message, "Nothing was changed."))
     return acl_entries
 
 
@@ -306,13 +306,13 @@ def parse_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:
             for position, entry in enumerate(entries, 1)
         ]
     except acl.InvalidAclError as error:
-        raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
+        raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
 
 
 def _require_readable_acl(acl_entries: list[AclEntry] | None) -> list[AclEntry]:
     if acl_entries is None:
         message = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
-        raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
+        raise RequestError(errors.make_error("acl-denied", message, "Ask the znode's owner to grant it."))
     return acl_entries
 
 
@@ -360,8 +360,8 @@ def validate_path(path: str, *, new: bool = False) -> str:
         else:
             check_path(path)
     except InvalidTopicError as error:
-        hint = error.problem.hint or "A path looks like /a/b."
-        raise RequestError(errors.make_problem("bad-path", error.problem.message, hint)) from None
+        hint = error.info.hint or "A path looks like /a/b."
+        raise RequestError(errors.make_error("bad-path", error.info.message, hint)) from None
     return path
 
 
@@ -387,13 +387,13 @@ async def read_value(request: ApiRequest, query: ReadValue) -> Value:
     if znode.redacted:
         message = "The data of this znode is redacted on this cluster."
         hint = "Another cluster entry for the same ensemble may expose it. See 'zooscope docs visibility'."
-        raise RequestError(errors.make_problem("not-permitted", message, hint))
+        raise RequestError(errors.make_error("not-permitted", message, hint))
     if znode.unreadable or znode.stat is None:
         message = "The ACL of this znode does not grant Zooscope the 'read' permission."
-        raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
+        raise RequestError(errors.make_error("acl-denied", message, "Ask the znode's owner to grant it."))
     if znode.missing_reason:
         message = "The ensemble is unavailable, and Zooscope has only the beginning of this value."
-        raise RequestError(errors.make_problem("not-live", message, "Try again when Zooscope has reconnected."))
+        raise RequestError(errors.make_error("not-live", message, "Try again when Zooscope has reconnected."))
     return Value(znode.data, znode.stat.version, znode.stat.mzxid, znode.stale_since)
 
 
@@ -405,9 +405,9 @@ async def _read_past_value(request: ApiRequest, path: str, before: str) -> Value
     if entry.missing_reason == "acl-denied":
         message = "This value is for admins only, because the znode or an ancestor has become unreadable."
         hint = f"It requires the {calls.HISTORY_RESTRICTED} permission. See 'zooscope docs visibility'."
-        raise RequestError(errors.make_problem("acl-denied", message, hint))
+        raise RequestError(errors.make_error("acl-denied", message, hint))
     if entry.unreadable:
         message = f"This value is not available from the history ({entry.missing_reason or 'too large'})."
         hint = "See 'zooscope docs history recorded-values'."
-        raise RequestError(errors.make_problem("no-recording", message, hint))
+        raise RequestError(errors.make_error("no-recording", message, hint))
     return Value(entry.data or b"", entry.version, entry.mzxid)

@@ -73,7 +73,7 @@ def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) ->
         health = None if scans else asyncio.run(_read_running_bridge(sockets))
         health = health or asyncio.run(_run_checks(cluster, scans))
     except CommandError as error:
-        message = f"Cannot check the cluster: {error.problem.message}\n{error.problem.hint}"
+        message = f"Cannot check the cluster: {error.info.message}\n{error.info.hint}"
         raise click.ClickException(message.rstrip()) from None
     health = asyncio.run(add_silent_addresses(health, _build_connection_config(cluster)))
     if report_format == "json":

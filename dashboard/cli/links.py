@@ -74,7 +74,7 @@ def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, 
             access_links.delete_expired()
             tokens = [(role, create_token(role)) for role in map(Role, roles)]
     except RequestError as error:
-        raise click.ClickException(f"{error.problem.message} {error.problem.hint}") from None
+        raise click.ClickException(f"{error.info.message} {error.info.hint}") from None
     state_dir.save_origin(settings.STATE_DIR, base)
     _renew_connection_file(connect)
     for role, token in tokens:

@@ -53,7 +53,7 @@ class CsrfMiddleware(CsrfViewMiddleware):
         try:
             verify_request(request)
         except errors.RequestError as error:
-            return errors.csrf_failure(request, error.problem.message)
+            return errors.csrf_failure(request, error.info.message)
         # Django's auth views have the `csrf_protect` decorator, which would otherwise demand Django's token as well.
         request.csrf_processing_done = True  # type: ignore[attr-defined]
         return None

@@ -87,23 +87,23 @@ class RequestError(Exception):
     ``details`` holds further top-level keys of the JSON response.
     """
 
-    def __init__(self, problem: ErrorInfo, retry_after_seconds: int = 0) -> None:
-        super().__init__(problem.code)
-        self.problem = problem
+    def __init__(self, info: ErrorInfo, retry_after_seconds: int = 0) -> None:
+        super().__init__(info.code)
+        self.info = info
         self.retry_after_seconds = retry_after_seconds
         self.details: dict[str, Any] = {}
 
 
-def make_problem(code: str, message: str = "", hint: str = "") -> ErrorInfo:
+def make_error(code: str, message: str = "", hint: str = "") -> ErrorInfo:
     """Create an `ErrorInfo`. If ``message`` is empty, use the default message and hint for ``code``."""
     default_message, default_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
     return ErrorInfo(code, message or default_message, hint if message else default_hint)
 
 
-def json_response(problem: ErrorInfo, **extra: Any) -> JsonResponse:
+def json_response(error: ErrorInfo, **extra: Any) -> JsonResponse:
     """Return a problem as JSON, with ``extra`` as additional top-level keys."""
-    body = {"code": problem.code, "message": problem.message, "hint": problem.hint}
-    return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(problem.code, 500))
+    body = {"code": error.code, "message": error.message, "hint": error.hint}
+    return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(error.code, 500))
 
 
 def render_public_page(
@@ -131,13 +131,13 @@ def render_public_page(
     return render(request, f"standalone/{template}", defaults | (context or {}), status=status)
 
 
-def error_response(request: HttpRequest, problem: str | ErrorInfo) -> HttpResponse:
-    """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``problem`` can also be a problem code."""
-    if isinstance(problem, str):
-        problem = make_problem(problem)
+def error_response(request: HttpRequest, error: str | ErrorInfo) -> HttpResponse:
+    """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``error`` can also be a problem code."""
+    if isinstance(error, str):
+        error = make_error(error)
     if request.path_info.startswith("/api/"):
-        return json_response(problem)
-    return render_public_page(request, "error.html", {"problem": problem}, status=HTTP_STATUS.get(problem.code, 500))
+        return json_response(error)
+    return render_public_page(request, "error.html", {"problem": error}, status=HTTP_STATUS.get(error.code, 500))
 
 
 def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
@@ -168,9 +168,9 @@ def server_error(request: HttpRequest) -> HttpResponse:
 
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
-    problem = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
-    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, problem.hint)
-    response = error_response(request, problem)
+    error = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
+    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, error.hint)
+    response = error_response(request, error)
     if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":
         # Let a user without a valid CSRF token sign out by deleting the session cookie. The session itself remains on
         # the server until it expires.

@@ -120,8 +120,8 @@ def body_limit_middleware(get_response: Handler) -> Handler:
         max_bytes = get_max_body_bytes(request.path_info)
         if length > max_bytes:
             hint = f"Send at most {max_bytes // 1024:,} KiB."
-            problem = errors.make_problem("too-large", "The request body is too large.", hint)
-            return errors.error_response(request, problem)
+            error = errors.make_error("too-large", "The request body is too large.", hint)
+            return errors.error_response(request, error)
         return await get_response(request)
 
     return middleware
@@ -141,10 +141,10 @@ def proxy_auth_middleware(get_response: Handler) -> Handler:
             await sync_to_async(sso.sync_proxy_session)(request)
         except errors.RequestError as error:
             username, _ = sso.read_proxy_identity(cast(ASGIRequest, request).scope)
-            logger.warning("Rejected the proxy identity %.150r: %s", username, error.problem.message)
+            logger.warning("Rejected the proxy identity %.150r: %s", username, error.info.message)
             # The owner of a local account must still be able to reach the password form through the proxy.
             if request.path_info not in SIGN_IN_PATHS:
-                return errors.error_response(request, error.problem)
+                return errors.error_response(request, error.info)
         finally:
             open_sockets.close_session_sockets(request, previous_session_key)
         return await get_response(request)

@@ -36,7 +36,7 @@ class AclChange(SubtreeOperation):
         self._acl = acl
         self._mode = mode
         self._force = force
-        self._first_problem: ErrorInfo | None = None
+        self._first_error: ErrorInfo | None = None
 
     async def _plan(self) -> str:
         await self._count_root()
@@ -61,8 +61,8 @@ class AclChange(SubtreeOperation):
         self._summary.notes = _format_warnings(admin_access_counts, unlisted_count)
         counts = self._report.counts
         message = f"The ACL of {format_znodes(counts['overwrite'])} would be changed; {counts['same']:,} already match."
-        if problem := self._first_problem:
-            message += f" {counts['refused']:,} cannot be changed. {problem.message} {problem.hint}".rstrip()
+        if error := self._first_error:
+            message += f" {counts['refused']:,} cannot be changed. {error.message} {error.hint}".rstrip()
         return message
 
     async def _apply(self) -> None:
@@ -82,8 +82,8 @@ class AclChange(SubtreeOperation):
             batch_bytes += estimate_size(write.op)
         await self._send(batch)
         self._applier.raise_if_conflicts()
-        if self._first_problem is not None:
-            raise JobFailedError(self._first_problem)
+        if self._first_error is not None:
+            raise JobFailedError(self._first_error)
 
     def _build_write(self, step: Step | None, item: ZnodeItem) -> Write | None:
         if step is None:
@@ -91,7 +91,7 @@ class AclChange(SubtreeOperation):
             return None
         new_acl = self._compute_change(item)
         if step.action == "skip" and isinstance(new_acl, ErrorInfo):
-            self._first_problem = self._first_problem or new_acl
+            self._first_error = self._first_error or new_acl
         elif step.action == "overwrite" and isinstance(new_acl, list):
             op = Operation("acl", join_path(self._root, item.path), acl=new_acl, version=item.aversion)
             return Write(op, step, self._target, "overwrite", ["acl"])
@@ -100,8 +100,8 @@ class AclChange(SubtreeOperation):
         return None
 
     async def _send(self, batch: Sequence[Write]) -> None:
-        for write, problem in await self._applier.send(batch, atomic=False):
-            self._record_failure(write.step.path, problem)
+        for write, error in await self._applier.send(batch, atomic=False):
+            self._record_failure(write.step.path, error)
 
     def _format_applied(self) -> str:
         counts = self._report.counts
@@ -134,9 +134,9 @@ class AclChange(SubtreeOperation):
             return ErrorInfo("bad-acl", message, "Grant 'a' to at least one identity, or send \"force\": true.")
         return new_acl
 
-    def _record_failure(self, path: str, problem: ErrorInfo) -> None:
-        self._first_problem = self._first_problem or problem
-        self._report.add("refused", path, [problem.code])
+    def _record_failure(self, path: str, error: ErrorInfo) -> None:
+        self._first_error = self._first_error or error
+        self._report.add("refused", path, [error.code])
 
 
 def _format_warnings(admin_access_counts: Counter[AdminAccess], unlisted_count: int) -> str:

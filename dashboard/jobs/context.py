@@ -235,7 +235,7 @@ class BridgeClient:
         try:
             result = await self._hub.call(calls.SUBTREE_APPLY, ApplyBatch(list(ops), atomic))
         except CallError as error:
-            if error.problem.code != "unknown":
+            if error.info.code != "unknown":
                 raise
             result = BatchResult(0, lost=len(ops))
         self.has_written |= bool(result.done or result.lost)
@@ -252,7 +252,7 @@ class BridgeClient:
             try:
                 return await self._hub.call(command, params, before_send=before_send)
             except CallError as error:
-                if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
+                if error.info.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise
             await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
 
@@ -276,7 +276,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
     state: Literal["done", "failed", "canceled", "unknown"]
     message: str
-    problem: ErrorInfo | None = None
+    error: ErrorInfo | None = None
     report: dict[str, Any] = {}
 
 
@@ -287,9 +287,9 @@ class JobCanceledError(Exception):
 class JobFailedError(Exception):
     """Raised if a job cannot continue because of ``problem``. Completed batches are not rolled back."""
 
-    def __init__(self, problem: ErrorInfo) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
+    def __init__(self, info: ErrorInfo) -> None:
+        super().__init__(info.message)
+        self.info = info
 
 
 class ResultLostError(Exception):

@@ -287,7 +287,7 @@ def check_relative_path(path: str, line_number: int) -> None:
     try:
         check_new_path(f"/{path}")
     except InvalidTopicError as error:
-        raise InvalidExportError(line_number, f"invalid znode path. {error.problem.message}") from None
+        raise InvalidExportError(line_number, f"invalid znode path. {error.info.message}") from None
 
 
 def check_data_length(data: bytes | None, line_number: int) -> None:

@@ -134,9 +134,9 @@ class HistoryCheck:
         try:
             items, page = await anext(self._pages)
         except CallError as error:
-            if error.problem.code not in _NO_HISTORY_CODES:
+            if error.info.code not in _NO_HISTORY_CODES:
                 raise
-            self.error = error.problem.message
+            self.error = error.info.message
             self._is_exhausted = True
             return
         self._read_count += len(items)

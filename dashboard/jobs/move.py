@@ -99,11 +99,11 @@ class Move(Transfer):
         writes += [build_delete(self._origin, step) async for step in self._deletes]
         if sum(estimate_size(write.op) for write in writes) > MAX_BATCH_BYTES:
             return False
-        for _, problem in await self._applier.send(writes, atomic=True):
+        for _, error in await self._applier.send(writes, atomic=True):
             # Fall back to batches if a copied ACL forbids creating the children, or if jute.maxbuffer is too low.
-            if problem.code in ("acl-denied", "too-large"):
+            if error.code in ("acl-denied", "too-large"):
                 return False
-            raise JobFailedError(problem)
+            raise JobFailedError(error)
         return True
 
     async def _verify_copy(self) -> None:

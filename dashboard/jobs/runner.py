@@ -114,7 +114,7 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     except JobCanceledError:
         return Outcome("canceled", f"{work.format_progress()} before the job was canceled.")
     except (JobFailedError, CallError) as error:
-        return Outcome("failed", f"{work.format_progress()}.", error.problem)
+        return Outcome("failed", f"{work.format_progress()}.", error.info)
     except ResultLostError as error:
         progress = work.format_progress()
         message = f"{progress}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
@@ -132,9 +132,9 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
 
 def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
     """Correct the outcome of a job that has stopped after it began to write."""
-    if (problem := outcome.problem) and context.client.has_written:
-        message, hint = (_NOTHING_WAS_DONE.sub("", text).strip() for text in (problem.message, problem.hint))
-        outcome = replace(outcome, problem=replace(problem, message=message, hint=hint))
+    if (error := outcome.error) and context.client.has_written:
+        message, hint = (_NOTHING_WAS_DONE.sub("", text).strip() for text in (error.message, error.hint))
+        outcome = replace(outcome, problem=replace(error, message=message, hint=hint))
     if count := len(context.temporary_acl_paths):
         paths = ", ".join(islice(context.temporary_acl_paths, MAX_NAMED_TEMPORARY_ACLS))
         others = f" and {count - MAX_NAMED_TEMPORARY_ACLS:,} more" if count > MAX_NAMED_TEMPORARY_ACLS else ""
@@ -144,10 +144,10 @@ def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
 
 
 def _shorten_texts(outcome: Outcome) -> Outcome:
-    problem = outcome.problem
-    if problem is not None:
-        problem = replace(problem, message=shorten(problem.message), hint=shorten(problem.hint))
-    return replace(outcome, message=shorten(outcome.message), problem=problem)
+    error = outcome.error
+    if error is not None:
+        error = replace(error, message=shorten(error.message), hint=shorten(error.hint))
+    return replace(outcome, message=shorten(outcome.message), problem=error)
 
 
 async def _describe_current_state(work: JobWork) -> str:
@@ -184,8 +184,8 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
 
 async def _close_audit_entry(entry: AuditEntry, job: Job, outcome: Outcome) -> None:
     result = {"done": Result.OK, "unknown": Result.UNKNOWN}.get(outcome.state, Result.FAILED)
-    if outcome.problem is not None:
-        code = outcome.problem.code
+    if outcome.error is not None:
+        code = outcome.error.code
     elif outcome.state == "done":
         code = ""
     else:

@@ -139,8 +139,8 @@ class FileSource:
                 for item in batch:
                     yield item
         except InvalidExportError as error:
-            problem = ErrorInfo("bad-request", f"Invalid export file. {error}", KNOWN_FORMATS_HINT)
-            raise JobFailedError(problem) from None
+            error_info = ErrorInfo("bad-request", f"Invalid export file. {error}", KNOWN_FORMATS_HINT)
+            raise JobFailedError(error_info) from None
         except OSError as error:
             raise JobFailedError(ErrorInfo("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
 

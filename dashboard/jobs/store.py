@@ -146,7 +146,7 @@ def save_outcome(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bo
     updated_count = running.update(
         state=outcome.state,
         message=outcome.message,
-        problem=msgspec.to_builtins(outcome.problem),
+        problem=msgspec.to_builtins(outcome.error),
         done=done,
         total=total,
         report=outcome.report or None,

@@ -586,22 +586,22 @@ class Transfer(SubtreeOperation):
         try:
             check_new_path(join_path(self._root, path))
         except InvalidTopicError as error:
-            message = f"{error.problem.message} Nothing was changed."
-            raise JobFailedError(ErrorInfo(error.problem.code, message, "Choose a shorter path.")) from None
+            message = f"{error.info.message} Nothing was changed."
+            raise JobFailedError(ErrorInfo(error.info.code, message, "Choose a shorter path.")) from None
 
     async def _check_operation_size(self, op: Operation) -> None:
         try:
             await self._context.client.check_size(op)
         except CallError as error:
-            if error.problem.code != "too-large":
+            if error.info.code != "too-large":
                 raise
-            message = f"{op.path} is too large for this cluster. {error.problem.message} Nothing was changed."
-            raise JobFailedError(ErrorInfo("too-large", message, error.problem.hint)) from None
+            message = f"{op.path} is too large for this cluster. {error.info.message} Nothing was changed."
+            raise JobFailedError(ErrorInfo("too-large", message, error.info.hint)) from None
 
     def _find_obstacle(self) -> ErrorInfo | None:
-        return self._get_conflict_problem() or self._get_acl_problem()
+        return self._get_conflict_error() or self._get_acl_error()
 
-    def _get_conflict_problem(self) -> ErrorInfo | None:
+    def _get_conflict_error(self) -> ErrorInfo | None:
         if (first := self._first_decisions.get("conflict")) is None:
             return None
         others = self._report.counts["conflict"] - 1
@@ -610,7 +610,7 @@ class Transfer(SubtreeOperation):
         message = f"{path} {CONFLICT_LABELS[first.differs[-1]]}{others_note}. Nothing was changed."
         return ErrorInfo("exists", message, "Review the differences, then choose skip or overwrite.")
 
-    def _get_acl_problem(self) -> ErrorInfo | None:
+    def _get_acl_error(self) -> ErrorInfo | None:
         if (first := self._first_decisions.get("no-acl")) is None:
             return None
         is_hidden = first.differs[-1] == "secret"
@@ -641,8 +641,8 @@ class Transfer(SubtreeOperation):
             message += f" Missing parents would also be created: {parents}."
         if self._first_new_paths:
             message += f" First new znodes: {', '.join(self._first_new_paths)}."
-        if problem := self._get_acl_problem():
-            message += f" {problem.message} {problem.hint}"
+        if error := self._get_acl_error():
+            message += f" {error.message} {error.hint}"
         # The root itself does not count, because it is common to any source and destination.
         common_count = self._source_count - self._report.counts["create"] - 1
         if self._delete_extra and self._report.counts["delete"] and not common_count:

@@ -100,10 +100,10 @@ class TreeWriter:
         """Apply one write. If it is denied by an ACL that the plan replaces, replace that first."""
         if not (rejected := await self._applier.send([write], atomic=True)):
             return
-        _, problem = rejected[0]
+        _, error = rejected[0]
         path = write.op.path if write.op.action == "set" else parent_of(write.op.path) or "/"
         change = next((change for change in self._list_acl_changes() if change.op.path == path), None)
-        if change is not None and problem.code == "acl-denied":
+        if change is not None and error.code == "acl-denied":
             (self._due_acls if change in self._due_acls else self._waiting_acls).remove(change)
             if revision := write.step.revision:  # The two writes to this znode trade places.
                 change = replace(write, op=change.op)

@@ -50,8 +50,8 @@ class ZipSource:
                 for item in batch:
                     yield item
         except InvalidZipError as error:
-            problem = ErrorInfo("bad-request", f"The zip was rejected. {error}", "See 'zooscope docs directories'.")
-            raise JobFailedError(problem) from None
+            error_info = ErrorInfo("bad-request", f"The zip was rejected. {error}", "See 'zooscope docs directories'.")
+            raise JobFailedError(error_info) from None
 
     def close(self) -> None:
         self._file.close()
@@ -117,9 +117,9 @@ class DirectoryUpload(Transfer):
             return "unsafe-name"
         return "omitted" if self._zip.was_omitted(extra.path) and not extra.unreadable else None
 
-    def _get_conflict_problem(self) -> ErrorInfo | None:
-        problem = super()._get_conflict_problem()
-        return problem and replace(problem, hint="Remove the files in conflict. A dry run lists them.")
+    def _get_conflict_error(self) -> ErrorInfo | None:
+        error = super()._get_conflict_error()
+        return error and replace(error, hint="Remove the files in conflict. A dry run lists them.")
 
     def _format_notes(self) -> str:
         message = super()._format_notes()

@@ -300,7 +300,7 @@ class ZipReader:
         try:
             check_new_path(f"/{path}")
         except InvalidTopicError as error:
-            raise _entry_error(entry, f"is not a valid znode path. {error.problem.message.rstrip('.')}") from None
+            raise _entry_error(entry, f"is not a valid znode path. {error.info.message.rstrip('.')}") from None
         directory = path if is_directory else parent_of(path)
         if DATA_FILE in directory.split("/"):
             raise _entry_error(entry, f"uses {DATA_FILE} as the name of a directory")

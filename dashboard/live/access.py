@@ -15,7 +15,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.viewers import has_current_invite
 from dashboard.audit import audit_log
 from dashboard.core.clusters import bindings, get_cluster
-from dashboard.core.errors import DATABASE_ERRORS, RequestError, make_problem
+from dashboard.core.errors import DATABASE_ERRORS, RequestError, make_error
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.hub import Hub
 from zkbridge.common.clusters import Cluster
@@ -100,7 +100,7 @@ class AuthorizedHub:
             )
         except DATABASE_ERRORS as error:
             message = "These values are not shown, because the access could not be written to the audit log."
-            raise CallError(make_problem("database-unavailable", message, "Check the Zooscope database.")) from error
+            raise CallError(make_error("database-unavailable", message, "Check the Zooscope database.")) from error
 
     async def _call(
         self,
@@ -121,7 +121,7 @@ class AuthorizedHub:
         await self.recheck()
         snapshots = await self._hub.fetch_topics(topics, timeout_seconds)
         if not has_current_invite(self._user):  # The bridge may have connected only now.
-            raise CallError(make_problem("not-authenticated"))
+            raise CallError(make_error("not-authenticated"))
         return snapshots
 
     async def can_export(self, path: str) -> bool:
@@ -138,7 +138,7 @@ class AuthorizedHub:
         try:
             await permissions.recheck(self._user)
         except RequestError as error:
-            raise CallError(error.problem) from None
+            raise CallError(error.info) from None
 
 
 def _list_restricted(result: object) -> list[str]:

@@ -40,7 +40,7 @@ class HubCounters:
             yield
             outcome = "ok"
         except CallError as error:
-            outcome = error.problem.code
+            outcome = error.info.code
             raise
         finally:
             self.calls[method, outcome] += 1

@@ -12,7 +12,7 @@ from django.utils import timezone
 from dashboard.accounts import revision
 from dashboard.configuration import resolve_redis_url
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.live.hub import ClusterBoard, Hub
 from zkbridge import ipc
 from zkbridge.common.clusters import Cluster
@@ -74,4 +74,4 @@ async def _send(request: ConnectionRequest) -> ConnectionReply:
             return await ipc.receive(reader, _decoder, max_bytes=None)
     except OSError:
         message = "The 'zooscope serve' process did not respond, so the outcome is unknown."
-        raise RequestError(make_problem("unknown", message, "Check its terminal, and reload this page.")) from None
+        raise RequestError(make_error("unknown", message, "Check its terminal, and reload this page.")) from None

@@ -49,7 +49,7 @@ CLOSE_NOT_AUTHENTICATED = 4401
 CLOSE_DATABASE_UNAVAILABLE = 4503
 
 DATABASE_UNAVAILABLE = msgspec.structs.replace(
-    errors.make_problem("database-unavailable"), hint="Your access cannot be verified until it returns."
+    errors.make_error("database-unavailable"), hint="Your access cannot be verified until it returns."
 )
 
 logger = logging.getLogger(__name__)
@@ -116,13 +116,13 @@ class LiveConsumer(AsyncWebsocketConsumer):
             await self.reject(DATABASE_UNAVAILABLE, CLOSE_DATABASE_UNAVAILABLE)
             return
         if access is Access.NOT_AUTHENTICATED:
-            await self.reject(errors.make_problem("not-authenticated"), CLOSE_NOT_AUTHENTICATED)
+            await self.reject(errors.make_error("not-authenticated"), CLOSE_NOT_AUTHENTICATED)
             return
         if self.cluster is NO_CLUSTER:
             await self.reject(errors.NOT_CONNECTED, CLOSE_FORBIDDEN)
             return
         if access is Access.FORBIDDEN:
-            await self.reject(permissions.no_access_problem(self.cluster), CLOSE_FORBIDDEN)
+            await self.reject(permissions.no_access_error(self.cluster), CLOSE_FORBIDDEN)
             return
         try:
             self.hub.join(self.browser)
@@ -131,8 +131,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
                 message = "You have too many tabs open."
             else:
                 message = "The server has reached its connection limit."
-            problem = ErrorInfo("too-many", message, "Close some tabs, or try again later.")
-            await self.reject(problem, CLOSE_CONNECTION_LIMIT)
+            error_info = ErrorInfo("too-many", message, "Close some tabs, or try again later.")
+            await self.reject(error_info, CLOSE_CONNECTION_LIMIT)
             return
 
         self.has_joined = True
@@ -193,7 +193,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
             try:
                 self.hub.subscribe(self.browser, frame.topic)
             except InvalidTopicError as error:
-                self.hub.send_error(self.browser, error.problem, frame.topic)
+                self.hub.send_error(self.browser, error.info, frame.topic)
         else:
             self.hub.unsubscribe(self.browser, frame.topic)
 
@@ -256,7 +256,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
         if access is Access.NOT_AUTHENTICATED:
             self.on_signed_out()
         elif access is Access.FORBIDDEN:
-            self.hub.send_error(browser, permissions.no_access_problem(self.cluster))
+            self.hub.send_error(browser, permissions.no_access_error(self.cluster))
             self.terminate(CLOSE_FORBIDDEN, "access to this cluster was revoked")
         elif previous != (browser.role, browser.user, browser.permission_names, browser.clusters):
             self.hub.cancel_forbidden_topics(browser)
@@ -264,19 +264,17 @@ class LiveConsumer(AsyncWebsocketConsumer):
 
     def on_signed_out(self) -> None:
         if not self.browser.is_closing:
-            problem = ErrorInfo(
-                "not-authenticated", "You have been signed out.", "Sign in again or open an invite link."
-            )
-            self.hub.send_error(self.browser, problem)
+            error = ErrorInfo("not-authenticated", "You have been signed out.", "Sign in again or open an invite link.")
+            self.hub.send_error(self.browser, error)
             self.terminate(CLOSE_NOT_AUTHENTICATED, "signed out")
 
     def send_protocol_error(self, code: str, message: str) -> None:
         self.hub.send_error(self.browser, ErrorInfo(code, message, "See 'zooscope docs protocol'."))
 
-    async def reject(self, problem: ErrorInfo, close_code: int) -> None:
+    async def reject(self, error: ErrorInfo, close_code: int) -> None:
         """Close a WebSocket that has not joined the hub."""
-        logger.info("Rejected a WebSocket from %s: %s", self.client_address, problem.code)
-        await self.send(msgspec.json.encode(ErrorFrame(problem)).decode())
+        logger.info("Rejected a WebSocket from %s: %s", self.client_address, error.code)
+        await self.send(msgspec.json.encode(ErrorFrame(error)).decode())
         await self.close(close_code)
 
     def terminate(self, close_code: int, reason: str) -> None:

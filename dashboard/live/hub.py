@@ -313,8 +313,8 @@ class Hub:
 
     def subscribe(self, browser: BrowserConnection, key: str) -> None:
         """Subscribe a browser to a topic and send it a snapshot, or raise `InvalidTopicError`."""
-        if problem := _check_topic_permission(browser, key):
-            raise InvalidTopicError(problem)
+        if error := _check_topic_permission(browser, key):
+            raise InvalidTopicError(error)
         if key not in self._cache:
             parse_topic(key)  # Reject an invalid key.
         is_limited = _has_parameters(key)
@@ -366,9 +366,9 @@ class Hub:
     def cancel_forbidden_topics(self, browser: BrowserConnection) -> None:
         """Cancel the subscriptions for which the user no longer has the permission."""
         for key in list(browser.topics):
-            if problem := _check_topic_permission(browser, key):
+            if error := _check_topic_permission(browser, key):
                 self.unsubscribe(browser, key)
-                self.send_error(browser, problem, key)
+                self.send_error(browser, error, key)
 
     def ack(self, browser: BrowserConnection, frame_count: int) -> None:
         """Record an acknowledgment and resend missed topics. Raise `ValueError` if the count is invalid."""
@@ -377,8 +377,8 @@ class Hub:
                 browser.missed_topics.discard(key)
                 self._send_snapshot(browser, key)
 
-    def send_error(self, browser: BrowserConnection, problem: ErrorInfo, topic: str = "") -> None:
-        browser.push(_encode(ErrorFrame(problem, topic)), time.monotonic())
+    def send_error(self, browser: BrowserConnection, error: ErrorInfo, topic: str = "") -> None:
+        browser.push(_encode(ErrorFrame(error, topic)), time.monotonic())
 
     def _send_snapshot(self, browser: BrowserConnection, key: str) -> None:
         """Send the topic's cached value, if any. If the browser is lagging, defer this until it has caught up."""

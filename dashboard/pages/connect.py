@@ -25,7 +25,7 @@ from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.jobs import store
 from dashboard.live.connections import Connections
 from dashboard.pages.views import render_page, sign_in_required
@@ -50,17 +50,17 @@ from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 Action = TryConnection | Change
 
-FORM_IS_OFF = make_problem(
+FORM_IS_OFF = make_error(
     "not-found",
     "The clusters of this Zooscope are set in its configuration.",
     "Change them there. The Connect form is available only if 'zooscope serve' is started without a cluster.",
 )
-NO_SUCH_CLUSTER = make_problem("not-found", "This cluster does not exist.", "It may have been removed.")
-ADMINS_ONLY = make_problem("not-permitted", "Only admins can manage clusters.", "Ask an administrator.")
-JOB_IS_RUNNING = make_problem(
+NO_SUCH_CLUSTER = make_error("not-found", "This cluster does not exist.", "It may have been removed.")
+ADMINS_ONLY = make_error("not-permitted", "Only admins can manage clusters.", "Ask an administrator.")
+JOB_IS_RUNNING = make_error(
     "invalid-state", "A job is running on this cluster, so nothing was changed.", "Wait for it to finish, or cancel it."
 )
-UNCONFIRMED = make_problem("unconfirmed", "Nothing was saved, because the change must be confirmed.")
+UNCONFIRMED = make_error("unconfirmed", "Nothing was saved, because the change must be confirmed.")
 
 # The event loop holds only weak references to tasks.
 _tasks: set[asyncio.Task[ConnectionReply]] = set()
@@ -130,7 +130,7 @@ class ConnectForm(forms.Form):
             try:
                 check_path(path)
             except InvalidTopicError as error:
-                raise forms.ValidationError(error.problem.message) from None
+                raise forms.ValidationError(error.info.message) from None
             if re.search(r'[, "]/', path):  # That is a valid path, but it would redact nothing.
                 raise forms.ValidationError("Put each path or setting on a line of its own.")
             if path.strip().splitlines() != [path]:  # The next edit would change it.
@@ -165,7 +165,7 @@ async def connect_view(request: HttpRequest, user: SignedInUser, granted: Cluste
 
 def respond_with_error(request: HttpRequest, error: RequestError) -> HttpResponse:
     is_script = request.method == "POST"
-    return errors.json_response(error.problem) if is_script else errors.error_response(request, error.problem)
+    return errors.json_response(error.info) if is_script else errors.error_response(request, error.info)
 
 
 async def list_entries(request: HttpRequest, user: SignedInUser) -> tuple[ConnectionReply, Entry | None]:
@@ -174,8 +174,8 @@ async def list_entries(request: HttpRequest, user: SignedInUser) -> tuple[Connec
         raise RequestError(FORM_IS_OFF)
     await _require_admin(user)
     reply = await _get_connections(request).call(ListConnections())
-    if reply.problem is not None:
-        raise RequestError(reply.problem)
+    if reply.error is not None:
+        raise RequestError(reply.error)
     # A cluster is private as soon as the file says so, and for as long as it runs that way.
     private = {cluster.name for cluster in reply.clusters if cluster.private}
     names = {entry.connection.name: entry for entry in reply.entries}
@@ -216,7 +216,7 @@ def read_form(form: forms.Form) -> dict[str, Any]:
     """Return the cleaned fields, or raise `RequestError`."""
     if not form.is_valid():
         messages = (f"{field.label}: {message}" for field in form for message in field.errors)
-        raise RequestError(make_problem("bad-request", " ".join(messages)))
+        raise RequestError(make_error("bad-request", " ".join(messages)))
     return dict(form.cleaned_data)
 
 
@@ -239,7 +239,7 @@ def _parse_action(request: HttpRequest, entry: Entry | None) -> Action:
         if selected:
             return EditConnection(connection, password, request.POST.get("etag", ""), confirmation)
         return AddConnection(connection, password, confirmation=confirmation)
-    raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
+    raise RequestError(make_error("bad-request", "The action is unknown.", "Reload the page."))
 
 
 def _get_default_title(zookeeper: str) -> str:
@@ -260,11 +260,11 @@ async def _submit(request: HttpRequest, user: SignedInUser, action: Action) -> H
         raise RequestError(JOB_IS_RUNNING)
     reply = await perform(request, user, action)
     if isinstance(action, TryConnection):  # A diagnosis is the result of a test, not a failed request.
-        return JsonResponse(msgspec.to_builtins({"problem": reply.problem} if reply.problem else reply.trial))
+        return JsonResponse(msgspec.to_builtins({"problem": reply.error} if reply.error else reply.trial))
     if reply.question is not None:
         return JsonResponse(msgspec.to_builtins(reply.question))
-    if reply.problem is not None:
-        raise RequestError(reply.problem)
+    if reply.error is not None:
+        raise RequestError(reply.error)
     is_removed = isinstance(action, RemoveConnection)
     return JsonResponse(
         {"location": f"{settings.PREFIX}/connect" if is_removed else f"{clusters.get_url_prefix(name)}/"}
@@ -299,13 +299,13 @@ async def _perform(actor: audit_log.Actor, connections: Connections, action: Act
     try:
         reply = await connections.call(action)
     except RequestError as error:
-        reply = ConnectionReply([], [], problem=error.problem)
+        reply = ConnectionReply([], [], error=error.info)
     # A removal with an unknown outcome has probably been stored, and then cannot be repeated.
-    if isinstance(action, RemoveConnection) and (reply.problem is None or reply.problem.code == "unknown"):
+    if isinstance(action, RemoveConnection) and (reply.error is None or reply.error.code == "unknown"):
         await _revoke_access(name, actor)
-    if problem := reply.problem or (reply.question and UNCONFIRMED):
-        result = audit_log.Result.UNKNOWN if problem.code == "unknown" else audit_log.Result.FAILED
-        await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(problem)}, problem.code)
+    if error_info := reply.error or (reply.question and UNCONFIRMED):
+        result = audit_log.Result.UNKNOWN if error_info.code == "unknown" else audit_log.Result.FAILED
+        await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(error_info)}, error_info.code)
         return reply
     await audit_log.close_entry(entry, audit_log.Result.OK, {"result": "ok"})
     return reply

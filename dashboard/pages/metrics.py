@@ -133,7 +133,7 @@ async def _authenticate(request: HttpRequest) -> User:
         return await token_auth.authenticate(request, token)
     user, _, _ = await permissions.load_session_access(request.session, clusters.get_cluster(request))
     if not user.is_authenticated:
-        raise RequestError(errors.make_problem("not-authenticated"))
+        raise RequestError(errors.make_error("not-authenticated"))
     return user
 
 
@@ -145,16 +145,16 @@ async def _filter_permitted(user: User, hubs: Hubs) -> Hubs:
         if PERMISSION in cluster_permissions.cluster_wide:
             permitted.append((cluster, hub))
     if not permitted and (hubs or not await permissions.allows(user, PERMISSION)):
-        raise RequestError(permissions.missing_permission_problem(user, PERMISSION))
+        raise RequestError(permissions.missing_permission_error(user, PERMISSION))
     return permitted
 
 
 def _error_response(error: RequestError) -> HttpResponse:
     """Build an error response in plain text, so that a scraper can display the message in its list of targets."""
-    problem = error.problem
-    text = f"{problem.message} {problem.hint}\n"
-    response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[problem.code])
-    if problem.code == "not-authenticated":
+    error_info = error.info
+    text = f"{error_info.message} {error_info.hint}\n"
+    response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[error_info.code])
+    if error_info.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
     if error.retry_after_seconds:
         response["Retry-After"] = str(error.retry_after_seconds)

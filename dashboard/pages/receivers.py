@@ -12,7 +12,7 @@ from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from dashboard.pages import connect
 from dashboard.pages.views import render_page, sign_in_required
 from zkbridge.common.alert_rules import RECEIVER_NAME_PATTERN
@@ -53,8 +53,8 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
         if request.META.get("SCRIPT_NAME", "") == settings.PREFIX:  # Another cluster can become the first one.
             return HttpResponseRedirect(location)
         if request.method == "POST":
-            if problem := (await connect.perform(request, user, _parse_change(request, name))).problem:
-                raise RequestError(problem)
+            if error_info := (await connect.perform(request, user, _parse_change(request, name))).error:
+                raise RequestError(error_info)
             return JsonResponse({"location": location})
     except RequestError as error:
         return connect.respond_with_error(request, error)
@@ -77,4 +77,4 @@ def _parse_change(request: HttpRequest, name: str) -> ReceiverChange:
         return SetHeartbeat(name, **connect.read_form(HeartbeatForm(request.POST)))
     if action == "remove-heartbeat":
         return SetHeartbeat(name, "")
-    raise RequestError(make_problem("bad-request", "The action is unknown.", "Reload the page."))
+    raise RequestError(make_error("bad-request", "The action is unknown.", "Reload the page."))

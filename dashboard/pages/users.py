@@ -56,7 +56,7 @@ async def users_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     try:
         admin = await sync_to_async(UserAdministration)(user, request.META.get("REMOTE_ADDR") or "")
     except RequestError as error:
-        return errors.error_response(request, error.problem)
+        return errors.error_response(request, error.info)
     if request.method != "POST":
         context = {"completed_action": request.GET.get("done", "")}
         return await _render_page(request, admin, user, cluster_permissions, context)

@@ -42,7 +42,7 @@ async def shell_view(request: HttpRequest) -> HttpResponse:
         if other_name:  # The root URL shows the first cluster, but the user has access only to another one.
             return HttpResponseRedirect(clusters.get_url_prefix(other_name) + request.path_info)
         explanation = await request.session.aget(sso.GROUPS_EXPLANATION_KEY, "")
-        return errors.error_response(request, permissions.no_access_problem(cluster, explanation))
+        return errors.error_response(request, permissions.no_access_error(cluster, explanation))
     if settings.CONNECT_SOCKET and request.META.get("SCRIPT_NAME", "") == settings.PREFIX:
         # If the first cluster were removed, a tab at the root URL would write to the next one.
         return HttpResponseRedirect(clusters.get_url_prefix(cluster.name) + request.get_full_path_info())
@@ -115,7 +115,7 @@ def sign_in_required(permission: str = "") -> Callable[[View], View]:
             if permission and permission not in cluster_permissions.cluster_wide:
                 message = f"This page requires the {permission} permission."
                 return errors.error_response(
-                    request, errors.make_problem("not-permitted", message, "Ask an administrator.")
+                    request, errors.make_error("not-permitted", message, "Ask an administrator.")
                 )
             return await view(request, user, cluster_permissions, **kwargs)
 

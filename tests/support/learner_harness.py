@@ -32,7 +32,7 @@ class LearnerHarness:
         on_items: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda items: None,
     ) -> None:
         self.items: list[Transaction | TransactionGap] = []
-        self.problems: list[ErrorInfo | None] = []
+        self.errors: list[ErrorInfo | None] = []
         self._ensemble = ensemble
         self._leader = ""
         self._max_snapshot_bytes = max_snapshot_bytes
@@ -41,7 +41,7 @@ class LearnerHarness:
             self._get_leader,
             self._on_items,
             self.may_read,
-            on_problem=self.problems.append,
+            on_error=self.errors.append,
             tls=tls,
             max_replay_seconds=max_replay_seconds,
         )

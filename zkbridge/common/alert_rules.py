@@ -175,7 +175,7 @@ def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
         try:
             check_path(table["path"] if isinstance(table["path"], str) else "")
         except InvalidTopicError as error:
-            raise InvalidRuleError(f"must be the path of a group. {error.problem.message}", name, "path") from None
+            raise InvalidRuleError(f"must be the path of a group. {error.info.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
         raise InvalidRuleError("must not exceed the value of above.", name, "clear")
     if "clear" in table and kind == "members" and table["clear"] < table["below"]:

@@ -508,7 +508,7 @@ def _check_cluster(cluster: Cluster) -> None:
             try:
                 check_path(path)
             except InvalidTopicError as error:
-                raise _InvalidKeyError(f"must be a list of znode paths. {error.problem.message}", key) from None
+                raise _InvalidKeyError(f"must be a list of znode paths. {error.info.message}", key) from None
     if cluster.election_path:
         _check_election(cluster)
     if "/" in cluster.hidden:
@@ -546,7 +546,7 @@ def _check_election(cluster: Cluster) -> None:
     try:
         check_path(path)
     except InvalidTopicError as error:
-        raise _InvalidKeyError(f"must be a znode path. {error.problem.message}", "election_path") from None
+        raise _InvalidKeyError(f"must be a znode path. {error.info.message}", "election_path") from None
     if path == "/" or covers("/zookeeper", path):
         raise _InvalidKeyError("must be a dedicated znode, such as /zooscope.", "election_path")
     if is_covered(concealed, path) or get_prefixes_under(concealed, path):

@@ -161,4 +161,4 @@ class ConnectionReply(Message, frozen=True):
     notices: list[str] = []
     trial: Trial | None = None
     question: Question | None = None
-    problem: ErrorInfo | None = None
+    error: ErrorInfo | None = None

@@ -343,12 +343,12 @@ async def _download(source: QuorumPort, directory: Path) -> int:
     addresses, committed_zxid = await _find_quorum_ports(cluster, None if source.has_plain_client_port else tls)
     directory /= VERSION_DIRECTORY
     directory.mkdir(parents=True)
-    problems = []
+    errors = []
     for address in addresses:  # Only the leader listens on its quorum port.
         try:
             last_zxid = await _download_from(address, tls if cluster.learner == "tls" else None, directory)
         except LearnerError as error:
-            problems.append(error.problem)
+            errors.append(error.info)
             continue
         if last_zxid < committed_zxid:
             raise BackupError(
@@ -359,7 +359,7 @@ async def _download(source: QuorumPort, directory: Path) -> int:
     lines = [
         "Cannot download from the leader. A backup needs its quorum port, the first port in "
         "server.N=host:2888:3888. These voters were tried; only the leader accepts connections:",
-        *(f"  {problem.message}" for problem in problems),
+        *(f"  {error_info.message}" for error_info in errors),
         "Allow this host to reach that port, which must not require SASL. If the servers have sslQuorum=true, "
         "use --learner tls, or quorum-tls if the client port has no TLS. Otherwise use --learner plain.",
         LOGICAL_EXPORT_HINT,

@@ -135,11 +135,11 @@ class Doctor:
                 znodes_read = self.context.session.znodes_read
                 advanced_at = read_system_clock()
                 self._on_progress("Reading the tree", znodes_read, 0)
-            if session.problem is not None and session.problem.code in PRECISE_CODES and not session.connected:
-                raise to_final_error(session.problem)
+            if session.error is not None and session.error.code in PRECISE_CODES and not session.connected:
+                raise to_final_error(session.error)
             is_unreachable = session.failed_round_started_at - advanced_at > RETRY_MS
             if is_unreachable or read_system_clock() - advanced_at > STALL_TIMEOUT_MS:
-                return session.problem or ErrorInfo("failed", "The servers stopped sending the tree.")
+                return session.error or ErrorInfo("failed", "The servers stopped sending the tree.")
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
         if "/" not in self.context.tree:
             raise CommandError("no-chroot", f"The chroot {self.context.chroot} does not exist.", "Check the spelling.")

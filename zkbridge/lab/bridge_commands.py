@@ -235,7 +235,7 @@ class LabCommands:
         try:
             await operation
         except LabError as error:
-            if error.problem.code != "unknown":  # With an unknown outcome, the server may be down after all.
+            if error.info.code != "unknown":  # With an unknown outcome, the server may be down after all.
                 del self._downed_at_ms[server_id]
             raise
 

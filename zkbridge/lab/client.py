@@ -38,8 +38,8 @@ class LabError(CommandError):
     If the error code is ``unknown``, the action may have been performed anyway.
     """
 
-    def __init__(self, problem: ErrorInfo) -> None:
-        super().__init__(problem.code, problem.message, problem.hint)
+    def __init__(self, error: ErrorInfo) -> None:
+        super().__init__(error.code, error.message, error.hint)
 
 
 class LabClient:
@@ -66,8 +66,8 @@ class LabClient:
                 try:
                     reader, writer = await stack.enter_async_context(ipc.connect(self._endpoint))
                 except OSError:
-                    problem = ErrorInfo("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
-                    raise LabError(problem) from None
+                    error = ErrorInfo("no-lab", f"{self._peer_name} is unreachable, so nothing was done.")
+                    raise LabError(error) from None
                 await ipc.send(writer, rpc.Request(command.name, msgspec.to_builtins(params)))
                 response = await ipc.receive(reader, rpc.response_decoder)
         except (TimeoutError, OSError, msgspec.DecodeError):
@@ -78,8 +78,8 @@ class LabClient:
                     "The action may still complete. Check the Lab page before retrying.",
                 )
             ) from None
-        if response.problem is not None:
-            raise LabError(response.problem)
+        if response.error is not None:
+            raise LabError(response.error)
         return msgspec.convert(response.result, command.result)
 
 

@@ -125,7 +125,7 @@ class LabConnection(Connection):
             self._find_leader,
             self._on_transactions,
             may_read,
-            on_problem=self._inputs.stream_problem.send_robust,
+            on_error=self._inputs.stream_error.send_robust,
             create_sasl_exchange=self.lab.read_quorum_login,
             max_replay_seconds=math.inf,
         )

@@ -234,7 +234,7 @@ class FaultInjector:
                 self._pending_restarts[name] = actor
                 started_count += 1
         if errors:
-            first = errors[0].problem
+            first = errors[0].info
             suffix = f" {len(errors) - 1} more could not be healed." if len(errors) > 1 else ""
             raise CommandError(first.code, f"{first.message}{suffix} Everything else was healed.", first.hint)
         return {"links": len(links), "resumed": resumed_count, "started": started_count}
@@ -475,7 +475,7 @@ async def _attempt(operation: Awaitable[object], errors: list[CommandError]) -> 
         await operation
     except CommandError as error:
         # 'invalid-state' means that another request has already healed the fault.
-        if error.problem.code != "invalid-state":
+        if error.info.code != "invalid-state":
             errors.append(error)
         return False
     return True

@@ -53,12 +53,12 @@ class ServerRestarter:
                     stopped_id = progress.next_server
             except CommandError as error:
                 if self._plan.in_progress:
-                    self._plan.end(self._clock(), error.problem.message)
+                    self._plan.end(self._clock(), error.info.message)
 
     async def _call_lab(self, method: str, server_id: str, progress: RollingRestart) -> None:
         """Execute a lab command on behalf of the user who started the restart. Raise `CommandError` if it fails."""
         options = {"force": progress.forced, "seconds": AUTO_START_AFTER_SECONDS} if method == "server.stop" else {}
         call = Call(0, method, {"id": server_id, **options}, progress.user)
-        problem = (await self._dispatch(call)).problem
-        if problem is not None:
-            raise CommandError(problem.code, problem.message, problem.hint)
+        error = (await self._dispatch(call)).problem
+        if error is not None:
+            raise CommandError(error.code, error.message, error.hint)

@@ -55,7 +55,7 @@ class Response(msgspec.Struct, frozen=True):
     """The result of a call, or the reason why it failed."""
 
     result: dict[str, Any] = {}
-    problem: ErrorInfo | None = None
+    error: ErrorInfo | None = None
 
 
 request_decoder = msgspec.msgpack.Decoder(Request)
@@ -79,10 +79,10 @@ class Responder:
                 raise CommandError("no-such-method", f"Unknown {self._process_name} method {request.method[:40]!r}.")
             response = Response(msgspec.to_builtins(await self._handlers[request.method](request.params)))
         except CommandError as error:
-            response = Response(problem=error.problem)
+            response = Response(error=error.info)
         except ValueError as error:
-            response = Response(problem=ErrorInfo("bad-request", f"Invalid {self._process_name} request: {error}."))
+            response = Response(error=ErrorInfo("bad-request", f"Invalid {self._process_name} request: {error}."))
         except Exception as error:
             logger.exception("The command %s failed", request.method)
-            response = Response(problem=ErrorInfo("failed", f"The lab's {self._process_name} failed: {error}."))
+            response = Response(error=ErrorInfo("failed", f"The lab's {self._process_name} failed: {error}."))
         await ipc.send(writer, response)

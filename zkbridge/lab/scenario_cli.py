@@ -32,9 +32,9 @@ _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | Err
 class ScenarioUnavailableError(Exception):
     """The bridge refused to run the scenario, or the bridge is unreachable."""
 
-    def __init__(self, problem: ErrorInfo) -> None:
-        super().__init__(f"{problem.message} {problem.hint}".rstrip())
-        self.problem = problem
+    def __init__(self, info: ErrorInfo) -> None:
+        super().__init__(f"{info.message} {info.hint}".rstrip())
+        self.info = info
 
 
 class ScenarioClient:

@@ -64,7 +64,7 @@ class LabServerCommands:
                 self._record_progress(name, "caught-up")
                 result = await self._reconfig_commands.reconfig(Reconfigure(add=[spec]))
             except CommandError as error:
-                if error.problem.code == "unknown":  # The server may have joined, so a rollback is not safe.
+                if error.info.code == "unknown":  # The server may have joined, so a rollback is not safe.
                     raise
                 raise await self._roll_back(name, error) from None
             self._record_progress(name, "joined")
@@ -78,9 +78,9 @@ class LabServerCommands:
             result = None
             if server_id in config.specs:
                 request = Reconfigure(config.version_hex, remove=[server_id])
-                problem = (await self._reconfig_commands.preview(request)).refusal
-                if problem is not None:
-                    raise CommandError(problem.code, problem.message, problem.hint)
+                error_info = (await self._reconfig_commands.preview(request)).refusal
+                if error_info is not None:
+                    raise CommandError(error_info.code, error_info.message, error_info.hint)
                 record_request()
                 result = await self._reconfig_commands.reconfig(request)
                 self._record_progress(name, "left")
@@ -93,7 +93,7 @@ class LabServerCommands:
                     raise
                 raise CommandError(
                     "unknown",
-                    f"Server {server_id} has left the ensemble, but its process may still run: {error.problem.message}",
+                    f"Server {server_id} has left the ensemble, but its process may still run: {error.info.message}",
                     "Remove the server again.",
                 ) from None
             return RemovedServer(result.version, result.message) if result is not None else RemovedServer()
@@ -132,7 +132,7 @@ class LabServerCommands:
             try:
                 return await self._reconfig_commands.read_configuration()
             except CommandError as error:
-                if error.problem.code != "not-live" or loop.time() > deadline:
+                if error.info.code != "not-live" or loop.time() > deadline:
                     raise
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
@@ -155,12 +155,12 @@ class LabServerCommands:
 
     async def _roll_back(self, name: str, cause: CommandError) -> CommandError:
         """Remove the server that was just started, and return an error that describes the cause and the rollback."""
-        problem = cause.problem
+        error_info = cause.info
         self._record_progress(name, "undone")
         try:
             await self._lab.call(rpc.SERVER_DISCARD, Target(name))
         except LabError as error:
-            outcome = f"Its process may still run ({error.problem.message})."
+            outcome = f"Its process may still run ({error.info.message})."
         else:
             outcome = "Zooscope rolled back: it stopped the process and deleted its files."
-        return CommandError(problem.code, f"{problem.message} {outcome}", problem.hint)
+        return CommandError(error_info.code, f"{error_info.message} {outcome}", error_info.hint)

@@ -104,7 +104,7 @@ class Connect(Serve):
 
     async def _respond(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = await ipc.receive(reader, _decoder)
-        trial = question = problem = None
+        trial = question = error_info = None
         entries: list[Entry] = []
         notices: list[str] = []
         try:
@@ -117,13 +117,13 @@ class Connect(Serve):
                     elif not (question := await self._ask(request)):
                         await self._change(request)
         except (ConfigError, ConnectStringError) as error:
-            problem = ErrorInfo("invalid-state", str(error), "Correct the configuration file, and try again.")
+            error_info = ErrorInfo("invalid-state", str(error), "Correct the configuration file, and try again.")
         except StorageError as error:
-            problem = ErrorInfo("failed", str(error), "Nothing was changed.")
+            error_info = ErrorInfo("failed", str(error), "Nothing was changed.")
         except CommandError as error:
-            problem = error.problem
+            error_info = error.info
         clusters = [spec.cluster for spec in self.bridges]
-        await ipc.send(writer, ConnectionReply(entries, clusters, notices, trial, question, problem))
+        await ipc.send(writer, ConnectionReply(entries, clusters, notices, trial, question, error_info))
 
     def _list_notices(self) -> list[str]:
         notices = self._store.list_notices()

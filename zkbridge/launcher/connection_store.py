@@ -280,7 +280,7 @@ def _get_new_values(submission: Submission, stored: Entry | None, add_secret: Ca
         # Parse the stored spelling too. If that were invalid, as for "[[zk]", Zooscope could not start again.
         hosts = parse_connect_string(parse_connect_string(submission.connection.zookeeper).normalized)
     except ConnectStringError as error:
-        raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+        raise CommandError("bad-request", error.info.message, error.info.hint) from None
     new = replace(submission.connection, zookeeper=hosts.normalized)
     old = stored.connection if stored else Connection(new.name, "", "")
     values = {key: getattr(new, key) for key in _KEYS if getattr(new, key) != getattr(old, key)}

@@ -44,9 +44,9 @@ async def try_connection(
         raise CommandError("bad-request", str(error), "Correct the configuration file.") from None
     session = Session(hosts, lambda: time.time() * 1000, credentials=ClusterCredentials(cluster, environ), tls=tls)
     async with connect_temporarily(session, timeout_seconds):
-        if problem := session.problem:
-            is_tls = problem.code == "tls-port"
-            raise CommandError(problem.code, problem.message, TLS_HINT) if is_tls else to_final_error(problem)
+        if error_info := session.error:
+            is_tls = error_info.code == "tls-port"
+            raise CommandError(error_info.code, error_info.message, TLS_HINT) if is_tls else to_final_error(error_info)
         try:
             warning = await _check_access(session, has_credentials=cluster.has_credentials)
             return Trial(session.server, [*filter(None, [warning]), *await _check_paths(session, paths)])

@@ -76,8 +76,8 @@ class DataDirectorySite(Site):
             self._print_once(
                 "tree", f"{format_count(status.znodes, 'znode')} as of zxid {parse_hex(directory.zxid):#x}"
             )
-        for problem in filter(None, (*directory.problems, status.problem)):
-            self._print_once("warning", f"{problem.message} {problem.hint}".rstrip())
+        for error in filter(None, (*directory.problems, status.problem)):
+            self._print_once("warning", f"{error.message} {error.hint}".rstrip())
         if directory.loading:
             percent = directory.percent - directory.percent % PROGRESS_STEP_PERCENT
             self._print_once(directory.loading, f"loading, {percent}%")

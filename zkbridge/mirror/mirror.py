@@ -310,8 +310,8 @@ class Mirror:
         if not self.is_live:
             self._is_data_loss_accepted = True
             self._session.min_zxid = 0
-        if self._session.problem is not None and self._session.problem.code in DATA_LOSS_CODES:
-            self._session.set_problem(None)
+        if self._session.error is not None and self._session.error.code in DATA_LOSS_CODES:
+            self._session.set_error(None)
 
     async def run(self) -> None:
         """Run the periodic lag checks and the self-check until canceled.
@@ -341,7 +341,7 @@ class Mirror:
         if session.read_only:  # A read-only server is cut off from the leader, so the stream cannot be used.
             self._switch_to_watches()
         if self.on_demand is not None:
-            session.set_problem(self._data_loss)
+            session.set_error(self._data_loss)
             self._read_config()
         elif not self._uses_stream:
             self._prepare_walk()
@@ -415,7 +415,7 @@ class Mirror:
             self._flush_handle.cancel()
             self._flush_handle = None
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         self._report_status()
 
     def on_transactions(self, items: Sequence[Transaction | TransactionGap]) -> None:
@@ -450,7 +450,7 @@ class Mirror:
         self._switch_to_watches()
         self._cancel_work()
         if self._session.connected:
-            self._session.set_problem(self._data_loss)
+            self._session.set_error(self._data_loss)
             self._read_config()
         self._report_status()
 
@@ -500,7 +500,7 @@ class Mirror:
         """Mark the tree as live after a reconnect, once the stream has caught up with the newly connected server."""
         self._state = TreeState.LIVE
         self._tree.epoch = self._session.epoch
-        self._update_chroot_problem(clear_others=True)
+        self._update_chroot_error(clear_others=True)
         self._report_status()
         self._start_self_check()
 
@@ -574,7 +574,7 @@ class Mirror:
         self._unlisted.after_transactions(update.acl_writes, update.states)
         self._stream.track_applied(update.events)
         self._update_min_zxid()
-        self._update_chroot_problem()
+        self._update_chroot_error()
         self._report_changes(self._append_to_log(update.entries))
         self._stream.notify_waiters()
         if update.paths_to_verify:
@@ -666,7 +666,7 @@ class Mirror:
         self._watches.gap_since = None
         self.self_check.restart()
         self._update_min_zxid()
-        self._update_chroot_problem(clear_others=True)
+        self._update_chroot_error(clear_others=True)
         self._report_changes(self._append_to_log(entries))
         self._start_self_check()
         self._schedule_flush()
@@ -749,7 +749,7 @@ class Mirror:
             self.self_check.record_results(batch, differences)
         self.self_check.flag_suspect_parents(states, concurrent, differences if batch.is_self_check else ())
         self._update_min_zxid()
-        self._update_chroot_problem()
+        self._update_chroot_error()
         entries = self._reconciler.build_entries(batch.events, concurrent, differences, tree, zxid, now)
         entries = self._unlisted.filter_entries(entries, differences, concurrent)
         # A znode whose ACL does not name Zooscope is assumed to be unreadable. A read can still succeed, because of
@@ -802,19 +802,19 @@ class Mirror:
         if self._tree.zxid & 0xFFFFFFFF:
             self._session.min_zxid = self._tree.zxid
 
-    def _update_chroot_problem(self, *, clear_others: bool = False) -> None:
+    def _update_chroot_error(self, *, clear_others: bool = False) -> None:
         """Report a problem if the chroot is missing, and clear that problem once the chroot exists.
 
         With ``clear_others``, other session problems are cleared too. This method never clears a report of data loss.
         """
-        problem = self._session.problem
+        error = self._session.error
         chroot = self._session.hosts.chroot
         if "/" in self._tree:
-            if clear_others or (problem is not None and problem.code == "no-chroot"):
-                self._session.set_problem(self._data_loss)
+            if clear_others or (error is not None and error.code == "no-chroot"):
+                self._session.set_error(self._data_loss)
         elif chroot:
             text = f"The chroot {chroot} does not exist."
-            self._session.set_problem(
+            self._session.set_error(
                 ErrorInfo(
                     "no-chroot", text, "Check the spelling, or create the znode. Zooscope detects it automatically."
                 )

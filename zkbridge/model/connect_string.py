@@ -20,7 +20,7 @@ class ConnectStringError(ValueError):
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
-        self.problem = ErrorInfo("bad-connect-string", text, "For example 127.0.0.1:2181,127.0.0.1:2182/chroot.")
+        self.info = ErrorInfo("bad-connect-string", text, "For example 127.0.0.1:2181,127.0.0.1:2182/chroot.")
 
 
 class ConnectString(msgspec.Struct, frozen=True):
@@ -82,7 +82,7 @@ def parse_connect_string(connect: str) -> ConnectString:
             check_path(chroot)
         except InvalidTopicError as error:
             raise ConnectStringError(
-                f"The chroot in the connect string is not a valid path: {error.problem.message}"
+                f"The chroot in the connect string is not a valid path: {error.info.message}"
             ) from None
     return ConnectString(servers, chroot)
 

@@ -81,4 +81,4 @@ class CommandError(Exception):
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
         super().__init__(message)
-        self.problem = ErrorInfo(code, message, hint)
+        self.info = ErrorInfo(code, message, hint)

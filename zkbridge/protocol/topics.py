@@ -64,9 +64,9 @@ _INVALID_SEGMENT = re.compile(r"/(\.{0,2})(?=/|\Z)")
 class InvalidTopicError(ValueError):
     """A topic key or a path is invalid. ``problem`` has the reason."""
 
-    def __init__(self, problem: ErrorInfo) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
+    def __init__(self, info: ErrorInfo) -> None:
+        super().__init__(info.message)
+        self.info = info
 
 
 class Topic(msgspec.Struct, frozen=True):

@@ -32,4 +32,4 @@ def validate_path(path: Path, *, sequential: bool = False, new: bool = False) ->
     try:
         check(path + sequence_suffix)
     except InvalidTopicError as error:
-        raise CommandError("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
+        raise CommandError("bad-path", error.info.message, error.info.hint or "Paths look like /a/b.") from None

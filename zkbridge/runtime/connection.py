@@ -98,7 +98,7 @@ class Connection:
         self._inputs = context.inputs
         self._filter = SessionFilter(context.hidden, config.hosts)
         self._is_closing = False
-        self._logged_problem: ErrorInfo | None = None
+        self._logged_error: ErrorInfo | None = None
         self._logged_state = ""
 
         self.session = self.session_class(
@@ -209,7 +209,7 @@ class Connection:
             self._find_leader,
             self._on_transactions,
             may_read,
-            on_problem=self._inputs.stream_problem.send_robust,
+            on_error=self._inputs.stream_error.send_robust,
             tls=tls,
         )
 
@@ -301,10 +301,10 @@ class Connection:
 
     def _log_session(self, status: SessionStatus) -> None:
         """Log each problem and each recovery once, regardless of the number of connection attempts."""
-        problem = status.problem or status.on_demand
-        if problem is not None and (self._logged_problem is None or problem.code != self._logged_problem.code):
-            logger.warning("%s %s", problem.message, problem.hint)
-        self._logged_problem = problem
+        error = status.error or status.on_demand
+        if error is not None and (self._logged_error is None or error.code != self._logged_error.code):
+            logger.warning("%s %s", error.message, error.hint)
+        self._logged_error = error
         if status.state not in (self._logged_state, "catching-up"):  # Catching up is too frequent to log.
             self._logged_state = status.state
             if status.is_serving:

@@ -71,22 +71,22 @@ class Dispatcher:
                 value = msgspec.to_builtins(await self.execute(call.method, call.params, username))
             return Result(call.id, abbreviate_json(value) if call.method in _ABBREVIATED_COMMANDS else value)
         except CommandError as error:
-            problem = error.problem
+            error_info = error.info
         except TimeoutError:
-            problem = ErrorInfo(
+            error_info = ErrorInfo(
                 "unknown",
                 f"No response within {timeout_seconds:g} s: the action may or may not have happened.",
                 "Check the current state before you try again.",
             )
         except Exception:
             logger.exception("%s failed", call.method)
-            problem = ErrorInfo(
+            error_info = ErrorInfo(
                 "unknown",
                 "Internal error: the action may or may not have happened.",
                 "See the Zooscope log for details.",
             )
-        logger.info("%s by %s: %s", _sanitize(call.method), username, problem.code)
-        return Result(call.id, problem=problem)
+        logger.info("%s by %s: %s", _sanitize(call.method), username, error_info.code)
+        return Result(call.id, problem=error_info)
 
     async def execute(self, method: str, params: dict[str, Any], username: str = "") -> Any:
         """Validate a call, run its handler and return the result struct.
@@ -114,8 +114,8 @@ class Dispatcher:
         handler = self.handlers[method]
         if self._is_on_demand():
             if feature := calls.NEEDS_MIRROR.get(command):
-                problem = explain_needs_mirror(feature)
-                raise CommandError(problem.code, problem.message, problem.hint)
+                error = explain_needs_mirror(feature)
+                raise CommandError(error.code, error.message, error.hint)
             handler = self._on_demand_handlers.get(method, handler)
         return await handler(parse_params(params, command.params))
 

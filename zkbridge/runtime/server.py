@@ -280,7 +280,7 @@ class _HubConnection:
             try:
                 self._subscribe(frame)
             except InvalidTopicError as invalid:
-                self._enqueue(ErrorFrame(invalid.problem, frame.topic))
+                self._enqueue(ErrorFrame(invalid.info, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
             if self._server.redis_publisher is not None:

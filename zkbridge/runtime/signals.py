@@ -115,7 +115,7 @@ class Inputs:
         # Transactions from the leader, and the chroot. The paths in the transactions still start with the chroot.
         self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
         # Why the transaction stream is unavailable, or None once it is available.
-        self.stream_problem: Signal[[ErrorInfo | None]] = Signal()
+        self.stream_error: Signal[[ErrorInfo | None]] = Signal()
         # The name of one of Zooscope's stores, and why it cannot be written. The error is None once it can.
         self.storage_error: Signal[[str, ErrorInfo | None]] = Signal()
         self.watches: Signal[[ListedWatches]] = Signal()

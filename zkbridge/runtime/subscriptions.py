@@ -49,7 +49,7 @@ class ComputedValue(msgspec.Struct, frozen=True):
 
     revision: int
     json: Json
-    problem: ErrorInfo | None = None
+    error: ErrorInfo | None = None
 
 
 class TopicCache:
@@ -99,7 +99,7 @@ class TopicCache:
                 # The `znode` topic holds the data and the ACL of one znode, which users edit and which must be exact.
                 entry = ComputedValue(revision, json if topic.name == "znode" else abbreviate_json(json))
             except InvalidTopicError as error:
-                entry = ComputedValue(revision, {}, error.problem)
+                entry = ComputedValue(revision, {}, error.info)
             except Exception:
                 logger.exception("Cannot compute topic %s", topic.key[:200])
                 message = f"Zooscope could not compute the topic {topic.key[:200]!r}."
@@ -272,8 +272,8 @@ class HubSubscriptions:
             subscription.epoch = epoch
             subscription.sent = None
         subscription.revision = computed.revision
-        if computed.problem is not None:
-            return ErrorFrame(computed.problem, topic.key)
+        if computed.error is not None:
+            return ErrorFrame(computed.error, topic.key)
         if subscription.sent is None:
             subscription.sent = computed.json
             subscription.seq = self._values.next_seq()

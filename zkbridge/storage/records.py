@@ -29,7 +29,7 @@ NOTICE_MS = 600_000
 
 PROBLEM_CODE = "not-persisted"
 
-_RESET_PROBLEM = ErrorInfo(
+_RESET_ERROR = ErrorInfo(
     PROBLEM_CODE,
     "The history database was corrupt and has been replaced. Earlier events, charts and recordings may be missing.",
     f"Check the disk, and any alert rules that were edited in the dashboard. The old file is {CORRUPT_FILE_PREFIX}*.",
@@ -78,12 +78,12 @@ class RecordStore:
     """Restore and periodically save the registered collections. The store does nothing if the history is disabled.
 
     Attributes:
-        problem_changed: A signal that is sent with an `ErrorInfo` when storage fails, and with None when it recovers.
+        error_changed: A signal that is sent with an `ErrorInfo` when storage fails, and with None when it recovers.
     """
 
     def __init__(self, database: Database, clock: Callable[[], Ms]) -> None:
         self.is_enabled = bool(database.config)
-        self.problem_changed: Signal[[ErrorInfo | None]] = Signal()
+        self.error_changed: Signal[[ErrorInfo | None]] = Signal()
         self._database = database
         self.clock = clock
         self._collections: list[Collection[Any]] = []
@@ -91,7 +91,7 @@ class RecordStore:
         self._is_save_due = asyncio.Event()
         self._versions: dict[str, object] = {}
         self._records: _Records = {}
-        self._problem: ErrorInfo | None = None
+        self._error: ErrorInfo | None = None
         self._reported_reset_count = 0
         self._reported_set_aside_count = 0
         self._notice: ErrorInfo | None = None
@@ -121,7 +121,7 @@ class RecordStore:
     async def synchronize(self) -> None:
         """Save the collections, or restore them if they have not been restored yet.
 
-        Storage errors are reported through ``problem_changed`` instead of being raised.
+        Storage errors are reported through ``error_changed`` instead of being raised.
         """
         if not self.is_enabled:
             return
@@ -169,19 +169,19 @@ class RecordStore:
             self._notice_until_ms = self.clock() + NOTICE_MS
         if self._reported_reset_count != self._database.reset_count:
             self._reported_reset_count = self._database.reset_count
-            self._notice = _RESET_PROBLEM
+            self._notice = _RESET_ERROR
             self._notice_until_ms = self.clock() + NOTICE_MS
         return self._notice if self.clock() < self._notice_until_ms else None
 
-    def _report(self, problem: ErrorInfo | None) -> None:
-        if problem == self._problem:
+    def _report(self, error: ErrorInfo | None) -> None:
+        if error == self._error:
             return
-        self._problem = problem
-        if problem is not None:
-            logger.warning("%s The directory is %s.", problem.message, self._database.config.directory)
+        self._error = error
+        if error is not None:
+            logger.warning("%s The directory is %s.", error.message, self._database.config.directory)
         else:
             logger.info("Events, charts and incidents are being saved.")
-        self.problem_changed.send(problem)
+        self.error_changed.send(error)
 
     # These methods run on the database's thread.
 

@@ -178,13 +178,13 @@ def summarize_attempts(attempts: Sequence[Attempt]) -> ErrorInfo | None:
     return ErrorInfo(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
 
 
-def to_final_error(problem: ErrorInfo) -> CommandError:
+def to_final_error(error: ErrorInfo) -> CommandError:
     """Convert a connection problem to a `CommandError`.
 
     The problem's hint may say that Zooscope keeps retrying. That sentence is removed, because the caller gives up.
     """
-    hint = problem.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
-    return CommandError(problem.code, problem.message, hint.strip())
+    hint = error.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
+    return CommandError(error.code, error.message, hint.strip())
 
 
 def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attempt:

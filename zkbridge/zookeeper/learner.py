@@ -115,7 +115,7 @@ class LearnerError(Exception):
 
     def __init__(self, code: str, text: str, hint: str = "") -> None:
         super().__init__(text)
-        self.problem = ErrorInfo(code, text, hint)
+        self.info = ErrorInfo(code, text, hint)
 
 
 class _SnapshotTooLargeError(LearnerError):
@@ -134,7 +134,7 @@ class Learner:
         get_leader: Returns the leader's address, or raises `LearnerError`.
         on_items: Receives each batch of transactions and gaps. It runs on the event loop and must not block.
         may_read: Returns whether an ACL lets Zooscope read the data.
-        on_problem: Receives the reason when the stream is interrupted, and None when it resumes.
+        on_error: Receives the reason when the stream is interrupted, and None when it resumes.
         max_replay_seconds: If the learner was disconnected for longer than this, it requests a snapshot instead of a
             replay of the missed transactions. A snapshot does not delay other clients, but a replay can. To replay more
             than 500 transactions, the leader must read its log files, and it blocks all commits while doing so. In
@@ -154,14 +154,14 @@ class Learner:
         on_items: Callable[[Sequence[StreamItem]], None],
         may_read: Callable[[tuple[AclEntry, ...]], bool],
         *,
-        on_problem: Callable[[ErrorInfo | None], None] = lambda problem: None,
+        on_error: Callable[[ErrorInfo | None], None] = lambda problem: None,
         tls: TlsContext | None = None,
         create_sasl_exchange: Callable[[], DigestMd5Exchange | None] = lambda: None,
         max_replay_seconds: float = 60.0,
     ) -> None:
         self._get_leader = get_leader
         self._on_items = on_items
-        self._on_problem = on_problem
+        self._on_error = on_error
         self._tls = tls
         self._create_sasl_exchange = create_sasl_exchange
         self._max_replay_seconds = max_replay_seconds
@@ -181,7 +181,7 @@ class Learner:
         # A gap of zero transactions, whose only purpose is to deliver the ``owners`` that were passed to `resume`.
         # It is delivered once the learner has synchronized with the leader.
         self._resume_gap: TransactionGap | None = None
-        self._problem: ErrorInfo | None = None
+        self._error: ErrorInfo | None = None
 
     @property
     def checkpoint(self) -> bytes:
@@ -220,7 +220,7 @@ class Learner:
             try:
                 leader = self._get_leader()
             except LearnerError as error:
-                self._report_problem(error.problem)
+                self._report_error(error.info)
                 await asyncio.sleep(LEADER_POLL_SECONDS)
                 continue
             if leader != previous_leader or get_min_zxid() < min_zxid:
@@ -229,14 +229,14 @@ class Learner:
             try:
                 await self._follow(leader, self._create_connection(max_snapshot_bytes, min_zxid))
             except _SnapshotTooLargeError as error:  # Each retry would make the leader send another snapshot.
-                logger.warning("%s %s", error.problem.message, error.problem.hint)
-                self._on_problem(error.problem)
+                logger.warning("%s %s", error.info.message, error.info.hint)
+                self._on_error(error.info)
                 return
             except LearnerError as error:
-                self._report_problem(error.problem)
+                self._report_error(error.info)
             except Exception:
                 logger.exception("The learner failed")
-                self._report_problem(
+                self._report_error(
                     ErrorInfo(
                         "learner-failed",
                         "The transaction stream from the leader failed.",
@@ -319,7 +319,7 @@ class Learner:
         try:
             return self._get_leader() != leader
         except LearnerError as error:
-            return error.problem.code == ON_DEMAND  # Otherwise the leader is unknown, so it may still be the same.
+            return error.info.code == ON_DEMAND  # Otherwise the leader is unknown, so it may still be the same.
 
     def _unreachable_error(self, leader: LeaderAddress, error: Exception) -> LearnerError:
         tls_error = self._tls.explain_error(error) if self._tls is not None else None
@@ -352,14 +352,14 @@ class Learner:
             hint += ' If they have sslQuorum=true, set learner = "tls" for this cluster.'
         return LearnerError("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
 
-    def _report_problem(self, problem: ErrorInfo | None) -> None:
-        if problem is not None and time.monotonic() - self._last_received_at < PROBLEM_GRACE_SECONDS:
+    def _report_error(self, error: ErrorInfo | None) -> None:
+        if error is not None and time.monotonic() - self._last_received_at < PROBLEM_GRACE_SECONDS:
             return
-        if problem != self._problem:
-            self._problem = problem
-            if problem is not None:
-                logger.warning("%s %s", problem.message, problem.hint)
-            self._on_problem(problem)
+        if error != self._error:
+            self._error = error
+            if error is not None:
+                logger.warning("%s %s", error.message, error.hint)
+            self._on_error(error)
 
     # The following methods are called by _Connection.
 
@@ -406,7 +406,7 @@ class Learner:
                 items = [TransactionGap(last_zxid, snapshot.zxid, is_restore, custom_acls, snapshot.owners)]
         self._resume_gap = None
         self._on_items(items)
-        self._report_problem(None)
+        self._report_error(None)
 
     def process_commits(self, records: deque[bytes]) -> int:
         """Deliver transactions from ``records`` for up to `TIME_SLICE_SECONDS`.

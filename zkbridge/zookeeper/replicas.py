@@ -117,7 +117,7 @@ def _explain_unavailable(member: Member, session: Session | None) -> str:
     if session is None:
         return "its client address is unknown, so add it to the connect string"
     if not session.connected:
-        return session.problem.message.rstrip(".") if session.problem is not None else "it is unreachable"
+        return session.error.message.rstrip(".") if session.error is not None else "it is unreachable"
     if session.read_only:
         return "it is in read-only mode"
     # The high byte of a session ID is the low byte of the server's ID (SessionTrackerImpl).
@@ -144,5 +144,5 @@ class _ConnectionAttempt:
     def on_disconnected(self, reason: str) -> None:
         pass
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         pass

@@ -92,7 +92,7 @@ class SessionListener(Protocol):
     def on_disconnected(self, reason: str) -> None:
         """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOSS`."""
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         """Handle a change of `Session.problem`."""
 
 
@@ -110,7 +110,7 @@ class Session:
         timeout_ms: The negotiated session timeout.
         round_trip_seconds: The time that it took to connect. This is an upper bound on the network round-trip time.
         pings_enabled: Clear this event to imitate a suspended client. The session then expires after its timeout.
-        problem: The current connection problem, if any. The listener is responsible for clearing it with `set_problem`.
+        problem: The current connection problem, if any. The listener is responsible for clearing it with `set_error`.
         failed_round_started_at: The start time of the last round in which every connection attempt failed. It is reset
             to 0 when a connection succeeds.
     """
@@ -139,7 +139,7 @@ class Session:
         self.traffic = Traffic()
         self.pings_enabled = asyncio.Event()
         self.pings_enabled.set()
-        self.problem: ErrorInfo | None = None
+        self.error: ErrorInfo | None = None
         self.failed_round_started_at: Ms = 0
         self._clock = clock
         self._liveness_interval_seconds = liveness_interval_seconds
@@ -153,7 +153,7 @@ class Session:
         self._diagnoses = DiagnosisMemory()
         self._data_loss_filter = DataLossFilter()
         self._retry_delay_seconds = 0.0
-        self._has_drop_problem = False
+        self._has_drop_error = False
         self._was_stable = False
         self._is_closing = False
 
@@ -247,21 +247,21 @@ class Session:
             return False
         return True
 
-    def drop_connection(self, reason: str, problem: ErrorInfo | None = None, retry_delay_seconds: float = 0.0) -> None:
+    def drop_connection(self, reason: str, error: ErrorInfo | None = None, retry_delay_seconds: float = 0.0) -> None:
         """Abort the connection, and try another server after ``retry_delay_seconds``."""
         self._retry_delay_seconds = retry_delay_seconds
-        if problem is not None:
-            self._has_drop_problem = True
-            self.set_problem(problem)
+        if error is not None:
+            self._has_drop_error = True
+            self.set_error(error)
         if self._connection is not None:
             self._connection.abort(reason)
 
-    def set_problem(self, problem: ErrorInfo | None) -> None:
-        problem = self._diagnoses.update(problem)
-        if problem != self.problem:
-            self.problem = problem
+    def set_error(self, error: ErrorInfo | None) -> None:
+        error = self._diagnoses.update(error)
+        if error != self.error:
+            self.error = error
             if self.listener is not None:
-                self.listener.on_problem_changed()
+                self.listener.on_error_changed()
 
     async def run(self, admission_check: AdmissionCheck | None = None) -> None:
         """Connect and reconnect until `close` is called or the task is canceled."""
@@ -313,7 +313,7 @@ class Session:
         attempts.sort(key=lambda attempt: order.index((attempt.host, attempt.port)))
         self.failed_round_started_at = started_at
         attempts = self._data_loss_filter.apply(attempts, time.monotonic() * 1000)
-        self.set_problem(diagnosis.summarize_attempts(attempts))
+        self.set_error(diagnosis.summarize_attempts(attempts))
         return False
 
     async def close(self) -> None:
@@ -454,7 +454,7 @@ class Session:
     async def _serve(self, connection: WireConnection, granted: GrantedSession) -> None:
         loop = asyncio.get_running_loop()
         self._connection = connection
-        self._has_drop_problem = False
+        self._has_drop_error = False
         self.failed_round_started_at = 0
         self._data_loss_filter.clear()
         self._splitter = MultiReadSplitter(
@@ -487,11 +487,11 @@ class Session:
             self._discard_session()
         if not self._is_closing:
             log.info("Lost the connection to %s: %s", self.server, reason)
-        if not self._is_closing and not self._has_drop_problem:
+        if not self._is_closing and not self._has_drop_error:
             if self._was_stable:
                 self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
-            self.set_problem(ErrorInfo("connection-lost", text, "Zooscope is trying all servers."))
+            self.set_error(ErrorInfo("connection-lost", text, "Zooscope is trying all servers."))
         if self.listener is not None:
             self.listener.on_disconnected(reason)
 
@@ -560,7 +560,7 @@ def build_session_status(
         session=session.id,
         timeout_ms=session.timeout_ms,
         znodes_read=znodes_read,
-        problem=session.problem,
+        error=session.error,
         uses_transaction_stream=uses_transaction_stream,
         on_demand=on_demand,
     )

@@ -44,7 +44,7 @@ class _ConnectListener:
     def on_connected(self) -> None:
         self.ready.set()
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         self.ready.set()
 
     def event(self, event: WatchEvent) -> None: ...

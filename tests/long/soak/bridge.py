@@ -74,7 +74,7 @@ class LossyListener:
         self._count = 0
         self.on_connected = listener.on_connected
         self.on_disconnected = listener.on_disconnected
-        self.on_problem_changed = listener.on_problem_changed
+        self.on_error_changed = listener.on_error_changed
 
     def event(self, event: WatchEvent) -> None:
         self._count += 1

@@ -105,8 +105,8 @@ async def test_time_travel_charts_events_incidents_silences_and_rules_are_readab
     connection = ConnectionConfig(parse_connect_string("host"))
     history = HistoryConfig(str(tmp_path / "history/saved"), 1 << 30)
     bridge = Bridge(BridgeConfig("saved", tmp_path / "socket", connection, history=history), clock=lambda: now_ms)
-    problems = []
-    bridge.features.context.inputs.storage_error.connect(lambda store, problem: problems.append(problem))
+    errors = []
+    bridge.features.context.inputs.storage_error.connect(lambda store, error: errors.append(error))
 
     async def call(method: str, **params: Any) -> Any:
         return await bridge.services.dispatcher.execute(method, params)
@@ -114,7 +114,7 @@ async def test_time_travel_charts_events_incidents_silences_and_rules_are_readab
     try:
         for restore in bridge.services.on_startup:
             await restore()
-        assert not any(problems), "every record must be decoded"
+        assert not any(errors), "every record must be decoded"
 
         segment = json.loads(gzip.decompress((await call("recording.read", at=facts["first_value_at"])).body))
         assert segment["begin"] <= facts["first_value_at"] < segment["end"]

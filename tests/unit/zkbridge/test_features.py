@@ -148,28 +148,28 @@ def test_status_counts_changes_per_second() -> None:
 
 def test_status_reflects_the_session_state_while_there_is_a_quorum() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    problem = ErrorInfo("lost", "The connection broke.")
-    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, zxid=0x51, problem=problem), cluster.now)
+    error = ErrorInfo("lost", "The connection broke.")
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, zxid=0x51, error=error), cluster.now)
     status = cluster.value("status")
-    assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
+    assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", error, True)
 
 
 @pytest.mark.parametrize(
-    ("problem", "state"),
+    ("error", "state"),
     [
         (None, "connecting"),
         (ErrorInfo("no-answer", "It does not answer."), "connecting"),
         (ErrorInfo("no-quorum", "The server is up but has no quorum."), "no-quorum"),
     ],
 )
-def test_quorum_loss_at_startup_requires_confirmation_from_a_server(problem: ErrorInfo | None, state: str) -> None:
+def test_quorum_loss_at_startup_requires_confirmation_from_a_server(error: ErrorInfo | None, state: str) -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.modes = {"1": "looking", "2": "", "3": ""}
     cluster.probe()
-    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
+    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, error=error), cluster.now)
     cluster.advance(10_000)
     status = cluster.value("status")
-    assert (status.state, status.problem is None) == (state, problem is None)
+    assert (status.state, status.problem is None) == (state, error is None)
 
 
 def test_connect_string_with_one_follower_does_not_report_quorum_loss() -> None:
@@ -284,7 +284,7 @@ def test_specific_session_problem_is_not_replaced_by_failed_probes() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
     expired = ErrorInfo("certificate-expired", "The certificate has expired.")
-    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, problem=expired), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, error=expired), cluster.now)
     cluster.probe(s1="", s2="", s3="")
     assert cluster.advance(10_000).value("status").problem == expired
 

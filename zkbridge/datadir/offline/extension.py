@@ -69,7 +69,7 @@ class OfflineConnection(Connection):
         self._loading: Literal["", "tree", "history"] = "tree"
         self._tree_loaded = asyncio.Event()
         self._at_ms = 0
-        self._problem: ErrorInfo | None = None
+        self._error: ErrorInfo | None = None
 
     async def run(self) -> None:
         self._report_status()
@@ -108,7 +108,7 @@ class OfflineConnection(Connection):
             return
         except (DataDirectoryError, OSError) as error:
             message = describe_os_error(error) if isinstance(error, OSError) else str(error)
-            self._problem = ErrorInfo("failed", replace_control_characters(message))
+            self._error = ErrorInfo("failed", replace_control_characters(message))
             return
         tree = self._context.tree
         # Unlike a server's replies, the files reveal the kind of every znode, including containers and TTL znodes.
@@ -136,14 +136,14 @@ class OfflineConnection(Connection):
             self._at_ms,
             self._loading,
             self._loader.percent if self._loading else 0,
-            self._loader.problems,
+            self._loader.errors,
         )
         status = SessionStatus(
             "data-directory" if is_loaded else "connecting",
             self._at_ms or self._context.started_at,
             self.session.epoch,
             self.session.zxid,
-            problem=self._problem,
+            error=self._error,
             data_directory=directory,
         )
         if status != self._context.session:
@@ -170,7 +170,7 @@ class _FileMonitor:
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         problems = []
-        if damage := self._loader.problems:
+        if damage := self._loader.errors:
             evidence = " ".join(error.message for error in damage[1:])
             problems.append(DAMAGED_FILES.build_problem("warning", ENSEMBLE, damage[0].message, evidence=evidence))
         yield CheckResult(DAMAGED_FILES, problems)

@@ -29,8 +29,8 @@ class ChangeImporter(ChangeRecorder):
 
     def require_history(self) -> None:
         """Raise `CommandError` unless the import has completed."""
-        if self._problem is not None:
-            raise CommandError(self._problem.code, self._problem.message, self._problem.hint)
+        if self._error is not None:
+            raise CommandError(self._error.code, self._error.message, self._error.hint)
         if not self.reconciled.is_set():
             raise CommandError(
                 HISTORY_LOADING_CODE, "The history is still loading.", "It is available once the logs have been read."
@@ -53,7 +53,7 @@ class ChangeImporter(ChangeRecorder):
         await self._request(messages.Append([], 0, overwrite_from_zxid=-1))
         await self._import_history(self._request)
         self._state = RecordingState.COMPLETE
-        self._problem = None
-        self._report_problem(None)
+        self._error = None
+        self._report_error(None)
         self.reconciled.set()
         await asyncio.Future()  # Wait forever, because returning would stop the history process.

@@ -163,7 +163,7 @@ class Loader:
             if (snapshot := self._read_snapshot(file, self._make_progress_callback(0, 25))) is not None:
                 return snapshot.database, snapshot.end_zxid or 0
         if not self.directory.logs:
-            reasons = "".join(f" {problem.message}" for problem in self.problems)
+            reasons = "".join(f" {error.message}" for error in self.errors)
             raise DataDirectoryError(f"{self.directory.path} has neither an intact snapshot nor a log.{reasons}")
         self._has_snapshot = False
         hint = "The tree has only what the logs create, starting from an empty root."
@@ -259,10 +259,10 @@ class Loader:
         message = f"Transactions are missing from the logs after zxid {previous_zxid:#x} and before {next_zxid:#x}."
         self._add_problem(next_zxid, ErrorInfo("missing-transactions", message, hint))
 
-    def _add_problem(self, key: object, problem: ErrorInfo) -> None:
+    def _add_problem(self, key: object, error: ErrorInfo) -> None:
         """Add a problem, unless an earlier pass over the files has already added one with the same ``key``."""
         if len(self._problems) >= MAX_PROBLEMS and key not in self._problems:
             key = "more"
-            problem = ErrorInfo("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
+            error = ErrorInfo("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
         # Sanitize the message, because it may contain a file name that is not valid UTF-8 and cannot be sent as JSON.
-        self._problems.setdefault(key, replace(problem, message=replace_control_characters(problem.message)))
+        self._problems.setdefault(key, replace(error, message=replace_control_characters(error.message)))

@@ -157,10 +157,10 @@ class DataLossTracker:
             self._session_lifetimes_ms[report.server] = timeout_ms + values.get("tickTime", DEFAULT_TICK_MS)
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
-        problem = status.problem
-        if problem is not None and problem.code in DATA_LOSS_CODES and not self._is_reloading:
+        error = status.error
+        if error is not None and error.code in DATA_LOSS_CODES and not self._is_reloading:
             evidence = "Znodes are missing or older than when Zooscope last read them, and no change explains that."
-            if problem.code == "moved-backwards":
+            if error.code == "moved-backwards":
                 evidence = f"The ensemble is behind zxid {format_hex(status.zxid)}, which Zooscope has already seen."
             self._report(evidence, self._last_live_at, now_ms)
         # A read-only server may be behind without any loss.

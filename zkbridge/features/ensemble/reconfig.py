@@ -72,7 +72,7 @@ class InvalidChangeError(Exception):
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
         super().__init__(message)
-        self.problem = ErrorInfo(code, message, hint)
+        self.info = ErrorInfo(code, message, hint)
 
 
 class JoiningServer(msgspec.Struct, frozen=True):
@@ -180,7 +180,7 @@ def preview_change(
         if not force:
             _check_joining(change, joining_servers, statuses)
     except InvalidChangeError as error:
-        return msgspec.structs.replace(preview, refusal=error.problem)
+        return msgspec.structs.replace(preview, refusal=error.info)
     return preview
 
 
@@ -433,7 +433,7 @@ class ReconfigCommands:
         change, preview = await self._plan_and_preview(request)
         is_disabled = await self._is_disabled(change.before)
         refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
-        return preview if refusal is None else msgspec.structs.replace(preview, refusal=refusal.problem)
+        return preview if refusal is None else msgspec.structs.replace(preview, refusal=refusal.info)
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         """Apply a membership change. The request to ZooKeeper is never retried.
@@ -456,7 +456,7 @@ class ReconfigCommands:
         except ZooKeeperError as zk_error:
             raise _translate_error(zk_error.code, change, await self._identities()) from None
         except CommandError as error:
-            if error.problem.code != "unknown":
+            if error.info.code != "unknown":
                 raise
             return await self._reconcile(change, error)
         return _build_result(change, parse_config(reply.value))
@@ -466,8 +466,8 @@ class ReconfigCommands:
         try:
             change = plan_change(config, request)
         except InvalidChangeError as error:
-            problem = error.problem
-            raise CommandError(problem.code, problem.message, problem.hint) from None
+            error_info = error.info
+            raise CommandError(error_info.code, error_info.message, error_info.hint) from None
         probes = await asyncio.gather(*map(self._probe_untrusted, request.add))
         joining_servers = dict(zip((spec.id for spec in request.add), probes, strict=True))
         return change, preview_change(change, self._ensemble(), joining_servers, request.force)

@@ -54,7 +54,7 @@ def build_status(
     # Before the first connection, the servers may seem to be down only because a host or port is wrong. Do not report a
     # lost quorum at that stage unless the session has diagnosed one too.
     can_report_no_quorum = session_status.epoch > 0 or (
-        session_status.problem is not None and session_status.problem.code == "no-quorum"
+        session_status.error is not None and session_status.error.code == "no-quorum"
     )
     is_quorum_lost = (
         session_status.state != "read-only"
@@ -64,7 +64,7 @@ def build_status(
         and not quorum.has_quorum
         and quorum_lost_at is not None
     )
-    problem = session_status.problem
+    error = session_status.error
     since = session_status.since
     if is_quorum_lost and quorum is not None and quorum_lost_at is not None:
         since = quorum_lost_at
@@ -76,8 +76,8 @@ def build_status(
         elif quorum.membership_known and quorum.up >= quorum.required:
             message = "Enough servers are up, but there is no quorum leader. Writes fail until one is elected."
         # Keep a more specific problem. For example, an expired certificate also makes the servers seem to be down.
-        if problem is None or problem.code not in PRECISE_CODES:
-            problem = ErrorInfo("no-quorum", message, hint)
+        if error is None or error.code not in PRECISE_CODES:
+            error = ErrorInfo("no-quorum", message, hint)
     recent_counts = [] if session_status.on_demand else rates.recent_counts(now)
     return Status(
         state="no-quorum" if is_quorum_lost else session_status.state,
@@ -95,7 +95,7 @@ def build_status(
         znodes_read=session_status.znodes_read,
         has_transaction_stream=session_status.uses_transaction_stream,
         overhead=overhead,
-        problem=problem,
+        problem=error,
         data_directory=session_status.data_directory,
         on_demand=session_status.on_demand,
     )
@@ -109,13 +109,13 @@ def mark_stale(status: Status, session: SessionStatus, history_end: tuple[int, M
     """
     if session.on_demand is not None:
         return status
-    problem = session.problem
+    error = session.error
     # Rejected credentials are not an outage. Zooscope has lost read access, so it must not show the last known data.
-    if status.state in SERVED_STATES or (problem is not None and problem.code in REJECTED_CREDENTIALS_CODES):
+    if status.state in SERVED_STATES or (error is not None and error.code in REJECTED_CREDENTIALS_CODES):
         return status
     if session.state != "connecting":
         return msgspec.structs.replace(status, stale_since=session.since if session.state == "stale" else status.since)
-    if problem is None or history_end is None:
+    if error is None or history_end is None:
         return status
     zxid, at = history_end
     return msgspec.structs.replace(status, zxid=format_hex(zxid), stale_since=at)

@@ -229,7 +229,7 @@ class TimeSeries:
             for span in SPANS
         }
         self._is_persisted = False
-        self.problem: ErrorInfo | None = None
+        self.error: ErrorInfo | None = None
         self._revisions: dict[str, int] = {}
 
     def add(self, samples: Mapping[SeriesKey, float], now: Ms) -> list[str]:
@@ -261,7 +261,7 @@ class TimeSeries:
             series=lines,
             rows=ring.rows(),
             persistent=self._is_persisted,
-            problem=self.problem,
+            problem=self.error,
             has_older_data=has_older_data,
         )
 

@@ -160,11 +160,11 @@ class ScanCommands:
         elif (error := task.exception()) is None:
             scan = replace(scan, state="finished")
         elif isinstance(error, CommandError):
-            scan = replace(scan, state="failed", problem=error.problem)
+            scan = replace(scan, state="failed", problem=error.info)
         else:
             logger.error("The %s failed", SCAN_TITLES[name], exc_info=error)
-            problem = ErrorInfo("failed", "The scan failed with an internal error.", "See the Zooscope log.")
-            scan = replace(scan, state="failed", problem=problem)
+            error_info = ErrorInfo("failed", "The scan failed with an internal error.", "See the Zooscope log.")
+            scan = replace(scan, state="failed", problem=error_info)
         self._scans[name] = scan
         self._on_change()
 

@@ -83,7 +83,7 @@ def explain_unusable_tree(context: Context) -> str:
     if session.on_demand is not None:
         return ON_DEMAND_REASON
     if not session.is_serving:
-        return LOADING_REASON if session.state == "connecting" and session.problem is None else DISCONNECTED_REASON
+        return LOADING_REASON if session.state == "connecting" and session.error is None else DISCONNECTED_REASON
     if session.state == "read-only":
         return READ_ONLY_REASON
     if "/" not in context.tree:

@@ -99,7 +99,7 @@ class ZooscopeMonitor:
 
     def _check_connection(self) -> CheckResult:
         session = self._context.session
-        error = session.problem
+        error = session.error
         if session.state == "read-only":
             message = f"Zooscope is connected to {session.server}, which is read-only and may be out of date."
         elif session.is_connected:

@@ -177,7 +177,7 @@ class ChangeRecorder:
     Args:
         stream: The transaction stream that feeds `on_transactions`, or None if only watches are used.
         session_name: Returns the name of a session, or ''.
-        report_problem: Called with the problem when recording fails, and with None when it recovers.
+        report_error: Called with the problem when recording fails, and with None when it recovers.
         describe_client: Returns a session's client address and the user who ended the session. Either can be ''.
         resume_state: Returns the stream's current position. The recorder stores this position, so that the stream can
             resume from there after the bridge restarts.
@@ -195,7 +195,7 @@ class ChangeRecorder:
         hidden: PathFilter,
         clock: Callable[[], Ms],
         session_name: Callable[[str], str],
-        report_problem: Callable[[ErrorInfo | None], None],
+        report_error: Callable[[ErrorInfo | None], None],
         describe_client: Callable[[int], tuple[str, str]] = lambda session: ("", ""),
         resume_state: Callable[[], bytes] = lambda: b"",
     ) -> None:
@@ -207,7 +207,7 @@ class ChangeRecorder:
         self._hidden = hidden
         self._clock = clock
         self._session_name = session_name
-        self._report_problem = report_problem
+        self._report_error = report_error
         self._describe_client = describe_client
         self._resume_state = resume_state
 
@@ -259,7 +259,7 @@ class ChangeRecorder:
         self._waiting_since = 0.0
         self._buffered_bytes = 0
         self._in_flight_bytes = 0
-        self._problem: ErrorInfo | None = None
+        self._error: ErrorInfo | None = None
 
     # Recording
 
@@ -556,10 +556,10 @@ class ChangeRecorder:
                 self._flush()
                 response = await self._request(request)
         except (TimeoutError, _ProcessExitedError):
-            problem = self._problem or ErrorInfo(
+            error = self._error or ErrorInfo(
                 NOT_RECORDED_CODE, "The history is not responding.", "Try again in a few seconds."
             )
-            raise CommandError(problem.code, problem.message, problem.hint) from None
+            raise CommandError(error.code, error.message, error.hint) from None
         if isinstance(response, QueryFailed):
             message = f"The history query failed: {response.reason}."
             raise CommandError("failed", message, "Try a smaller subtree or a shorter time range.")
@@ -628,7 +628,7 @@ class ChangeRecorder:
         """Return the coroutines that feed the history process. The process is stopped when any of them ends."""
         if self._config.is_set_aside:
             hint = "It shows the changes from before a data loss."
-            self._report_problem(ErrorInfo(NOT_RECORDED_CODE, "This history was set aside, and is read-only.", hint))
+            self._report_error(ErrorInfo(NOT_RECORDED_CODE, "This history was set aside, and is read-only.", hint))
             return []
         return [self._flush_periodically(opened), self._backfill()]
 
@@ -754,10 +754,10 @@ class ChangeRecorder:
                 self._pending_metadata = None
                 await self._request(metadata)
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
-            if self._problem is not None and not self._is_stalled:
+            if self._error is not None and not self._is_stalled:
                 logger.info("history recording resumed")
-                self._problem = None
-                self._report_problem(None)
+                self._error = None
+                self._report_error(None)
             await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
 
     async def _reconcile(self) -> None:
@@ -883,10 +883,10 @@ class ChangeRecorder:
 
     def _report_failure(self, reason: str) -> None:
         message = f"Changes are not being recorded: {reason}."
-        if self._problem is None or self._problem.message != message:
+        if self._error is None or self._error.message != message:
             logger.warning("cannot record history in %s: %s", self._config.directory, reason)
-            self._problem = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
-            self._report_problem(self._problem)
+            self._error = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._report_error(self._error)
 
 
 def _start_process() -> socket.socket:

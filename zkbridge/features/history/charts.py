@@ -52,7 +52,7 @@ class ChartSampler:
 
     def attach(self, services: Services, records: RecordStore) -> None:
         self.series.persist(records, services.clock)
-        records.problem_changed.connect(self._on_storage_problem)
+        records.error_changed.connect(self._on_storage_error)
         services.dispatcher.register(calls.CHARTS_READ, self._read)
 
     async def _read(self, request: ReadCharts) -> Charts:
@@ -87,8 +87,8 @@ class ChartSampler:
             samples |= rank_samples(f"path_{field}", {path: getattr(rates, field) for path, rates in paths.items()})
         return samples
 
-    def _on_storage_problem(self, problem: ErrorInfo | None) -> None:
-        self.series.problem = problem
+    def _on_storage_error(self, error: ErrorInfo | None) -> None:
+        self.series.error = error
         self._invalidate(SPANS)
 
     def _sample_servers(self, ensemble: Ensemble, now_ms: Ms) -> dict[SeriesKey, float]:

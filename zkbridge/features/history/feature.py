@@ -86,7 +86,7 @@ class HistoryFeature:
             self._context.hidden,
             services.clock,
             session_name=self._applications.get_session_name,
-            report_problem=partial(self._context.inputs.storage_error.send, "changes"),
+            report_error=partial(self._context.inputs.storage_error.send, "changes"),
             describe_client=self._describe_client,
             resume_state=lambda: (
                 connection.learner.checkpoint if connection.learner and connection.resumes_stream else b""

@@ -95,7 +95,7 @@ class FrameRecorder:
     """Record topic values in segments, each of which starts with full values and continues with patches.
 
     Args:
-        report_problem: Called with the problem when recording fails, and with None when it recovers.
+        report_error: Called with the problem when recording fails, and with None when it recovers.
         collect_markers: Returns the markers for the time bar that were added since the previous call.
     """
 
@@ -111,14 +111,14 @@ class FrameRecorder:
         database: Database,
         values: TopicCache,
         clock: Callable[[], Ms],
-        report_problem: Callable[[ErrorInfo | None], None],
+        report_error: Callable[[ErrorInfo | None], None],
         collect_markers: Callable[[Ms], Sequence[RecordedMarker]] = lambda now: (),
     ) -> None:
         self._database = database
         self._config = database.config
         self._values = values
         self._clock = clock
-        self._report_problem = report_problem
+        self._report_error = report_error
         self._collect_markers = collect_markers
         self._has_changes = asyncio.Event()
         self._store = FrameStore(database)
@@ -142,7 +142,7 @@ class FrameRecorder:
         self._change_counts: dict[int, int] = {}
         # The final chunks of closed segments, waiting for the next flush.
         self._chunks: list[Chunk] = []
-        self._problem: ErrorInfo | None = None
+        self._error: ErrorInfo | None = None
 
     def wake(self) -> None:
         """Wake the recorder, because a topic may have changed."""
@@ -180,7 +180,7 @@ class FrameRecorder:
         now = self._clock()
         if not self._config:
             return RecordingOverview(now, now, [0] * request.buckets, gaps=[], markers=[], enabled=False)
-        return await self._query(self._store.overview, request, now, self._problem is not None)
+        return await self._query(self._store.overview, request, now, self._error is not None)
 
     async def _query(self, function: Callable[..., T], *arguments: object) -> T:
         if not self._config:
@@ -252,17 +252,17 @@ class FrameRecorder:
             self._frames = []
             self._chunks = []
             raise
-        if self._problem is not None:
+        if self._error is not None:
             logger.info("time travel recording resumed")
-            self._problem = None
-            self._report_problem(None)
+            self._error = None
+            self._report_error(None)
 
     def _report_failure(self, reason: str) -> None:
         message = f"Time travel data is not being recorded: {reason}."
-        if self._problem is None or self._problem.message != message:
+        if self._error is None or self._error.message != message:
             logger.warning("cannot record time travel data: %s", reason)
-            self._problem = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
-            self._report_problem(self._problem)
+            self._error = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._report_error(self._error)
 
     # Building frames
 
@@ -305,7 +305,7 @@ class FrameRecorder:
             return
         is_new = self._revisions.get(topic.key) != computed.revision
         self._revisions[topic.key] = computed.revision
-        if not is_new or computed.problem is not None:
+        if not is_new or computed.error is not None:
             return
         if topic.name in self.transient_fields:
             value = _omit_fields(value, *self.transient_fields[topic.name])

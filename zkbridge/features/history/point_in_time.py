@@ -77,7 +77,7 @@ class PointInTimeCommands:
                 message = f"The history has no topic {topic.name!r}."
                 raise CommandError("bad-request", message, "Topics: children, znode, changes.")
         except InvalidTopicError as error:
-            raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+            raise CommandError("bad-request", error.info.message, error.info.hint) from None
         return PastTopic(
             msgspec.to_builtins(znode_topic.mark_redacted(value, self._access.hidden)), restricted=restricted
         )

@@ -103,7 +103,7 @@ class UsageCommands:
 
     async def _compute(self, hours: int) -> Usage:
         now = self._clock()
-        problem = None
+        error_info = None
         stats = None
         sizes = TreeSizes(self._tree, self._chroot_bytes)
         await sizes.measure()
@@ -117,7 +117,7 @@ class UsageCommands:
                 )
             )
         except CommandError as error:
-            problem = error.problem
+            error_info = error.info
         writes_by_path = {subtree.path: subtree for subtree in stats.subtrees} if stats else {}
         live_sessions = self._find_live_sessions(
             {writes.session for subtree in writes_by_path.values() for writes in subtree.writers}
@@ -136,7 +136,7 @@ class UsageCommands:
             self._build_subtree_usage("/", sizes, stats.total if stats else None, live_sessions),
             subtrees,
             since_ms,
-            problem,
+            error_info,
         )
 
     def _build_subtree_usage(

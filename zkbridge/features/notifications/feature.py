@@ -189,13 +189,13 @@ class NotificationsFeature:
         )
 
     async def _load_rules(self) -> None:
-        problem = None
+        error_info = None
         try:
             self._apply(await self._database.call(read_rules, self._database, self._context.hidden))
         except StorageError as error:
-            problem = ErrorInfo(PROBLEM_CODE, f"Cannot read the edited rules: {error}.", STORAGE_HINT)
+            error_info = ErrorInfo(PROBLEM_CODE, f"Cannot read the edited rules: {error}.", STORAGE_HINT)
         if not self._database.config:  # Otherwise, the record store reports the same failure.
-            self._context.inputs.storage_error.send("rules", problem)
+            self._context.inputs.storage_error.send("rules", error_info)
 
     async def _keep_loading_rules(self) -> None:
         """Retry until the rules are loaded. The previous bridge may still have had the database locked."""

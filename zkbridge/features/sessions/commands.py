@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable
 
 from zkbridge.features.sessions.topics import (
-    OWN_SESSION_PROBLEM,
+    OWN_SESSION_ERROR,
     SessionTopics,
     describe_fingerprint_change,
     too_large_to_close,
@@ -138,7 +138,7 @@ class SessionExpiryCommands:
             raise CommandError("invalid-state", message, "Try again in a few seconds.") from None
 
     def _validate_expiry(self, request: ExpireSession, session: int, preview: ExpiryPreview) -> None:
-        refusal = OWN_SESSION_PROBLEM if session == self._client.session.id else preview.refusal
+        refusal = OWN_SESSION_ERROR if session == self._client.session.id else preview.refusal
         if refusal is not None:
             raise CommandError(refusal.code, refusal.message, refusal.hint)
         if session in self._expiring:
@@ -175,14 +175,14 @@ class SessionExpiryCommands:
             )
 
     async def _check_close_size(self, size_bytes: int, *, is_lower_bound: bool = False) -> None:
-        problem = too_large_to_close(size_bytes, is_lower_bound=is_lower_bound)
-        refusal = CommandError(problem.code, problem.message, problem.hint)
+        error_info = too_large_to_close(size_bytes, is_lower_bound=is_lower_bound)
+        refusal = CommandError(error_info.code, error_info.message, error_info.hint)
         if size_bytes > self._registry.max_close_bytes:
             raise refusal
         try:
             await self._client.check_size(size_bytes)  # jute.maxbuffer may be below its default.
         except CommandError as error:
-            raise (refusal if error.problem.code == "too-large" else error) from None
+            raise (refusal if error.info.code == "too-large" else error) from None
 
     async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> CloseResult:
         async def before_close(ephemeral_paths: list[str]) -> None:

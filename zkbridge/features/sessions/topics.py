@@ -55,7 +55,7 @@ GROUP_COUNT_WARNING_THRESHOLD = 3
 ORDERS = ("name", "server", "client", "requests", "watches", "ephemeral_count", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
 
-OWN_SESSION_PROBLEM = ErrorInfo(
+OWN_SESSION_ERROR = ErrorInfo(
     "invalid-state",
     "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
     "To close it, stop Zooscope.",
@@ -255,14 +255,14 @@ class SessionTopics:
         )
         row = self._build_row(tracked, len(owned), roles)
         if self._own_status.on_demand:
-            problem = explain_needs_mirror("Expiring a session")
-            return ExpiryPreview(hex_id, True, self._build_session(row, hex_id), refusal=problem)
+            error = explain_needs_mirror("Expiring a session")
+            return ExpiryPreview(hex_id, True, self._build_session(row, hex_id), refusal=error)
         impacts = expiry_impact.group_impacts(session, self._detector, self._names.get_by_id)
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
         if session == self._own_status.session:
-            refusal = OWN_SESSION_PROBLEM
+            refusal = OWN_SESSION_ERROR
         elif close_bytes > self.max_close_bytes:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return ExpiryPreview(

@@ -85,10 +85,10 @@ class BatchWriteCommands:
         except ZooKeeperError as error:
             return BatchResult(0, failed=await self._describe_failures(ops, {0: error.code}))
         except CommandError as error:
-            if error.problem.code == "unknown":
+            if error.info.code == "unknown":
                 return BatchResult(0, lost=len(ops))
-            if error.problem.code == "too-large":
-                return BatchResult(0, failed=[OperationFailure(0, error.problem)])
+            if error.info.code == "too-large":
+                return BatchResult(0, failed=[OperationFailure(0, error.info)])
             raise
         failed_index = find_failed_operation(reply.value)
         if failed_index is None:
@@ -116,10 +116,10 @@ class BatchWriteCommands:
                 error_codes[index] = result.code
             elif not isinstance(result, CommandError):
                 raise result
-            elif result.problem.code == "unknown":
+            elif result.info.code == "unknown":
                 lost += 1
             else:
-                rejected.append(OperationFailure(index, result.problem))
+                rejected.append(OperationFailure(index, result.info))
         failed = [*rejected, *await self._describe_failures(ops, error_codes)]
         return BatchResult(done, lost, failed, format_hex(zxid) if done else "")
 
@@ -148,9 +148,7 @@ class BatchWriteCommands:
             except CommandError:
                 pass  # The identities only improve the error message.
         return [
-            OperationFailure(
-                index, explain_error(code, _as_single_change(ops[index]), ops[index].path, context).problem
-            )
+            OperationFailure(index, explain_error(code, _as_single_change(ops[index]), ops[index].path, context).info)
             for index, code in error_codes.items()
         ]
 

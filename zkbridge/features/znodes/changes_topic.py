@@ -43,7 +43,7 @@ class ChangeAuthors:
     """
 
     def __init__(self) -> None:
-        self.problem: ErrorInfo | None = None  # Why the transaction stream is unavailable.
+        self.error: ErrorInfo | None = None  # Why the transaction stream is unavailable.
         self._last_zxid = 0
         self._gap_end_zxid = 0  # The last transaction that was missed.
         self._current: _WritesByPath = {}
@@ -110,7 +110,7 @@ def build_changes(
             session_name = session_name_of(parse_hex(change.session))
             change = msgspec.structs.replace(change, owner_name=owner_name, session_name=session_name)
         changes[str(change.id)] = change
-    return Changes(changes, log.last_id, log.writes, earlier, authors.problem)
+    return Changes(changes, log.last_id, log.writes, earlier, authors.error)
 
 
 def _backfill(tree: TreeReader, prefix: str, logged_paths: set[str], max_entries: int) -> list[Change]:

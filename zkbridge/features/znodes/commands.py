@@ -335,8 +335,8 @@ class ZnodeCommands:
             acl=entries,
             zxid=zxid,
             redacted=redacted,
-            acl_problem=acl_denied_error("admin", path, identities).problem if acl_denied else None,
-            data_problem=acl_denied_error("write", path, identities).problem if write_denied else None,
+            acl_problem=acl_denied_error("admin", path, identities).info if acl_denied else None,
+            data_problem=acl_denied_error("write", path, identities).info if write_denied else None,
             identities=identities,
         )
 

@@ -96,7 +96,7 @@ class ZnodesFeature:
         inputs.transactions.connect(
             lambda transactions, chroot, now_ms: self._authors.add_transactions(transactions, chroot)
         )
-        inputs.stream_problem.connect(self._on_stream_problem)
+        inputs.stream_error.connect(self._on_stream_error)
         inputs.tick.connect(self._on_tick)
         applications.tree_reloaded.connect(self._on_tree_reloaded)
         applications.names.managed_changed.connect(self._on_client_changed)
@@ -118,7 +118,7 @@ class ZnodesFeature:
             depends_on=[
                 inputs.changes,
                 inputs.transactions,
-                inputs.stream_problem,
+                inputs.stream_error,
                 applications.tree_reloaded,
             ],
         )
@@ -192,8 +192,8 @@ class ZnodesFeature:
             self._uses_transaction_stream = status.uses_transaction_stream
             self._versions.invalidate_all()  # Only the stream reveals which znodes are containers or have a TTL.
 
-    def _on_stream_problem(self, problem: ErrorInfo | None) -> None:
-        self._authors.problem = problem
+    def _on_stream_error(self, error: ErrorInfo | None) -> None:
+        self._authors.error = error
 
     def _on_client_changed(self, session: Hex) -> None:
         """Invalidate the session's ephemeral znodes, because their rows show the client's name."""

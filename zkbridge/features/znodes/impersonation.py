@@ -121,11 +121,11 @@ class ImpersonationCommand:
         async with connect_temporarily(session):
             if session.connected:
                 yield bridge_client.with_session(session)
-            elif session.problem is None:
+            elif session.error is None:
                 message = "Timed out opening a session for this identity."
                 raise CommandError("not-live", message, "Try again in a few seconds.")
             else:
-                message = f"No server accepted these credentials. {session.problem.message}"
+                message = f"No server accepted these credentials. {session.error.message}"
                 raise CommandError("acl-denied", message, "Check the username and password.")
 
 

@@ -30,7 +30,7 @@ def compile_queries(request: ReadSearch) -> tuple[Query, Query]:
     try:
         return Query(request.q, "path", request.mode), Query(request.q, "data", request.mode)
     except InvalidTopicError as error:
-        raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+        raise CommandError("bad-request", error.info.message, error.info.hint) from None
 
 
 class SearchCommand:

@@ -257,7 +257,7 @@ class Candidate:
     def on_disconnected(self, reason: str) -> None:
         self.watched_path = ""
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         """Ignore connection problems, which the ``status`` topic already reports."""
 
     def on_znode_deleted(self, at: Ms) -> None:
@@ -682,7 +682,7 @@ class ClassroomElection:
         self.connected.clear()
         self._disconnected_at = clock()
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         """Ignore connection problems, which the ``status`` topic already reports."""
 
     async def _reconcile(self, session: Session) -> None:

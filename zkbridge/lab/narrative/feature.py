@@ -186,7 +186,7 @@ class NarrativeFeature:
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         previous = self._previous_session
         self._previous_session = status
-        self._initial_state.problem = status.problem.message if status.problem is not None else ""
+        self._initial_state.problem = status.error.message if status.error is not None else ""
         self._on_ensemble(now_ms)
         if status.is_serving and (not previous.is_serving or previous.epoch != status.epoch):
             is_initial = self._initial_state.live_since is None

@@ -60,7 +60,7 @@ class Watcher:
     def on_disconnected(self, reason: str) -> None:
         """Do nothing. The session listener interface requires this method."""
 
-    def on_problem_changed(self) -> None:
+    def on_error_changed(self) -> None:
         """Do nothing. The session listener interface requires this method."""
 
     async def watch(self, kind: WatchKind, path: Path) -> bool:

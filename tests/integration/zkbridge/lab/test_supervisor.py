@@ -132,7 +132,7 @@ async def test_invalid_commands_are_refused(lab: RunningSupervisor) -> None:
     async def code(call) -> str:  # type: ignore[no-untyped-def]
         with pytest.raises(LabError) as refused:
             await call
-        return refused.value.problem.code
+        return refused.value.info.code
 
     assert await code(lab.client.call(calls.NODE_STOP, Target("icarus"))) == "no-such-node"
     assert await code(lab.client.call(calls.NODE_KILL, Target("bridge"))) == "no-such-node"
@@ -161,8 +161,8 @@ async def test_concurrent_commands_are_all_executed(lab: RunningSupervisor) -> N
 
 async def test_node_limit_holds_under_concurrent_requests(lab: RunningSupervisor) -> None:
     results = await asyncio.gather(*(lab.add_nodes(2) for _ in range(3)), return_exceptions=True)
-    problems = [result.problem for result in results if isinstance(result, LabError)]
-    assert [problem.code for problem in problems] == ["too-many"] * 2
+    errors = [result.info for result in results if isinstance(result, LabError)]
+    assert [error.code for error in errors] == ["too-many"] * 2
     assert await lab.add_nodes() == ["ceres"]
     assert len(lab.pids()) == 2 + 3
 
@@ -173,7 +173,7 @@ async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) ->
     results = await asyncio.gather(
         *(lab.client.call(calls.SERVER_START, Target("1")) for _ in range(3)), return_exceptions=True
     )
-    assert sorted(result.problem.code if isinstance(result, LabError) else "" for result in results) == [
+    assert sorted(result.info.code if isinstance(result, LabError) else "" for result in results) == [
         "",
         "invalid-state",
         "invalid-state",
@@ -189,7 +189,7 @@ async def test_exited_node_can_be_restarted_with_the_same_name(lab: RunningSuper
         exit_count = len(lab.find_records("boreas", "exited"))
         with pytest.raises(LabError) as refused:
             await lab.client.call(calls.NODE_START, Target("boreas"))
-        assert refused.value.problem.code == "invalid-state"
+        assert refused.value.info.code == "invalid-state"
         await lab.client.call(command, Target("boreas"))
         wait_for(
             "the process exits", lambda exit_count=exit_count: len(lab.find_records("boreas", "exited")) > exit_count
@@ -203,7 +203,7 @@ async def test_exited_node_can_be_restarted_with_the_same_name(lab: RunningSuper
     for name, code in (("boreas", "too-many"), ("icarus", "no-such-node"), ("server-1", "no-such-node")):
         with pytest.raises(LabError) as refused:
             await lab.client.call(calls.NODE_START, Target(name))
-        assert refused.value.problem.code == code
+        assert refused.value.info.code == code
 
 
 async def test_supervisor_recovers_from_a_failed_launch(lab: RunningSupervisor) -> None:
@@ -214,7 +214,7 @@ async def test_supervisor_recovers_from_a_failed_launch(lab: RunningSupervisor) 
     for _ in range(2):
         with pytest.raises(LabError) as refused:
             await lab.client.call(calls.SERVER_START, Target("1"))
-        assert refused.value.problem.code == "failed"
+        assert refused.value.info.code == "failed"
     (lab.path / "gone").rename(lab.path / "logs")
     await lab.client.call(calls.SERVER_START, Target("1"))
     assert await lab.add_nodes() == ["boreas"]
@@ -226,7 +226,7 @@ async def test_hanging_and_unreachable_supervisors_have_different_error_codes(la
             await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).call(
                 calls.NODE_ADD, AddNodes()
             )
-        return error.value.problem.code
+        return error.value.info.code
 
     lab.process.send_signal(signal.SIGSTOP)
     assert await code() == "unknown"

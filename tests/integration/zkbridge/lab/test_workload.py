@@ -215,7 +215,7 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
             )
             refused = [result for result in outcomes if isinstance(result, CommandError)]
             assert len(refused) == 1, outcomes
-            assert refused[0].problem.code == "invalid-state", outcomes
+            assert refused[0].info.code == "invalid-state", outcomes
             await mirrored.wait_until("all tasks are created", lambda: len(mirrored.tree.names(TASKS_PATH)) == 300)
         finally:
             creation_task.cancel()

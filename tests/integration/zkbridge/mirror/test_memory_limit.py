@@ -100,6 +100,6 @@ async def test_learner_gives_up_on_snapshot_that_does_not_fit(ensemble: RunningE
     with ensemble.client() as client:
         await asyncio.to_thread(client.create, f"/{'n' * 20_000}", ephemeral=True)
         async with harness.running():
-            await wait_until("a problem is reported", lambda: harness.problems)
-    assert [problem and problem.code for problem in harness.problems] == ["learner-too-large"]
+            await wait_until("a problem is reported", lambda: harness.errors)
+    assert [error and error.code for error in harness.errors] == ["learner-too-large"]
     assert not harness.items

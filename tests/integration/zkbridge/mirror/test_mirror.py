@@ -105,7 +105,7 @@ async def test_initial_load_reads_the_whole_tree(ensemble: RunningEnsemble) -> N
             await harness.wait_until_equal(client)
             assert harness.changes == []
             assert harness.mirror.status.state == "live"
-            assert harness.mirror.status.problem is None
+            assert harness.mirror.status.error is None
             assert [status.state for status in harness.statuses][0] == "connecting"
 
 
@@ -217,14 +217,14 @@ async def test_chroot_can_be_created_later(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         async with running_mirror(ensemble.hosts + "/app/one") as harness:
             await harness.wait_until_live()
-            problem = harness.mirror.status.problem
-            assert problem is not None
-            assert problem.code == "no-chroot"
+            error = harness.mirror.status.error
+            assert error is not None
+            assert error.code == "no-chroot"
             assert len(harness.tree) == 0
             client.create("/app/one/x", b"1", makepath=True)
             client.create("/app/two", b"2")
             await harness.wait_until("the child appears", lambda: harness.tree.get("/x") is not None)
-            await harness.wait_until("the problem is cleared", lambda: harness.mirror.status.problem is None)
+            await harness.wait_until("the problem is cleared", lambda: harness.mirror.status.error is None)
             assert sorted(path for path, _ in harness.tree.walk()) == ["/", "/x"]
             assert len(harness.mirror.members) == 3, "the configuration must be read despite the chroot"
             result = await harness.mirror.read("/x")

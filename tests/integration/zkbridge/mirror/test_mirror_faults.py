@@ -69,13 +69,13 @@ async def test_mirror_recovers_from_failover_and_quorum_loss(make_ensemble: Fact
         ensemble.kill(second)
         await harness.wait_until(
             "quorum loss is reported",
-            lambda: (current := harness.mirror.status.problem) is not None and current.code == "no-quorum",
+            lambda: (current := harness.mirror.status.error) is not None and current.code == "no-quorum",
         )
         assert harness.mirror.status.state == "stale"
         ensemble.launch(server)
         ensemble.launch(second)
         await harness.wait_until("the mirror is live again", lambda: harness.mirror.status.state == "live")
-        assert harness.mirror.status.problem is None
+        assert harness.mirror.status.error is None
         with ensemble.client() as client:
             client.create("/after")
             await harness.wait_until_equal(client)
@@ -118,7 +118,7 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
         await restart_server(ensemble, "1")
         await harness.wait_until(
             "the restore is reported",
-            lambda: (current := harness.mirror.status.problem) is not None and current.code == "moved-backwards",
+            lambda: (current := harness.mirror.status.error) is not None and current.code == "moved-backwards",
         )
         status_count = len(harness.statuses)
         connection_count = proxy.connection_count
@@ -127,25 +127,25 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
         await asyncio.sleep(max(0.0, started_at + 3 - time.monotonic()))
         # The session retries at most twice a second. Each retry opens one connection, and the diagnosis opens another.
         assert proxy.connection_count - connection_count <= 2 * (1 + (time.monotonic() - started_at) / 0.5)
-        assert {status.problem.code for status in harness.statuses[status_count - 1 :] if status.problem} == {
+        assert {status.error.code for status in harness.statuses[status_count - 1 :] if status.error} == {
             "moved-backwards"
         }
-        problem = harness.mirror.status.problem
-        assert problem is not None
-        assert ACCEPT_HINT in problem.hint
+        error = harness.mirror.status.error
+        assert error is not None
+        assert ACCEPT_HINT in error.hint
         assert harness.mirror.status.state == "stale"
         assert len(harness.tree) == size
         assert harness.session.epoch == 1
         harness.mirror.accept_data_loss()
         await harness.wait_until_live(2)
         assert len(harness.tree) == size - ZNODE_COUNT
-        assert harness.mirror.status.problem is None
+        assert harness.mirror.status.error is None
         ensemble.kill("1")
         shutil.rmtree(data)
         await restart_server(ensemble, "1")
         await harness.wait_until(
             "the restore is reported",
-            lambda: (current := harness.mirror.status.problem) and current.code == "moved-backwards",
+            lambda: (current := harness.mirror.status.error) and current.code == "moved-backwards",
         )
         harness.mirror.accept_data_loss()
         await harness.wait_until_live(3)
@@ -172,14 +172,14 @@ async def test_restore_from_backup_is_reported_even_if_zxid_has_caught_up(make_e
         # Recreate the lost znodes with the same names and zxids, and add five more.
         create_sequential_znodes(ensemble, ZNODE_COUNT + 5)
         await harness.wait_until_live(2)
-        problem = harness.mirror.status.problem
-        assert problem is not None, problem
-        assert problem.code == "restored", problem
-        assert "/n" in problem.message, problem
+        error = harness.mirror.status.error
+        assert error is not None, error
+        assert error.code == "restored", error
+        assert "/n" in error.message, error
         with ensemble.client() as client:
             client.create("/after")
             await harness.wait_until_equal(client)
-        assert harness.mirror.status.problem == problem, "the problem must be reported until the data loss is accepted"
+        assert harness.mirror.status.error == error, "the problem must be reported until the data loss is accepted"
 
 
 @pytest.mark.thorough

@@ -103,7 +103,7 @@ async def test_each_connection_reset_logs_one_gap_and_tree_recovers(
             )
             assert zxid_never_decreased(harness)
             assert harness.mirror.self_check.mismatches == 0
-            assert harness.mirror.status.problem is None
+            assert harness.mirror.status.error is None
 
 
 async def test_changes_during_gap_are_inferred(ensemble: RunningEnsemble) -> None:
@@ -200,7 +200,7 @@ async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
                 client.create("/later")
                 await harness.wait_until("the change arrives", lambda: "/later" in harness.tree)
                 assert harness.session.epoch == 1
-                assert harness.mirror.status.problem is None
+                assert harness.mirror.status.error is None
                 await harness.wait_until_equal(client)
 
 

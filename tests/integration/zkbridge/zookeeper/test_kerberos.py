@@ -56,11 +56,11 @@ async def test_mirror_connects_and_reconnects_with_ticket(kerberos: Realm, clust
 async def test_missing_ticket_is_reported_until_one_is_obtained(kerberos: Realm, cluster: Cluster) -> None:
     kerberos.discard_ticket()
     async with running_mirror(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as harness:
-        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
-        problem = harness.mirror.status.problem
-        assert problem is not None
-        assert problem.code == "auth-refused"
-        assert "Kerberos error: " in problem.message
+        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.error)
+        error = harness.mirror.status.error
+        assert error is not None
+        assert error.code == "auth-refused"
+        assert "Kerberos error: " in error.message
         assert not harness.mirror.is_live
         kerberos.obtain_ticket()
         await harness.wait_until_live()
@@ -70,11 +70,11 @@ async def test_unknown_service_principal_is_reported(kerberos: Realm, cluster: C
     kerberos.obtain_ticket()
     other = Cluster("kerberos", cluster.zookeeper, sasl=Sasl("GSSAPI", service="elsewhere"))
     async with running_mirror(other.zookeeper, credentials=ClusterCredentials(other)) as harness:
-        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
-        problem = harness.mirror.status.problem
-        assert problem is not None, problem
-        assert problem.code == "auth-refused", problem
-        assert "elsewhere" in problem.message, problem
+        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.error)
+        error = harness.mirror.status.error
+        assert error is not None, error
+        assert error.code == "auth-refused", error
+        assert "elsewhere" in error.message, error
 
 
 async def test_client_keytab_works_without_a_ticket(

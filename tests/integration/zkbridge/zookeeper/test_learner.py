@@ -114,7 +114,7 @@ def stream_state(harness: LearnerHarness) -> str:
     """
     if harness.items:
         return "streaming"
-    codes = [problem.code for problem in harness.problems if problem is not None and problem.code != "no-leader"]
+    codes = [error.code for error in harness.errors if error is not None and error.code != "no-leader"]
     return codes[-1] if codes else ""
 
 

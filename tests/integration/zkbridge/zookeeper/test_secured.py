@@ -123,13 +123,13 @@ async def test_probes_use_tls_port(server: SecuredServer, cluster: Cluster) -> N
 
 async def connection_problem(cluster: Cluster) -> str:
     async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
-        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
-        problem = harness.mirror.status.problem
-        assert problem is not None
-        assert problem.hint
+        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.error)
+        error = harness.mirror.status.error
+        assert error is not None
+        assert error.hint
         assert not harness.mirror.is_live
-        assert PASSWORD not in problem.message
-        return f"{problem.code}: {problem.message}"
+        assert PASSWORD not in error.message
+        return f"{error.code}: {error.message}"
 
 
 async def test_missing_credentials_are_reported(server: SecuredServer) -> None:
@@ -161,10 +161,10 @@ async def test_missing_password_file_is_reported_until_it_exists(server: Secured
     file = tmp_path / "password"
     cluster = Cluster("late", f"{HOST}:{server.plain_port}", sasl=Sasl("DIGEST-MD5", "zooscope", str(file)))
     async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
-        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.problem)
-        problem = harness.mirror.status.problem
-        assert problem is not None
-        assert f"sasl.password_file: {file} " in problem.message
+        await harness.wait_until("a problem is reported", lambda: harness.mirror.status.error)
+        error = harness.mirror.status.error
+        assert error is not None
+        assert f"sasl.password_file: {file} " in error.message
         file.write_text(PASSWORD)
         await harness.wait_until_live()
 

@@ -23,6 +23,6 @@ async def test_stalled_transaction_log_is_diagnosed(make_ensemble: Factory) -> N
     session = Session(parse_connect_string(ensemble.hosts), clock)
     assert not await session.connect_once()
 
-    assert session.problem is not None
-    assert session.problem.code == "stalled"
-    assert "disk" in session.problem.hint
+    assert session.error is not None
+    assert session.error.code == "stalled"
+    assert "disk" in session.error.hint

@@ -50,9 +50,9 @@ async def get_error_code(user: Any, name: str, path: str, **options: Any) -> str
     try:
         await permissions.check(user, name, path, **options)
     except RequestError as error:
-        assert error.problem.message.endswith("."), error.problem
-        assert error.problem.hint, error.problem
-        return error.problem.code
+        assert error.info.message.endswith("."), error.info
+        assert error.info.hint, error.info
+        return error.info.code
     return ""
 
 
@@ -266,8 +266,8 @@ async def test_read_only_cluster_denies_all_writes(monkeypatch: pytest.MonkeyPat
     for name in permissions.WRITE_PERMISSIONS:
         with pytest.raises(RequestError) as error:
             await permissions.check(user, name, "/a")
-        assert "--allow-changes" in error.value.problem.message
-        assert error.value.problem.code == "not-permitted"
+        assert "--allow-changes" in error.value.info.message
+        assert error.value.info.code == "not-permitted"
     assert await get_error_code(user, "subtree.export", "/a", recursive=True) == ""
 
 

@@ -35,8 +35,8 @@ async def get_error_code(name: str, path: str, *, recursive: bool = False) -> st
     try:
         await permissions.check(user, name, path, recursive=recursive)
     except RequestError as error:
-        assert "hush" not in error.problem.message
-        return error.problem.code
+        assert "hush" not in error.info.message
+        return error.info.code
     return ""
 
 

@@ -17,7 +17,7 @@ from django.contrib.auth.models import Group
 from dashboard.accounts import permissions
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_problem
+from dashboard.core.errors import RequestError, make_error
 from tests.unit.dashboard.support import FakeHub, SignedInUser, problem
 
 ZNODE_URL = "/api/znodes?path=%2Fa"
@@ -157,7 +157,7 @@ async def test_parents_are_created_only_where_permitted(
 ) -> None:
     async def check(user: object, name: str, path: str, *, recursive: bool = False) -> None:
         if not f"{path}/".startswith("/mine/"):
-            raise RequestError(make_problem("not-permitted"))
+            raise RequestError(make_error("not-permitted"))
 
     monkeypatch.setattr(permissions, "check", check)
     await operator.post("/api/znodes", {"path": "/mine/a/b", "parents": True})

@@ -210,7 +210,7 @@ class FakeTree(ScriptedHub):
         self.before_batch(list(ops))
         original_nodes = {path: msgspec.structs.replace(node) for path, node in self.nodes.items()}
         failed = [
-            OperationFailure(index, problem) for index, op in enumerate(ops) if (problem := self._apply_operation(op))
+            OperationFailure(index, error) for index, op in enumerate(ops) if (error := self._apply_operation(op))
         ]
         if request.atomic and sum(len(op.data or b"") for op in ops) > self.max_data_bytes:
             failed = [OperationFailure(0, ErrorInfo("too-large", "host:2181 would reject it."))]

@@ -80,7 +80,7 @@ async def failure_code(job: Any) -> str:
     """Await a job that must fail, and return its problem code."""
     with pytest.raises(JobFailedError) as error:
         await job
-    return error.value.problem.code
+    return error.value.info.code
 
 
 async def export_subtree(tree: FakeTree, root: str) -> bytes:

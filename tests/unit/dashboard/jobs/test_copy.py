@@ -44,8 +44,8 @@ async def test_copy_rejects_oversized_znode_before_writing() -> None:
     tree.set("/a/f/g/h", bytes(tree.max_data_bytes + 1))
     with pytest.raises(JobFailedError) as error:
         await make_copy(tree).run()
-    assert error.value.problem.code == "too-large"
-    assert "/copy/f/g/h" in error.value.problem.message
+    assert error.value.info.code == "too-large"
+    assert "/copy/f/g/h" in error.value.info.message
     assert tree.batches == []
 
 
@@ -122,8 +122,8 @@ async def test_copy_rejects_acls_with_hidden_digests() -> None:
     with pytest.raises(JobFailedError) as error:
         await make_copy(tree).run()
     message = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
-    assert error.value.problem.message == message
-    assert "Any client can then modify" in error.value.problem.hint
+    assert error.value.info.message == message
+    assert "Any client can then modify" in error.value.info.hint
     assert tree.batches == []
     assert (await make_copy(tree, acl=False).run()).state == "done"
     assert tree.nodes["/copy/e"].acl == list(OPEN_ACL)

@@ -51,8 +51,8 @@ async def get_import_error(text: bytes) -> str:
     with pytest.raises(JobFailedError) as error:
         await make_import(tree, text, "/new").run()
     assert tree.batches == []
-    assert error.value.problem.code == "bad-request"
-    return error.value.problem.message
+    assert error.value.info.code == "bad-request"
+    return error.value.info.message
 
 
 async def test_gzipped_export_is_imported() -> None:
@@ -201,4 +201,4 @@ async def test_upload_limit_applies_to_decompressed_size(settings: Any) -> None:
 async def test_file_in_an_unknown_format_is_rejected_with_the_known_ones(content: bytes) -> None:
     with pytest.raises(JobFailedError) as error:
         await make_import(FakeTree(), content, "/a").plan()
-    assert all(name in error.value.problem.hint for name in ("Zooscope", "zkui", "ZooNavigator"))
+    assert all(name in error.value.info.hint for name in ("Zooscope", "zkui", "ZooNavigator"))

@@ -263,7 +263,7 @@ async def test_hostile_zip_is_rejected_before_any_write(case: str) -> None:
     tree = FakeTree()
     with pytest.raises(JobFailedError) as error:
         await upload(tree, build())
-    assert message in error.value.problem.message
+    assert message in error.value.info.message
     assert tree.batches == []
 
 

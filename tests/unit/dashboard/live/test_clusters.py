@@ -244,13 +244,13 @@ async def test_bridge_is_reported_as_unresponsive_if_it_accepts_a_connection_but
 
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize(
-    ("path", "is_json_problem"),
+    ("path", "is_json_error"),
     [("/c/three/", False), ("/c/three/api/me", False), ("/c/two/nothing", False), ("/c/two/api/nothing", True)],
 )
-async def test_unknown_url_under_cluster_returns_404(site: TwoClusters, path: str, is_json_problem: bool) -> None:
+async def test_unknown_url_under_cluster_returns_404(site: TwoClusters, path: str, is_json_error: bool) -> None:
     status, body = await get(site.app, path, await sign_in())
     assert status == 404
-    assert body.startswith(b'{"problem"') is is_json_problem
+    assert body.startswith(b'{"problem"') is is_json_error
 
 
 @pytest.mark.usefixtures("database")

@@ -347,20 +347,20 @@ async def test_call_returns_result_or_raises_problem(bridge: FakeBridge, hub: Hu
     bridge.handle_call = lambda call: Result(call.id, problem=ErrorInfo("no-such-node", "There is no icarus."))
     with pytest.raises(CallError) as raised:
         await hub.call(calls.NODE_KILL, Target("icarus"), "ann")
-    assert raised.value.problem.code == "no-such-node"
+    assert raised.value.info.code == "no-such-node"
 
 
 async def test_call_fails_if_bridge_is_unavailable(hub: Hub) -> None:
     with pytest.raises(CallError) as raised:
         await hub.call(calls.NODE_KILL, Target("atlas"), "ann")
-    assert raised.value.problem.code == "bridge-unavailable"
+    assert raised.value.info.code == "bridge-unavailable"
 
 
 async def test_oversized_call_is_rejected_without_dropping_connection(bridge: FakeBridge, hub: Hub) -> None:
     with pytest.raises(CallError) as raised:
         await hub.call(calls.SUBTREE_APPLY, ApplyBatch([Operation("set", "/a", b"x" * MAX_HUB_FRAME_BYTES)]), "ann")
-    assert raised.value.problem.code == "too-large"
-    assert "nothing was done" in raised.value.problem.message
+    assert raised.value.info.code == "too-large"
+    assert "nothing was done" in raised.value.info.message
     assert await hub.call(calls.NODE_KILL, Target("atlas"), "ann") == Message()
     assert len(bridge.calls) == 1
 
@@ -369,13 +369,13 @@ async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(bridge: Fa
     bridge.handle_call = lambda call: None
     with pytest.raises(CallError) as raised:
         await hub.call(dataclasses.replace(calls.NODE_KILL, timeout_seconds=0.2), Target("atlas"), "ann")
-    assert raised.value.problem.code == "unknown"
+    assert raised.value.info.code == "unknown"
     interrupted_call = asyncio.create_task(hub.call(calls.NODE_KILL, Target("boreas"), "ann"))
     await until("the call arrives", lambda: len(bridge.calls) == 2)
     await bridge.stop()
     with pytest.raises(CallError) as raised:
         await interrupted_call
-    assert raised.value.problem.code == "unknown"
+    assert raised.value.info.code == "unknown"
     await bridge.start()
     await wait_until_up(hub)
     assert len(bridge.calls) == 2
@@ -414,7 +414,7 @@ async def test_searches_are_limited_per_user_and_have_no_grace_period(bridge: Fa
         hub.subscribe(browser.connection, key)
     with pytest.raises(InvalidTopicError) as raised:
         hub.subscribe(browser.connection, keys[-1])
-    assert raised.value.problem.code == "too-many"
+    assert raised.value.info.code == "too-many"
     hub.subscribe(other.connection, keys[0])
     hub.unsubscribe(browser.connection, keys[0])
     hub.subscribe(browser.connection, keys[-1])
@@ -472,7 +472,7 @@ async def test_one_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> N
         hub.subscribe(greedy, f"znode?path=%2F{n}")
     with pytest.raises(InvalidTopicError) as raised:
         hub.subscribe(greedy, "children?path=%2F")
-    assert raised.value.problem.code == "too-many"
+    assert raised.value.info.code == "too-many"
     hub.subscribe(greedy, "status")
     hub.subscribe(other, "children?path=%2F")
     hub.leave(greedy)

@@ -43,4 +43,4 @@ def test_problem_is_json_encodable_if_file_name_is_not_utf8(tmp_path: Path) -> N
     write_data_dir(tmp_path, {"snapshot.0": encode_snapshot(), "log.1.\udcff": b"text"})
     loader = Loader(locate(tmp_path), max_memory_mb=1_000_000)
     loader.load_tree(preview_bytes=100)
-    assert b"log.1.?" in msgspec.json.encode(loader.problems)
+    assert b"log.1.?" in msgspec.json.encode(loader.errors)

@@ -137,7 +137,7 @@ class CommandHarness:
     async def call(self, method: str, **params: Any) -> Result:
         return await self.dispatcher.dispatch(Call(7, method, params, "ann"))
 
-    async def expect_problem(self, method: str, **params: Any) -> ErrorInfo:
+    async def expect_error(self, method: str, **params: Any) -> ErrorInfo:
         result = await self.call(method, **params)
         assert result.problem is not None
         assert result.id == 7
@@ -177,29 +177,29 @@ async def test_add_node_returns_its_id(harness: CommandHarness) -> None:
 async def test_add_node_accepts_a_variant(harness: CommandHarness) -> None:
     assert (await harness.call("node.add", variant="herd")).value == {"id": "freya", "ids": ["freya"]}
     assert harness.actions_log[-1] == ("node.add", AddNodes(variant="herd", actor="ann"))
-    assert (await harness.expect_problem("node.add", variant=1)).code == "bad-request"
+    assert (await harness.expect_error("node.add", variant=1)).code == "bad-request"
 
 
 async def test_add_nodes_rejects_an_invalid_count(harness: CommandHarness) -> None:
     for count in (0, 41, -1, 2.5, True, "ten"):
-        assert (await harness.expect_problem("node.add", count=count)).code == "bad-request"
+        assert (await harness.expect_error("node.add", count=count)).code == "bad-request"
 
 
 @pytest.mark.parametrize("action", ["stop", "kill", "pause"])
 async def test_server_fault_that_would_lose_quorum_requires_force(harness: CommandHarness, action: str) -> None:
     assert (await harness.call(f"server.{action}", id="3", seconds=20)).problem is None
     assert harness.actions_log[-1] == (f"server.{action}", TakeDownServer("3", "ann", seconds=20))
-    problem = await harness.expect_problem(f"server.{action}", id="2")
-    assert problem.code == "would-lose-quorum"
-    assert "only 1 of 3" in problem.message
+    error = await harness.expect_error(f"server.{action}", id="2")
+    assert error.code == "would-lose-quorum"
+    assert "only 1 of 3" in error.message
     assert (await harness.call(f"server.{action}", id="2", force=True)).problem is None
 
 
 async def test_paused_server_can_be_resumed(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "paused")
-    problem = await harness.expect_problem("server.pause", id="3")
-    assert problem.code == "invalid-state"
-    assert "is paused" in problem.message
+    error = await harness.expect_error("server.pause", id="3")
+    assert error.code == "invalid-state"
+    assert "is paused" in error.message
     assert (await harness.call("server.resume", id="3")).problem is None
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-3", "requested", action="server.resume", actor="ann"),
@@ -237,14 +237,14 @@ async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
     ],
 )
 async def test_invalid_link_parameters_are_rejected(harness: CommandHarness, params: dict[str, Any]) -> None:
-    assert (await harness.expect_problem("link.cut", **params)).code == "bad-request"
+    assert (await harness.expect_error("link.cut", **params)).code == "bad-request"
     assert harness.actions_log == []
 
 
 async def test_only_dead_nodes_can_be_dismissed(harness: CommandHarness) -> None:
     assert (await harness.call("node.dismiss", id="boreas")).problem is None
     assert harness.cluster_state.dismissed == ["boreas"]
-    assert (await harness.expect_problem("node.dismiss", id="atlas")).code == "invalid-state"
+    assert (await harness.expect_error("node.dismiss", id="atlas")).code == "invalid-state"
 
 
 @pytest.mark.parametrize(
@@ -271,21 +271,21 @@ async def test_only_dead_nodes_can_be_dismissed(harness: CommandHarness) -> None
 async def test_invalid_call_is_refused_without_side_effects(
     harness: CommandHarness, method: str, params: dict[str, Any], code: str
 ) -> None:
-    assert (await harness.expect_problem(method, **params)).code == code
+    assert (await harness.expect_error(method, **params)).code == code
     assert harness.actions_log == []
 
 
 async def test_refusal_explains_the_node_state(harness: CommandHarness) -> None:
-    problem = await harness.expect_problem("node.kill", id="boreas")
-    assert problem.code == "invalid-state"
-    assert "exited (kill -9)" in problem.message
+    error = await harness.expect_error("node.kill", id="boreas")
+    assert error.code == "invalid-state"
+    assert "exited (kill -9)" in error.message
 
 
 async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "killed")
-    problem = await harness.expect_problem("server.kill", id="2")
-    assert problem.code == "would-lose-quorum"
-    assert "only 1 of 3" in problem.message
+    error = await harness.expect_error("server.kill", id="2")
+    assert error.code == "would-lose-quorum"
+    assert "only 1 of 3" in error.message
     assert harness.actions_log == []
     assert (await harness.call("server.kill", id="2", force=True)).problem is None
     assert harness.actions_log[-1] == ("server.kill", TakeDownServer("2", "ann", force=True))
@@ -303,10 +303,10 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
         {"from": "ensemble", "to": "server-2", "bidirectional": False},
     ):
         harness.actions_log.clear()
-        problem = await harness.expect_problem("link.cut", **link)
-        assert problem.code == "would-lose-quorum"
+        error = await harness.expect_error("link.cut", **link)
+        assert error.code == "would-lose-quorum"
         assert harness.actions_log == []
-        assert numbers_in(problem.message) == [1, 3, 2]
+        assert numbers_in(error.message) == [1, 3, 2]
         assert (await harness.call("link.cut", **link, force=True)).problem is None
     for link in ({"from": "server-2", "to": "server-3"}, {"from": "atlas", "to": "ensemble"}):
         assert (await harness.call("link.cut", **link)).problem is None
@@ -314,16 +314,16 @@ async def test_partition_that_would_lose_quorum_requires_force(harness: CommandH
     assert (await harness.call("link.cut", **isolate_leader)).problem is None, (
         "force must not be required when the quorum is already lost"
     )
-    assert (await harness.expect_problem("link.heal", **isolate_leader, force=True)).code == "bad-request"
+    assert (await harness.expect_error("link.heal", **isolate_leader, force=True)).code == "bad-request"
 
 
 async def test_kill_needs_force_if_another_server_is_partitioned(harness: CommandHarness) -> None:
     """Probes take several seconds to detect a partition, so the quorum check must also consider the injected faults."""
     harness.cluster_state.partitions = [("server-3", "server-1"), ("server-3", "server-2")]
-    problem = await harness.expect_problem("server.kill", id="2")
-    assert problem.code == "would-lose-quorum"
-    assert "1 of 3 servers" in problem.message
-    assert "connected" in problem.message
+    error = await harness.expect_error("server.kill", id="2")
+    assert error.code == "would-lose-quorum"
+    assert "1 of 3 servers" in error.message
+    assert "connected" in error.message
     assert harness.actions_log == []
     assert (await harness.call("server.kill", id="3")).problem is None, (
         "killing the partitioned server must not require force"
@@ -336,7 +336,7 @@ async def test_exited_node_can_be_restarted(harness: CommandHarness) -> None:
         ProcessRecord(NOW, "boreas", "requested", action="node.start", actor="ann"),
         ("node.start", Target("boreas", "ann")),
     ]
-    assert "cannot be started" in (await harness.expect_problem("node.start", id="atlas")).message
+    assert "cannot be started" in (await harness.expect_error("node.start", id="atlas")).message
 
 
 async def test_servers_can_be_added_and_removed(harness: CommandHarness) -> None:
@@ -345,28 +345,28 @@ async def test_servers_can_be_added_and_removed(harness: CommandHarness) -> None
     assert harness.actions_log == [record, ("add", "observer")]
     assert (await harness.call("server.remove", id="3")).value == {"version": "0x6"}
     assert harness.actions_log[-1] == ("remove", "3")
-    assert (await harness.expect_problem("server.remove", id="4")).code == "no-such-server"
+    assert (await harness.expect_error("server.remove", id="4")).code == "no-such-server"
     harness.cluster_state.non_members = {"4": "running"}
     assert (await harness.call("server.remove", id="4")).problem is None
     assert harness.actions_log[-1] == ("remove", "4")
-    assert (await harness.expect_problem("server.remove", id="3", force=True)).code == "bad-request"
+    assert (await harness.expect_error("server.remove", id="3", force=True)).code == "bad-request"
 
 
 async def test_wipe_that_would_lose_quorum_requires_force(harness: CommandHarness) -> None:
     harness.cluster_state.servers[2] = make_server("3", "down", "killed")
-    assert (await harness.expect_problem("server.wipe", id="2")).code == "would-lose-quorum"
+    assert (await harness.expect_error("server.wipe", id="2")).code == "would-lose-quorum"
     assert harness.actions_log == []
     assert (await harness.call("server.wipe", id="2", force=True)).value == {"serving": True}
     assert harness.actions_log == [
         ProcessRecord(NOW, "server-2", "requested", action="server.wipe", actor="ann"),
         ("server.erase", Target("2")),
     ]
-    assert (await harness.expect_problem("server.wipe", id="2", seconds=5)).code == "bad-request"
+    assert (await harness.expect_error("server.wipe", id="2", seconds=5)).code == "bad-request"
 
 
 async def test_recently_killed_server_is_assumed_down_before_probes_confirm_it(harness: CommandHarness) -> None:
     assert (await harness.call("server.kill", id="3")).problem is None
-    assert (await harness.expect_problem("server.kill", id="2")).code == "would-lose-quorum"
+    assert (await harness.expect_error("server.kill", id="2")).code == "would-lose-quorum"
     harness.now += ASSUME_DOWN_MS
     assert (await harness.call("server.kill", id="2")).problem is None
 
@@ -381,15 +381,15 @@ async def test_action_is_refused_if_it_cannot_be_recorded(harness: CommandHarnes
         raise OSError(28, "No space left on device")
 
     harness.build_dispatcher(harness.lab, fail_to_write)
-    problem = await harness.expect_problem("node.kill", id="atlas")
-    assert problem.code == "failed"
-    assert "No space left" in problem.message
+    error = await harness.expect_error("node.kill", id="atlas")
+    assert error.code == "failed"
+    assert "No space left" in error.message
     assert harness.actions_log == []
 
 
 async def test_supervisor_error_is_propagated(harness: CommandHarness) -> None:
     harness.lab.error = ErrorInfo("too-many", "The lab has 12 nodes.")
-    assert await harness.expect_problem("node.add") == harness.lab.error
+    assert await harness.expect_error("node.add") == harness.lab.error
 
 
 async def test_timeout_is_reported_as_unknown_and_not_retried(
@@ -397,7 +397,7 @@ async def test_timeout_is_reported_as_unknown_and_not_retried(
 ) -> None:
     monkeypatch.setattr(dispatcher, "TIMEOUT_MARGIN_SECONDS", DEFAULT_TIMEOUT_SECONDS - 0.05)
     harness.lab.is_hanging = True
-    assert (await harness.expect_problem("node.kill", id="atlas")).code == "unknown"
+    assert (await harness.expect_error("node.kill", id="atlas")).code == "unknown"
     assert harness.actions_log.count(("node.kill", Target("atlas", "ann"))) == 1
 
 

@@ -181,7 +181,7 @@ async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervi
 async def test_invalid_link_is_rejected(supervisor: FakeSupervisor, origin: str, to: str, code: str) -> None:
     with pytest.raises(CommandError) as refused:
         await supervisor.faults.cut(origin, to, bidirectional=True, seconds=None, actor="ann")
-    assert refused.value.problem.code == code
+    assert refused.value.info.code == code
     assert supervisor.records == []
 
 
@@ -189,7 +189,7 @@ async def test_link_faults_need_a_network() -> None:
     supervisor = FakeSupervisor()
     with pytest.raises(CommandError) as refused:
         await FaultInjector(supervisor).cut("atlas", ENSEMBLE, bidirectional=True, seconds=None, actor="ann")
-    assert refused.value.problem.code == "unsupported"
+    assert refused.value.info.code == "unsupported"
 
 
 async def test_pause_expires(supervisor: FakeSupervisor) -> None:
@@ -301,10 +301,10 @@ async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) ->
     supervisor.failing_starts = 1
     with pytest.raises(CommandError) as refused:
         await supervisor.faults.heal_all("bob")
-    problem = refused.value.problem
-    assert problem.code == "unknown"
-    assert "relay" in problem.message
-    assert "1 more" in problem.message
+    error = refused.value.info
+    assert error.code == "unknown"
+    assert "relay" in error.message
+    assert "1 more" in error.message
     assert supervisor.signals == [("boreas", signal.SIGCONT)]
     assert "server-3" in supervisor.running
 

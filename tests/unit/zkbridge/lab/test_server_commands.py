@@ -32,8 +32,8 @@ class FakeLab:
         self.steps: list[str] = []
         self.probe_results = [JoiningServer(reason="connection refused"), JoiningServer("follower")]
         self.processes: dict[str, str] = {}
-        self.reconfig_problem: ErrorInfo | None = None
-        self.removal_problem: ErrorInfo | None = None
+        self.reconfig_error: ErrorInfo | None = None
+        self.removal_error: ErrorInfo | None = None
         self.disconnected_reads = 0
         self.server_commands = LabServerCommands(
             self, self, self.ensemble, lambda name, step: self.steps.append(f"{name} {step}")
@@ -57,14 +57,14 @@ class FakeLab:
             quorum_after=QUORUM,
             message="",
             member_status={},
-            refusal=self.reconfig_problem,
+            refusal=self.reconfig_error,
         )
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         await asyncio.sleep(0)
         self.steps.append("reconfig " + " ".join([*(spec.id for spec in request.add), *request.remove]))
-        if self.reconfig_problem is not None:
-            raise CommandError(self.reconfig_problem.code, self.reconfig_problem.message)
+        if self.reconfig_error is not None:
+            raise CommandError(self.reconfig_error.code, self.reconfig_error.message)
         return Reconfigured("0x6", [], "4 servers")
 
     async def probe(self, spec: ServerSpec) -> JoiningServer:
@@ -76,8 +76,8 @@ class FakeLab:
             return rpc.ProvisionedServer("server-4", "server.4=127.0.0.1:3004:4004:participant;127.0.0.1:2004")
         assert command is rpc.SERVER_DISCARD
         self.steps.append(f"end {params.id}")
-        if self.removal_problem is not None:
-            raise LabError(self.removal_problem)
+        if self.removal_error is not None:
+            raise LabError(self.removal_error)
         return Message()
 
     async def wipe_server(self, id: str) -> None:
@@ -92,10 +92,10 @@ def fast_polling(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_commands, "POLL_INTERVAL_SECONDS", 0.001)
 
 
-async def expect_problem(operation: Callable[[], object]) -> ErrorInfo:
+async def expect_error(operation: Callable[[], object]) -> ErrorInfo:
     with pytest.raises(CommandError) as error:
         await operation()  # type: ignore[misc]
-    return error.value.problem
+    return error.value.info
 
 
 async def test_added_server_starts_syncs_and_then_joins() -> None:
@@ -119,7 +119,7 @@ async def test_operation_waits_for_the_bridge_to_reconnect(monkeypatch: pytest.M
     monkeypatch.setattr(server_commands, "RECONNECT_TIMEOUT_SECONDS", 0.01)
     lab.disconnected_reads = 1_000
     lab.steps = []
-    assert (await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))).code == "not-live"
+    assert (await expect_error(lambda: lab.server_commands.remove("3", lab.record_request))).code == "not-live"
     assert lab.steps == []
 
 
@@ -131,38 +131,38 @@ async def test_add_rolls_back_if_the_server_does_not_become_a_follower(
     lab = FakeLab()
     lab.probe_results = [JoiningServer(reason="connection refused at its client port 2004")]
     lab.processes = {"4": state}
-    problem = await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))
-    assert problem.code == "failed"
-    assert "deleted its files" in problem.message
-    assert ("exited unexpectedly" if state else "connection refused") in problem.message
-    assert "logs/server-4.log" in problem.hint
+    error = await expect_error(lambda: lab.server_commands.add("participant", lab.record_request))
+    assert error.code == "failed"
+    assert "deleted its files" in error.message
+    assert ("exited unexpectedly" if state else "connection refused") in error.message
+    assert "logs/server-4.log" in error.hint
     assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
     assert "reconfig 4" not in lab.steps
 
 
 async def test_add_rolls_back_if_reconfig_is_refused() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = ErrorInfo("acl-denied", "Permission denied.")
-    problem = await expect_problem(lambda: lab.server_commands.add("observer", lab.record_request))
-    assert problem.code == "acl-denied"
-    assert problem.message.startswith("Permission denied. Zooscope rolled back")
+    lab.reconfig_error = ErrorInfo("acl-denied", "Permission denied.")
+    error = await expect_error(lambda: lab.server_commands.add("observer", lab.record_request))
+    assert error.code == "acl-denied"
+    assert error.message.startswith("Permission denied. Zooscope rolled back")
     assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
 
 
 async def test_add_does_not_roll_back_if_the_outcome_is_unknown() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = ErrorInfo("unknown", "The connection was lost.")
-    assert (await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))).code == "unknown"
+    lab.reconfig_error = ErrorInfo("unknown", "The connection was lost.")
+    assert (await expect_error(lambda: lab.server_commands.add("participant", lab.record_request))).code == "unknown"
     assert lab.steps[-1] == "reconfig 4"
 
 
 async def test_failed_rollback_is_reported() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = ErrorInfo("invalid-state", "Another is under way.")
-    lab.removal_problem = ErrorInfo("unknown", "No answer.")
-    problem = await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))
-    assert "Another is under way" in problem.message
-    assert "No answer" in problem.message
+    lab.reconfig_error = ErrorInfo("invalid-state", "Another is under way.")
+    lab.removal_error = ErrorInfo("unknown", "No answer.")
+    error = await expect_error(lambda: lab.server_commands.add("participant", lab.record_request))
+    assert "Another is under way" in error.message
+    assert "No answer" in error.message
 
 
 async def test_server_leaves_the_ensemble_before_it_is_stopped() -> None:
@@ -173,19 +173,19 @@ async def test_server_leaves_the_ensemble_before_it_is_stopped() -> None:
 
 async def test_refused_removal_changes_nothing() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = ErrorInfo("would-lose-quorum", "No.")
-    problem = await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))
-    assert problem.code == "would-lose-quorum"
+    lab.reconfig_error = ErrorInfo("would-lose-quorum", "No.")
+    error = await expect_error(lambda: lab.server_commands.remove("3", lab.record_request))
+    assert error.code == "would-lose-quorum"
     assert lab.steps == []
 
 
 async def test_outcome_is_unknown_if_a_removed_server_cannot_be_stopped() -> None:
     lab = FakeLab()
-    lab.removal_problem = ErrorInfo("failed", "It is stuck.")
-    problem = await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))
-    assert problem.code == "unknown"
-    assert "has left the ensemble" in problem.message
-    assert "again" in problem.hint
+    lab.removal_error = ErrorInfo("failed", "It is stuck.")
+    error = await expect_error(lambda: lab.server_commands.remove("3", lab.record_request))
+    assert error.code == "unknown"
+    assert "has left the ensemble" in error.message
+    assert "again" in error.hint
 
 
 async def test_removing_a_non_member_only_stops_it() -> None:
@@ -205,12 +205,12 @@ async def test_wipe_reports_whether_the_server_recovers(recovers: bool, monkeypa
 
 async def test_wiping_the_only_voter_is_refused() -> None:
     lab = FakeLab(THREE_SERVERS.splitlines()[0] + "\n")
-    problem = await expect_problem(lambda: lab.server_commands.wipe("1", lambda: lab.wipe_server("server-1")))
-    assert problem.code == "would-lose-quorum"
-    assert "would lose all data" in problem.message
+    error = await expect_error(lambda: lab.server_commands.wipe("1", lambda: lab.wipe_server("server-1")))
+    assert error.code == "would-lose-quorum"
+    assert "would lose all data" in error.message
     assert lab.steps == []
-    problem = await expect_problem(lambda: lab.server_commands.wipe("9", lambda: lab.wipe_server("9")))
-    assert problem.code == "no-such-server"
+    error = await expect_error(lambda: lab.server_commands.wipe("9", lambda: lab.wipe_server("9")))
+    assert error.code == "no-such-server"
 
 
 async def test_operations_are_serialized() -> None:

@@ -13,8 +13,8 @@ ZNODE = Znode(czxid=10, mzxid=20, pzxid=10, ctime=1_000, mtime=2_000, version=3)
 
 
 def get_loss_message(old: Znode | None, new: Znode | None, parent_pzxid: int = 30, path: str = "/p/a") -> str:
-    problem = detect_data_loss([Difference(path, old, new)], {"/p": Znode(pzxid=parent_pzxid)}.get)
-    return "" if problem is None else problem.message
+    error = detect_data_loss([Difference(path, old, new)], {"/p": Znode(pzxid=parent_pzxid)}.get)
+    return "" if error is None else error.message
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_system_znodes_are_ignored() -> None:
 def test_message_names_shallowest_path_and_counts_the_rest() -> None:
     older = msgspec.structs.replace(ZNODE, mzxid=1)
     differences = [Difference(path, ZNODE, older) for path in ("/b/c", "/d", "/b", "/e/f")]
-    problem = detect_data_loss(differences, lambda path: None)
-    assert problem is not None
-    assert "seen: /b was" in problem.message
-    assert problem.message.endswith("(3 more affected).")
+    error = detect_data_loss(differences, lambda path: None)
+    assert error is not None
+    assert "seen: /b was" in error.message
+    assert error.message.endswith("(3 more affected).")

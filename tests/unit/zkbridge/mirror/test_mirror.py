@@ -139,7 +139,7 @@ async def start_streaming_mirror(
     session.reply()
     mirror.run_self_check_step()  # The mirror needs one more reply before it switches to the stream.
     session.reply()
-    mirror.on_problem_changed()
+    mirror.on_error_changed()
     assert mirror.status.uses_transaction_stream
     return session, stream, mirror, log
 
@@ -149,7 +149,7 @@ async def test_change_that_stream_has_not_delivered_is_reported_as_catching_up()
     session, stream, mirror, _ = await start_streaming_mirror(lambda: now)
     session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
     now += MAX_LIVE_LAG_MS + 1
-    mirror.on_problem_changed()
+    mirror.on_error_changed()
     assert (mirror.status.state, mirror.status.since) == ("catching-up", 1_000.0)
 
     stream.deliver(mirror, Transaction(2, 1_000.0, 7, (Write("created", "/a", 0),)))
@@ -183,7 +183,7 @@ async def test_mirror_stays_live_when_it_returns_to_stream_after_a_walk() -> Non
     await wait_until(lambda: mirror.status.uses_transaction_stream)
     run_task.cancel()
     now += MAX_LIVE_LAG_MS + 1
-    mirror.on_problem_changed()
+    mirror.on_error_changed()
     assert mirror.status.state == "live"
 
 
@@ -252,18 +252,18 @@ async def test_data_loss_is_reported_until_accepted() -> None:
     session.reply()
     assert statuses[-1].state == "live"
     assert (tree.get("/a") or Znode()).version == 3
-    problem = statuses[-1].problem
-    assert problem is not None
-    assert problem.code == "restored"
-    assert "/a " in problem.message
-    assert "0x9" in problem.message
+    error = statuses[-1].error
+    assert error is not None
+    assert error.code == "restored"
+    assert "/a " in error.message
+    assert "0x9" in error.message
     session.disconnect()
     session.connect()
     session.reply()
     assert statuses[-1].state == "live"
-    assert statuses[-1].problem == problem
+    assert statuses[-1].error == error
     mirror.accept_data_loss()
-    assert statuses[-1].problem is None
+    assert statuses[-1].error is None
     session.disconnect()
     session.connect()
     session.reply()
@@ -282,7 +282,7 @@ async def test_unreadable_znode_keeps_last_known_stat() -> None:
     session.put("/b", Znode(czxid=4, mzxid=4))
     session.connect()
     session.reply()
-    assert (statuses[-1].state, statuses[-1].problem) == ("live", None)
+    assert (statuses[-1].state, statuses[-1].error) == ("live", None)
     assert tree.get("/a") == Znode(czxid=2, mzxid=2, data_length=1, is_unreadable=True)
     assert tree.get("/b") == Znode(is_unreadable=True)
     assert [change.kind for change in log.latest() if change.path == "/a"] == ["acl"]
@@ -367,10 +367,10 @@ async def test_lagging_tree_is_reported_as_catching_up() -> None:
     session.deliver(session.put("/a", Znode(czxid=2)))
     await wait_for_requests(session)
     now += MAX_LIVE_LAG_MS
-    mirror.on_problem_changed()
+    mirror.on_error_changed()
     assert statuses[-1].state == "live"
     now += 1
-    mirror.on_problem_changed()
+    mirror.on_error_changed()
     assert (statuses[-1].state, statuses[-1].since) == ("catching-up", 1_000.0)
     session.reply()
     assert statuses[-1].state == "live"
@@ -492,7 +492,7 @@ async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session.reply()
     assert tree.zxid == 9
     assert tree.epoch == 1
-    assert statuses[-1].problem is None, "a server that lags is no evidence of data loss"
+    assert statuses[-1].error is None, "a server that lags is no evidence of data loss"
 
 
 async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -> None:
@@ -513,7 +513,7 @@ async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -
         session.reply()
         assert ("/lost" in tree, tree.zxid) == ((False, 5) if is_accepted else (True, 9))
         mirror.accept_data_loss()
-    assert (statuses[-1].state, statuses[-1].problem) == ("live", None)
+    assert (statuses[-1].state, statuses[-1].error) == ("live", None)
     assert [(change.kind, change.path) for change in log.latest()] == [("gap", "/"), ("deleted", "/lost")]
     session.disconnect()
     session.server_zxid = 3

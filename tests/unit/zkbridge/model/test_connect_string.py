@@ -55,7 +55,7 @@ def test_parse_error_explains_the_mistake(text: str, message: str) -> None:
 def test_parse_rejects_invalid_connect_string(text: str) -> None:
     with pytest.raises(ConnectStringError) as caught:
         parse_connect_string(text)
-    assert caught.value.problem.code == "bad-connect-string"
+    assert caught.value.info.code == "bad-connect-string"
 
 
 def test_paths_are_converted_relative_to_chroot() -> None:

@@ -32,11 +32,11 @@ class BridgeRun:
         self.now_ms = now_ms
         self.records: dict[str, Record[str]] = {}
         self.previous_run_end_ms: float | None = None
-        self.problems: list[ErrorInfo | None] = []
+        self.errors: list[ErrorInfo | None] = []
         self.database = Database(HistoryConfig(str(directory), max_bytes), hidden)
         self.store = RecordStore(self.database, lambda: self.now_ms)
         self.store.register(Collection("notes", str, self.records.copy, self._restore, self.records.copy))
-        self.store.problem_changed.connect(self.problems.append)
+        self.store.error_changed.connect(self.errors.append)
 
     def _restore(self, values: dict[str, str], observed_until_ms: float) -> None:
         self.previous_run_end_ms = observed_until_ms
@@ -48,8 +48,8 @@ class BridgeRun:
 
     @property
     def problem_message(self) -> str:
-        problem = self.problems[-1] if self.problems else None
-        return problem.message if problem is not None else ""
+        error = self.errors[-1] if self.errors else None
+        return error.message if error is not None else ""
 
     async def start(self) -> BridgeRun:
         await self.store.synchronize()
@@ -147,7 +147,7 @@ async def test_unwritable_directory_is_reported_once_and_retried(tmp_path: Path)
     run = await BridgeRun(tmp_path / "history" / "cluster").start()
     for _ in range(3):
         await run.save(note="1")
-    assert len(run.problems) == 1
+    assert len(run.errors) == 1
     assert "in memory" in run.problem_message
     assert str(tmp_path) not in run.problem_message
     (tmp_path / "history").unlink()
@@ -264,4 +264,4 @@ def test_records_survive_sigkill(tmp_path: Path) -> None:
     numbers = sorted(map(int, run.values))
     assert len(numbers) > 50
     assert numbers == list(range(len(numbers)))
-    assert not run.problems
+    assert not run.errors

@@ -176,8 +176,8 @@ async def test_authentication_requirement_is_detected_with_one_request(error: in
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         assert not await session.connect_once()
     assert len(requests) == 1
-    assert session.problem is not None
-    assert session.problem.code == "auth-refused"
+    assert session.error is not None
+    assert session.error.code == "auth-refused"
 
 
 async def test_kerberos_exchange_sends_expected_tokens(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -103,8 +103,8 @@ async def test_session_connects_if_further_connections_get_no_answer(monkeypatch
 async def test_keeper_is_rejected_although_it_knows_every_request() -> None:
     async with session_on(Server(b"ClickHouse Keeper version: v25.8.1.1\nMode: leader\n")) as session:
         assert not await session.connect_once()
-    assert session.problem is not None
-    assert (session.problem.code, session.epoch) == ("clickhouse-keeper", 0)
+    assert session.error is not None
+    assert (session.error.code, session.epoch) == ("clickhouse-keeper", 0)
 
 
 def test_table_covers_every_request_including_those_in_a_multi() -> None:

@@ -17,7 +17,7 @@ def get_connection_error(state: MirrorStatus, *, reading: bool) -> str:
     try:
         client.require_connection(reading=reading)
     except CommandError as error:
-        return f"{error.problem.code}: {error.problem.message}"
+        return f"{error.info.code}: {error.info.message}"
     return ""
 
 

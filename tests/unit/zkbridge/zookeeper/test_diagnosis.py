@@ -57,8 +57,8 @@ async def connect_once(handler: Handler, credentials: ClusterCredentials | None 
     async with fake_server(handler) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, credentials=credentials)
         await session.connect_once()
-    assert session.problem is not None
-    return session.problem
+    assert session.error is not None
+    return session.error
 
 
 @pytest.mark.parametrize(
@@ -70,9 +70,9 @@ async def connect_once(handler: Handler, credentials: ClusterCredentials | None 
     ],
 )
 async def test_ambiguous_failure_is_not_attributed_to_a_cause(handler: Handler, code: str) -> None:
-    problem = await connect_once(handler)
-    assert problem.code == code
-    assert "maxClientCnxns" not in problem.message + problem.hint
+    error = await connect_once(handler)
+    assert error.code == code
+    assert "maxClientCnxns" not in error.message + error.hint
 
 
 @pytest.mark.parametrize(
@@ -106,15 +106,15 @@ async def test_clickhouse_keeper_is_identified(failure: str) -> None:
             await reader.read(1)
 
     async with fake_server(keeper) as port, running_mirror(f"127.0.0.1:{port}") as mirror:
-        await mirror.wait_until("Keeper is identified", lambda: "ClickHouse Keeper" in str(mirror.session.problem))
+        await mirror.wait_until("Keeper is identified", lambda: "ClickHouse Keeper" in str(mirror.session.error))
 
 
 async def test_digest_md5_refusal_mentions_fips_mode() -> None:
     # In FIPS mode, ZooKeeperServer.processSasl replies with OK and a null token.
     credentials = ClusterCredentials(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
-    problem = await connect_once(auth_server(lambda number, token: (0, None), []), credentials)
-    assert problem.code == "auth-refused"
-    assert "zookeeper.fips-mode=false" in problem.hint
+    error = await connect_once(auth_server(lambda number, token: (0, None), []), credentials)
+    assert error.code == "auth-refused"
+    assert "zookeeper.fips-mode=false" in error.hint
 
 
 async def test_specific_diagnosis_is_retained_if_later_errors_are_generic() -> None:
@@ -125,9 +125,9 @@ async def test_specific_diagnosis_is_retained_if_later_errors_are_generic() -> N
         handler = close_immediately
         await session.connect_once()
         await session.connect_once()
-    assert session.problem is not None
-    assert session.problem.code == "auth-refused"
-    assert session.problem.message.count("closes them without a reply") == 1
+    assert session.error is not None
+    assert session.error.code == "auth-refused"
+    assert session.error.message.count("closes them without a reply") == 1
 
 
 @pytest.mark.parametrize(

@@ -205,8 +205,8 @@ async def test_session_does_not_move_to_an_unverified_server_with_a_different_tr
         session = Session(ConnectString(((HOST, harness.ports[1]),)), clock)
         harness.session.min_zxid = 1
         assert not await session.connect_once(harness.discovery.check_admission)
-        assert session.problem is not None
-        assert (session.problem.code, session.id) == ("separate-installations", 0)
+        assert session.error is not None
+        assert (session.error.code, session.id) == ("separate-installations", 0)
 
 
 async def test_every_start_selects_the_first_installation_of_the_connect_string() -> None:

@@ -27,12 +27,12 @@ KNOWN_STATE = StateAfterError(
 @pytest.mark.parametrize("change", CHANGES)
 @pytest.mark.parametrize("state", [StateAfterError(), KNOWN_STATE], ids=["unknown", "known"])
 def test_every_error_has_code_message_and_hint(error: int, change: Change, state: StateAfterError) -> None:
-    problem = explain_error(error, change, change.path, state).problem
-    assert problem.code in PROBLEM_STATUS
-    assert problem.code != "unknown"
-    assert problem.message.endswith(".")
-    assert problem.hint.endswith(".")
-    assert "secret" not in problem.message + problem.hint
+    error_info = explain_error(error, change, change.path, state).info
+    assert error_info.code in PROBLEM_STATUS
+    assert error_info.code != "unknown"
+    assert error_info.message.endswith(".")
+    assert error_info.hint.endswith(".")
+    assert "secret" not in error_info.message + error_info.hint
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_every_error_has_code_message_and_hint(error: int, change: Change, state
 )
 def test_not_empty_message_counts_children(count: int, expected: str) -> None:
     state = StateAfterError(Znode(num_children=count))
-    assert expected in explain_error(NOT_EMPTY, DeleteZnode("/a", 0), "/a", state).problem.message
+    assert expected in explain_error(NOT_EMPTY, DeleteZnode("/a", 0), "/a", state).info.message
 
 
 @pytest.mark.parametrize(
@@ -55,9 +55,9 @@ def test_bad_version_message_says_no_longer_only_for_an_outdated_version(
     version: int, current: int | None, expected: str
 ) -> None:
     state = StateAfterError(None if current is None else Znode(version=current, aversion=current))
-    data_message = explain_error(BAD_VERSION, SetData("/a", b"", version), "/a", state).problem.message
+    data_message = explain_error(BAD_VERSION, SetData("/a", b"", version), "/a", state).info.message
     assert data_message == f"{expected} Nothing was changed."
-    acl_message = explain_error(BAD_VERSION, SetAcl("/a", [], version), "/a", state).problem.message
+    acl_message = explain_error(BAD_VERSION, SetAcl("/a", [], version), "/a", state).info.message
     assert acl_message == f"The ACL of {expected} Nothing was changed."
 
 
@@ -67,16 +67,16 @@ def test_no_auth_message_lists_identities() -> None:
     assert "3.7" in describe_identities(None)
     message = explain_error(
         NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", StateAfterError(identities=[("ip", "10.0.0.1")])
-    ).problem.message
+    ).info.message
     assert "ACL of /a " in message
     assert "'delete'" in message
     assert "ip:10.0.0.1" in message
 
 
 def test_unsupported_ttl_message_mentions_the_required_setting() -> None:
-    problem = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).problem
-    assert problem.code == "unsupported"
-    assert "extendedTypesEnabled" in problem.message + problem.hint
+    error = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).info
+    assert error.code == "unsupported"
+    assert "extendedTypesEnabled" in error.message + error.hint
 
 
 def test_long_paths_are_shortened() -> None:

@@ -171,7 +171,7 @@ def finish_sync(*records: bytes) -> bytes:
 async def collect_stream(handler: Handler, count: int) -> tuple[list[Any], list[ErrorInfo | None]]:
     """Run a learner until it has delivered ``count`` items or reported a problem."""
     items: list[Any] = []
-    problems: list[ErrorInfo | None] = []
+    errors: list[ErrorInfo | None] = []
     finished = asyncio.Event()
 
     def on_items(new_items: Sequence[Any]) -> None:
@@ -179,19 +179,19 @@ async def collect_stream(handler: Handler, count: int) -> tuple[list[Any], list[
         if len(items) >= count:
             finished.set()
 
-    def on_problem(problem: ErrorInfo | None) -> None:
-        problems.append(problem)
-        if problem is not None:
+    def on_error(error: ErrorInfo | None) -> None:
+        errors.append(error)
+        if error is not None:
             finished.set()
 
     async with fake_server(handler) as port, asyncio.timeout(TIMEOUT_SECONDS):
         learner = Learner(
-            lambda: LeaderAddress("127.0.0.1", port), on_items, lambda acl: acl == OPEN_ACL, on_problem=on_problem
+            lambda: LeaderAddress("127.0.0.1", port), on_items, lambda acl: acl == OPEN_ACL, on_error=on_error
         )
         task = asyncio.create_task(learner.run())
         await finished.wait()
         task.cancel()
-    return items, problems
+    return items, errors
 
 
 async def test_snapshot_initializes_ephemeral_owners_and_acls() -> None:
@@ -291,26 +291,26 @@ async def test_restore_from_backup_is_reported_as_gap(symptom: str, monkeypatch:
 )
 async def test_misbehaving_leader_is_reported(handler: Handler, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(learner_module, "PROBLEM_GRACE_SECONDS", 0.0)
-    items, problems = await collect_stream(handler, 1)
+    items, errors = await collect_stream(handler, 1)
     assert not items
-    assert problems[0] is not None
-    assert problems[0].code == code
+    assert errors[0] is not None
+    assert errors[0].code == code
 
 
 async def test_accepting_a_data_loss_ends_the_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(learner_module, "MIN_BACKOFF_SECONDS", 3_600)
     monkeypatch.setattr(learner_module, "MAX_BACKOFF_SECONDS", 3_600)
     monkeypatch.setattr(learner_module, "PROBLEM_GRACE_SECONDS", 0)
-    problems: asyncio.Queue[ErrorInfo | None] = asyncio.Queue()
+    errors: asyncio.Queue[ErrorInfo | None] = asyncio.Queue()
     min_zxid = 9
     leader = fake_leader(encode_snapshot(3) + finish_sync(), resume_zxids=[])
     async with fake_server(leader) as port, asyncio.timeout(TIMEOUT_SECONDS), asyncio.TaskGroup() as tasks:
         address = LeaderAddress("127.0.0.1", port)
-        learner = Learner(lambda: address, lambda items: None, lambda acl: True, on_problem=problems.put_nowait)
+        learner = Learner(lambda: address, lambda items: None, lambda acl: True, on_error=errors.put_nowait)
         running = tasks.create_task(learner.run(get_min_zxid=lambda: min_zxid))
-        refusal = await problems.get()
+        refusal = await errors.get()
         assert refusal is not None
         assert refusal.code == "learner-moved-backwards"
         min_zxid = 3
-        assert (await problems.get(), learner.last_zxid) == (None, 3)
+        assert (await errors.get(), learner.last_zxid) == (None, 3)
         running.cancel()

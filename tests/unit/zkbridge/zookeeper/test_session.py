@@ -41,26 +41,26 @@ pytestmark = pytest.mark.usefixtures("virtual_time")
 CONNECT_RESPONSE = connect_response_frame(session_id=9, timeout_ms=6_000)
 
 
-async def first_problem(hosts: str) -> ErrorInfo:
+async def first_error(hosts: str) -> ErrorInfo:
     """Return the first problem that the session reports."""
     async with running_mirror(hosts) as harness:
-        await harness.wait_until("a problem", lambda: harness.mirror.status.problem)
-        problem = harness.mirror.status.problem
-        assert problem is not None
+        await harness.wait_until("a problem", lambda: harness.mirror.status.error)
+        error = harness.mirror.status.error
+        assert error is not None
         assert harness.mirror.status.state == "connecting"
-        return problem
+        return error
 
 
 async def test_closed_port_is_reported() -> None:
-    problem = await first_problem("127.0.0.1:1")
-    assert problem.code == "nothing-listening"
-    assert "127.0.0.1:1" in problem.message
+    error = await first_error("127.0.0.1:1")
+    assert error.code == "nothing-listening"
+    assert "127.0.0.1:1" in error.message
 
 
 async def test_unresolvable_host_is_reported() -> None:
-    problem = await first_problem("no-such-host.invalid:2181")
-    assert problem.code == "does-not-resolve"
-    assert "no-such-host.invalid" in problem.message
+    error = await first_error("no-such-host.invalid:2181")
+    assert error.code == "does-not-resolve"
+    assert "no-such-host.invalid" in error.message
 
 
 @pytest.mark.parametrize(
@@ -77,9 +77,9 @@ async def test_unresolvable_host_is_reported() -> None:
 )
 async def test_unexpected_peer_is_diagnosed(handler: Handler, code: str) -> None:
     async with fake_server(handler) as port:
-        problem = await first_problem(f"127.0.0.1:{port}")
-        assert problem.code == code, problem
-        assert problem.hint or code == "moved-backwards"
+        error = await first_error(f"127.0.0.1:{port}")
+        assert error.code == code, error
+        assert error.hint or code == "moved-backwards"
 
 
 async def test_tls_port_is_detected(tmp_path: Path) -> None:
@@ -94,15 +94,15 @@ async def test_tls_port_is_detected(tmp_path: Path) -> None:
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
     async with fake_server(respond_with(b"x"), tls=tls) as port:
-        assert (await first_problem(f"127.0.0.1:{port}")).code == "tls-port"
+        assert (await first_error(f"127.0.0.1:{port}")).code == "tls-port"
 
 
 async def test_problem_has_highest_priority_code_and_lists_all_servers() -> None:
     async with fake_server(respond_with(b"This ZooKeeper instance is not currently serving requests\n")) as port:
-        problem = await first_problem(f"127.0.0.1:{port},127.0.0.1:1")
-        assert problem.code == "no-quorum"
-        assert f"127.0.0.1:{port}" in problem.message
-        assert "127.0.0.1:1" in problem.message
+        error = await first_error(f"127.0.0.1:{port},127.0.0.1:1")
+        assert error.code == "no-quorum"
+        assert f"127.0.0.1:{port}" in error.message
+        assert "127.0.0.1:1" in error.message
 
 
 async def test_request_fails_with_connection_loss_if_disconnected() -> None:
@@ -273,8 +273,8 @@ async def test_dropped_sessions_cause_backoff() -> None:
         task.cancel()
     # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, and jitter shortens each by up to half.
     assert time.monotonic() - started_at > 1.2
-    assert session.problem is not None
-    assert session.problem.code == "connection-lost"
+    assert session.error is not None
+    assert session.error.code == "connection-lost"
 
 
 @pytest.mark.parametrize("session_id", [0, 9])
@@ -287,8 +287,8 @@ async def test_retries_are_limited_if_a_server_expires_every_session(session_id:
         assert not await client.connect_once()
     assert peer.connect_count == 1 + (session_id != 0)
     assert client.id == 0
-    assert client.problem is not None
-    assert client.problem.code == "session-refused"
+    assert client.error is not None
+    assert client.error.code == "session-refused"
 
 
 async def test_stable_connection_resets_backoff(monkeypatch: pytest.MonkeyPatch) -> None:

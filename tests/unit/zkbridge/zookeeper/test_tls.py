@@ -99,7 +99,7 @@ async def connected_session(hosts: str, tls: Tls | None) -> AsyncIterator[Sessio
     task = asyncio.create_task(session.run())
     try:
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            while not session.connected and session.problem is None:  # noqa: ASYNC110
+            while not session.connected and session.error is None:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
         yield session
     finally:
@@ -107,18 +107,18 @@ async def connected_session(hosts: str, tls: Tls | None) -> AsyncIterator[Sessio
         await asyncio.gather(task, return_exceptions=True)
 
 
-async def first_problem(hosts: str, tls: Tls | None) -> ErrorInfo:
+async def first_error(hosts: str, tls: Tls | None) -> ErrorInfo:
     async with connected_session(hosts, tls) as session:
-        assert session.problem is not None, "the session should have failed to connect"
-        return session.problem
+        assert session.error is not None, "the session should have failed to connect"
+        return session.error
 
 
 async def test_trusted_server_is_accepted(authority: CertificateAuthority) -> None:
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1", "localhost")) as port:
         for host in ("127.0.0.1", "localhost"):
             async with connected_session(f"{host}:{port}", Tls(str(authority.ca))) as session:
-                assert session.connected, session.problem
-                assert session.uses_tls, session.problem
+                assert session.connected, session.error
+                assert session.uses_tls, session.error
 
 
 @pytest.mark.parametrize("allows_tls13", [True, False])
@@ -134,14 +134,14 @@ async def test_client_certificate_is_presented_and_its_errors_are_explained(
         authority.server_context("127.0.0.1", requires_client_certificate=True, allows_tls13=allows_tls13)
     ) as port:
         async with connected_session(f"127.0.0.1:{port}", settings) as session:
-            assert session.connected, session.problem
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "client-certificate", problem
-        assert "requires a client certificate" in problem.message, problem
+            assert session.connected, session.error
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))
+        assert error.code == "client-certificate", error
+        assert "requires a client certificate" in error.message, error
         untrusted = CertificateAuthority(authority.directory, "untrusted").issue("other")
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, untrusted)))
-        assert problem.code == "client-certificate", problem
-        assert "rejected Zooscope's client certificate" in problem.message, problem
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, untrusted)))
+        assert error.code == "client-certificate", error
+        assert "rejected Zooscope's client certificate" in error.message, error
 
 
 @pytest.mark.parametrize(
@@ -157,18 +157,18 @@ async def test_invalid_server_certificate_is_explained(
     authority: CertificateAuthority, hosts: tuple[str, ...], lifetime: timedelta, code: str, message: str
 ) -> None:
     async with fake_server(grant_sessions, tls=authority.server_context(*hosts, lifetime=lifetime)) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert (problem.code, problem.message) == (code, f"127.0.0.1:{port}: {message}.")
-        assert problem.hint
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))
+        assert (error.code, error.message) == (code, f"127.0.0.1:{port}: {message}.")
+        assert error.hint
 
 
 @pytest.mark.parametrize("ca", ["other", "system"])
 async def test_untrusted_ca_is_explained(authority: CertificateAuthority, ca: str) -> None:
     other = CertificateAuthority(authority.directory, "other").ca if ca == "other" else ""
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(other)))
-        assert problem.code == "certificate-unknown", problem
-        assert "'ca'" in problem.hint, problem
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(other)))
+        assert error.code == "certificate-unknown", error
+        assert "'ca'" in error.hint, error
 
 
 @pytest.mark.parametrize(
@@ -183,9 +183,9 @@ async def test_untrusted_ca_is_explained(authority: CertificateAuthority, ca: st
 @pytest.mark.usefixtures("virtual_time")
 async def test_plaintext_port_is_diagnosed(authority: CertificateAuthority, handler: Handler, code: str) -> None:
     async with fake_server(handler) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == code, problem
-        assert f"127.0.0.1:{port}" in problem.message, problem
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))
+        assert error.code == code, error
+        assert f"127.0.0.1:{port}" in error.message, error
 
 
 @pytest.mark.parametrize(
@@ -197,14 +197,14 @@ async def test_tls_port_of_other_service_is_diagnosed(
     authority: CertificateAuthority, handler: Handler, code: str
 ) -> None:
     async with fake_server(handler, tls=authority.server_context("127.0.0.1")) as port:
-        assert (await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))).code == code
+        assert (await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))).code == code
 
 
 @pytest.mark.usefixtures("virtual_time")
 async def test_closed_and_silent_ports_are_diagnosed(authority: CertificateAuthority) -> None:
-    assert (await first_problem("127.0.0.1:1", Tls(str(authority.ca)))).code == "nothing-listening"
+    assert (await first_error("127.0.0.1:1", Tls(str(authority.ca)))).code == "nothing-listening"
     async with fake_server(never_respond) as port:
-        assert (await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))).code == "no-answer"
+        assert (await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))).code == "no-answer"
 
 
 @pytest.mark.usefixtures("virtual_time")
@@ -212,9 +212,9 @@ async def test_disconnect_without_alert_suggests_client_certificate(authority: C
     async with fake_server(
         grant_sessions, tls=authority.server_context("127.0.0.1", requires_client_certificate=True, allows_tls13=False)
     ) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "tls-failed"
-        assert "require a client certificate" in problem.hint
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))
+        assert error.code == "tls-failed"
+        assert "require a client certificate" in error.hint
 
 
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")
@@ -223,16 +223,16 @@ async def test_tls_1_1_is_rejected(authority: CertificateAuthority) -> None:
     context.set_ciphers("ALL:@SECLEVEL=0")
     context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_1
     with tls_alert_server(context) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
-        assert problem.code == "tls-version", problem
+        error = await first_error(f"127.0.0.1:{port}", Tls(str(authority.ca)))
+        assert error.code == "tls-version", error
 
 
 @pytest.mark.usefixtures("virtual_time")
 async def test_plaintext_connection_to_tls_port_is_diagnosed(authority: CertificateAuthority) -> None:
     async with fake_server(grant_sessions, tls=authority.server_context("127.0.0.1")) as port:
-        problem = await first_problem(f"127.0.0.1:{port}", None)
-        assert problem.code == "tls-port"
-        assert "TLS settings" in problem.hint
+        error = await first_error(f"127.0.0.1:{port}", None)
+        assert error.code == "tls-port"
+        assert "TLS settings" in error.hint
 
 
 @pytest.mark.usefixtures("virtual_time")

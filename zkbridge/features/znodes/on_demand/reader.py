@@ -95,7 +95,7 @@ class Reader:
                 results = dict(zip(short, chain.from_iterable(replies), strict=True))
             except CommandError as error:
                 self._failed_listings.extend(map(hash, short))
-                if error.problem.code != "too-large":
+                if error.info.code != "too-large":
                     raise
         if remaining := {path: count for path, count in counts.items() if path not in results}:
             results |= await self._list_separately(remaining)
@@ -116,7 +116,7 @@ class Reader:
                 try:
                     ((results[path],),) = await send(client, [MultiRead(children=[self.to_absolute(path)])])
                 except CommandError as error:
-                    raise cannot_list_error(path, count, error.problem.message) from None
+                    raise cannot_list_error(path, count, error.info.message) from None
                 if hash(path) in self._failed_listings:
                     self._failed_listings.remove(hash(path))
         return results
@@ -139,7 +139,7 @@ class Reader:
             session.min_zxid = connection.session.zxid
         async with self._separate_session_lock, connect_temporarily(session):
             if not session.connected:
-                reason = f" {session.problem.message}" if session.problem else ""
+                reason = f" {session.error.message}" if session.error else ""
                 raise CommandError("not-live", f"Cannot open a second session.{reason}", "Try again in a few seconds.")
             connection.report_probe_session()
             client = self.client.with_session(session).paced_by(self._wait_for_budget)

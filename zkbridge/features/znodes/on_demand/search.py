@@ -28,18 +28,18 @@ class WalkingSearch:
         walk = StreamingWalk(self._reader, "/", preview_bytes=preview_bytes, on_many_children="skip")
         hits: list[SearchHit] = []
         searched_count = unreadable_count = 0
-        problem = None
+        error_info = None
         is_done = False
         while not is_done:
             try:
                 entries = await walk.step()
             except CommandError as error:
-                entries, problem = [], error.problem
+                entries, error_info = [], error.info
             hits += await self._match(query, entries)
             searched_count += len(entries)
             unreadable_count += sum(is_unreadable for _, _, is_unreadable in entries)
-            is_complete = walk.is_done and problem is None
-            is_done = is_complete or problem is not None or len(hits) > limit
+            is_complete = walk.is_done and error_info is None
+            is_done = is_complete or error_info is not None or len(hits) > limit
             yield Search(
                 {str(number): hit for number, hit in enumerate(hits[:limit])},
                 searched=searched_count,
@@ -48,7 +48,7 @@ class WalkingSearch:
                 truncated=len(hits) > limit,
                 preview_bytes=preview_bytes,
                 omitted_count=min(unreadable_count + walk.skipped_count, MAX_OMITTED_COUNT),
-                problem=problem,
+                problem=error_info,
             )
 
     async def read(self, request: ReadSearch) -> SearchResults:
@@ -57,12 +57,12 @@ class WalkingSearch:
         walk = StreamingWalk(self._reader, "/", preview_bytes=read_bytes, on_many_children="skip")
         hits: dict[Query, list[SearchHit]] = {query: [] for query in queries}
         partial_count = unreadable_count = 0
-        problem = None
+        error = None
         deadline = asyncio.get_running_loop().time() + READ_DEADLINE_SECONDS
         while not walk.is_done and (unfinished := [query for query in queries if len(hits[query]) <= request.limit]):
             if asyncio.get_running_loop().time() > deadline:
                 message = f"The search did not cover the whole tree within {READ_DEADLINE_SECONDS:g} s."
-                problem = ErrorInfo("too-large", message, "Use /api/find, which walks a subtree page by page.")
+                error = ErrorInfo("too-large", message, "Use /api/find, which walks a subtree page by page.")
                 break
             entries = await walk.step()
             for query in unfinished:
@@ -76,11 +76,11 @@ class WalkingSearch:
         ]
         return SearchResults(
             results,
-            truncated=problem is not None or len(results) < sum(map(len, hits.values())),
+            truncated=error is not None or len(results) < sum(map(len, hits.values())),
             preview_bytes=self._preview_bytes,
             partial_count=partial_count,
             omitted_count=min(unreadable_count + walk.skipped_count, MAX_OMITTED_COUNT),
-            problem=problem,
+            problem=error,
         )
 
     async def _match(self, query: Query, entries: Sequence[WalkEntry]) -> list[SearchHit]:

@@ -129,7 +129,7 @@ class OnDemandTopics:
             except CommandError as error:
                 for topic in topics:
                     _, previous = self._values.get(topic.key) or (0, build_unknown(topic))
-                    values[topic.key] = replace(previous, problem=error.problem)
+                    values[topic.key] = replace(previous, problem=error.info)
             for key in values.keys() & view.topics.keys():
                 self._publish(key, mark_redacted(values[key], self._context.hidden))
 

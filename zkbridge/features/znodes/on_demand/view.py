@@ -56,7 +56,7 @@ class View:
         self._data_version: object = None
         self._list_version: object = None
         self._listed_at: Ms | None = None
-        self._list_problem: ErrorInfo | None = None
+        self._list_error: ErrorInfo | None = None
         self._used_consents: set[str] = set()
         self._sorted: dict[tuple[str, str], list[str]] = {}
 
@@ -89,9 +89,9 @@ class View:
                 values[key] = replace(build_znode(path, tree, self._detector, lambda session: ""), read_at=now_ms)
                 continue
             value = children.build_value(query, pages[key], len(matches[key]))
-            problem = self._list_problem if query.order in ORDERS_BY_NAME else explain_needs_mirror("This order")
-            unlisted = znode.num_children if znode is not None and problem is not None else value.unlisted
-            values[key] = replace(value, unlisted=unlisted, read_at=self._listed_at or now_ms, problem=problem)
+            error = self._list_error if query.order in ORDERS_BY_NAME else explain_needs_mirror("This order")
+            unlisted = znode.num_children if znode is not None and error is not None else value.unlisted
+            values[key] = replace(value, unlisted=unlisted, read_at=self._listed_at or now_ms, problem=error)
         return values
 
     async def _read_znode(self) -> Znode | None:
@@ -116,31 +116,31 @@ class View:
         consents = {topic.parameters.get("list_all", "") for topic in self.topics.values()} - {""}
         version = (znode.czxid, znode.pzxid, znode.aversion, count)
         if consents <= self._used_consents:
-            if self._list_problem is not None and self._list_problem.code == "too-large" and count:
+            if self._list_error is not None and self._list_error.code == "too-large" and count:
                 return
             if count > reading.MANY_CHILDREN:
                 if not consents or self._listed_at is None:
-                    self._set_names([], None, reading.many_children_error(path, count).problem)
+                    self._set_names([], None, reading.many_children_error(path, count).info)
                 return
         if version == self._list_version and self._listed_at is not None:
             self._listed_at = now_ms
         elif reading.MAX_LISTED_CHILDREN >= count > capacity:
-            self._set_names([], None, reading.cannot_list_error(path, count, "Close other long lists first.").problem)
+            self._set_names([], None, reading.cannot_list_error(path, count, "Close other long lists first.").info)
         else:
             try:
                 listings = await self._reader.list_children({path: count} if count else {})
                 self._set_names(listings.get(path) or [], now_ms)
                 self._list_version = version
             except CommandError as error:
-                if error.problem.code != "too-large":
+                if error.info.code != "too-large":
                     raise
-                self._set_names([], None, error.problem)
+                self._set_names([], None, error.info)
         self._used_consents |= consents
 
-    def _set_names(self, names: list[str], listed_at: Ms | None, problem: ErrorInfo | None = None) -> None:
+    def _set_names(self, names: list[str], listed_at: Ms | None, error: ErrorInfo | None = None) -> None:
         self.names = names
         self._listed_at = listed_at
-        self._list_problem = problem
+        self._list_error = error
         self._sorted = {}
 
     async def _select(self, query: ChildrenQuery) -> list[str]:

@@ -207,8 +207,8 @@ async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_ac
             observer = await bridge.enter_async_context(observing(ensemble, history, "plain"))
 
         codes: list[str] = []
-        observer.bridge.features.context.inputs.stream_problem.connect(
-            lambda problem: codes.append(problem.code if problem else "")
+        observer.bridge.features.context.inputs.stream_error.connect(
+            lambda error: codes.append(error.code if error else "")
         )
         if is_watching:  # The problem is reported once, possibly before the last server is back.
             await asyncio.to_thread(wipe)

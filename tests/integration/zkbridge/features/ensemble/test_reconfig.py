@@ -93,8 +93,8 @@ class Bridge:
                 )
                 return preview
             except CommandError as error:
-                assert error.problem.code == "not-live", error.problem
-                assert time.monotonic() < deadline, error.problem
+                assert error.info.code == "not-live", error.info
+                assert time.monotonic() < deadline, error.info
             await asyncio.sleep(0.1)
 
     async def reconfig(self, **params: Any) -> Reconfigured:
@@ -108,14 +108,14 @@ class Bridge:
             try:
                 return await self.reconfig(**params)
             except CommandError as error:
-                assert error.problem.code in ("not-live", "no-quorum"), error.problem
-                assert time.monotonic() < deadline, error.problem
+                assert error.info.code in ("not-live", "no-quorum"), error.info
+                assert time.monotonic() < deadline, error.info
             await asyncio.sleep(0.1)
 
     async def expect_error(self, method: str, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self._dispatcher.execute(method, msgspec.to_builtins(params))
-        return raised.value.problem
+        return raised.value.info
 
 
 @pytest.fixture(scope="module")
@@ -160,12 +160,12 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     )
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
     refusal = (await bridge.preview(roles={"1": "observer"})).refusal
-    for problem in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
-        assert problem is not None
-        assert problem.code == "acl-denied"
-        assert "does not let Zooscope write" in problem.message
-        assert "/zookeeper/config" in problem.hint
-        assert "zooscope docs reconfiguration" in problem.hint
+    for error in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
+        assert error is not None
+        assert error.code == "acl-denied"
+        assert "does not let Zooscope write" in error.message
+        assert "/zookeeper/config" in error.hint
+        assert "zooscope docs reconfiguration" in error.hint
     await asyncio.to_thread(grant, ensemble_of_three, "zooscope", "s3cret")
     preview = await bridge.preview(roles={"1": "observer"})
     assert preview.quorum_after.size == 2
@@ -216,13 +216,13 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
             assert refusal.code == "unsupported", refusal
             assert "reconfigEnabled" in refusal.message, refusal
         assert len(requests) == 1, "the request that detects reconfigEnabled must be sent only once"
-        problem = await bridge.expect_error("ensemble.reconfig", add=[spec], force=True)
-        assert problem.code == "unsupported", problem
-        assert "reconfigEnabled" in problem.message, problem
-        assert "every server" in problem.hint
-        problem = await bridge.expect_error("ensemble.reconfig", remove=["1"])
-        assert problem.code == "would-lose-quorum"
-        assert "the last server" in problem.message
+        error = await bridge.expect_error("ensemble.reconfig", add=[spec], force=True)
+        assert error.code == "unsupported", error
+        assert "reconfigEnabled" in error.message, error
+        assert "every server" in error.hint
+        error = await bridge.expect_error("ensemble.reconfig", remove=["1"])
+        assert error.code == "would-lose-quorum"
+        assert "the last server" in error.message
 
 
 @pytest.mark.thorough
@@ -269,12 +269,12 @@ async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: Ru
             return_exceptions=True,
         )
         (result,) = [outcome for outcome in results if isinstance(outcome, Reconfigured)]
-        (error_code,) = [outcome.problem.code for outcome in results if isinstance(outcome, CommandError)]
+        (error_code,) = [outcome.info.code for outcome in results if isinstance(outcome, CommandError)]
         assert error_code in ("wrong-version", "invalid-state"), results
         (observer,) = [spec.id for spec in result.members if spec.role == "observer"]
-        problem = await bridge.expect_error("ensemble.reconfig", version=version, roles={observer: "participant"})
-        assert problem.code == "wrong-version"
-        assert version in problem.message
+        error = await bridge.expect_error("ensemble.reconfig", version=version, roles={observer: "participant"})
+        assert error.code == "wrong-version"
+        assert version in error.message
         await bridge.wait_for_members("1", "2", "3", observers=observer)
         result = await bridge.reconfig(version=result.version, roles={observer: "participant"})
         assert numbers_in(result.message) == [3, 2, 0, 1]
@@ -306,8 +306,8 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
     )
     await bridge.reconfig_when_live(add=[old_leader_spec])
     await bridge.wait_for_members("1", "2", "3")
-    problem = await bridge.expect_error("ensemble.reconfig", remove=["1", "2", "3"])
-    assert problem.code == "would-lose-quorum"
+    error = await bridge.expect_error("ensemble.reconfig", remove=["1", "2", "3"])
+    assert error.code == "would-lose-quorum"
 
 
 @pytest.mark.thorough
@@ -344,9 +344,9 @@ async def test_invalid_addresses_are_rejected(bridge: Bridge, ensemble_of_three:
         ({"client_port": spec.quorum_port}, "bad-request", "one port for two purposes"),
         ({"host": "a b"}, "bad-request", "is not a valid host"),
     ):
-        problem = await bridge.expect_error("ensemble.reconfig", add=[msgspec.structs.replace(spec, **overrides)])
-        assert problem.code == code, problem
-        assert message in problem.message, problem
+        error = await bridge.expect_error("ensemble.reconfig", add=[msgspec.structs.replace(spec, **overrides)])
+        assert error.code == code, error
+        assert message in error.message, error
     assert await bridge.version() == version
     ensemble_of_three.kill(spec.id)
 

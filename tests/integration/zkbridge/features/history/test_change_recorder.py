@@ -46,7 +46,7 @@ class Harness:
     """Runs a recorder, and stands in for the recorder's mirror and transaction stream."""
 
     def __init__(self, directory: Path) -> None:
-        self.problems: list[ErrorInfo | None] = []
+        self.errors: list[ErrorInfo | None] = []
         self.now = 5.0
         self.tree = Tree()
         children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}
@@ -65,7 +65,7 @@ class Harness:
             hidden=hidden,
             clock=lambda: self.now,
             session_name=lambda session: names.get(session, ""),
-            report_problem=self.problems.append,
+            report_error=self.errors.append,
         )
         self.task = asyncio.create_task(self.recorder.run())
 
@@ -133,17 +133,17 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
     store.writer.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
     store.close()
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.problems or harness.is_complete())
+    await wait_until(lambda: harness.errors or harness.is_complete())
     everything = ReadChanges("/", recursive=True, include_gaps=True)
     harness.create("/b", 2, b"")
     harness.tree.apply({}, 2)
     assert [row.name for row in (await harness.recorder.read(everything)).rows] == ["lost"]
-    assert harness.problems[0] is not None
+    assert harness.errors[0] is not None
     if is_accepted:
         harness.recorder.accept_data_loss()
     else:
         harness.tree.apply({}, 10)
-    await wait_until(lambda: harness.is_complete() and harness.problems[-1] is None)
+    await wait_until(lambda: harness.is_complete() and harness.errors[-1] is None)
     harness.create("/c", harness.tree.zxid + 1, b"")
     rows = (await harness.recorder.read(everything)).rows
     assert [row.name or row.kind for row in rows if row.zxid > 1] == (
@@ -161,7 +161,7 @@ async def test_stream_that_starts_before_the_history_opens_erases_nothing(tmp_pa
     harness.is_streaming = True
     write = Transaction(2, 5.0, 7, (Write("data", "/a", 1, b"new"),))
     harness.recorder.on_transactions([TransactionGap(0, 1), write], "", lambda acl: True)
-    await wait_until(lambda: harness.problems)
+    await wait_until(lambda: harness.errors)
     assert await harness.read_changes() == [("lost", None, "")]
     await harness.stop()
 
@@ -234,12 +234,12 @@ async def test_recording_resumes_after_a_corrupt_file_is_removed(
     monkeypatch.setattr(change_recorder, "RETRY_DELAY_SECONDS", 0.1)
     (tmp_path / CHANGES_FILE).write_bytes(b"broken" * 5_000)
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.problems)
-    assert harness.problems[0] is not None
-    assert CHANGES_FILE in harness.problems[0].message
+    await wait_until(lambda: harness.errors)
+    assert harness.errors[0] is not None
+    assert CHANGES_FILE in harness.errors[0].message
     harness.create("/b", 2, b"new")
     (tmp_path / CHANGES_FILE).unlink()
-    await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
+    await wait_until(lambda: harness.errors[-1] is None and harness.is_complete())
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()
 
@@ -255,12 +255,12 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, original_limit)
     harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
-    await wait_until(lambda: harness.problems)
-    assert harness.problems[0] is not None
-    assert "values.sqlite" in harness.problems[0].message
-    assert "disk I/O error" in harness.problems[0].message
+    await wait_until(lambda: harness.errors)
+    assert harness.errors[0] is not None
+    assert "values.sqlite" in harness.errors[0].message
+    assert "disk I/O error" in harness.errors[0].message
     harness.create("/c", 3, b"new")
-    await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
+    await wait_until(lambda: harness.errors[-1] is None and harness.is_complete())
     await harness.wait_for_backfill()
     assert [(name, len(data or b"")) for name, data, _ in await harness.read_changes()] == [
         ("", 0),
@@ -400,14 +400,14 @@ async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr(subprocess, "Popen", start_and_remember)
     monkeypatch.setattr(change_recorder, "STALL_SECONDS", 0.2)
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.is_complete() and not any(harness.problems[-1:]))
+    await wait_until(lambda: harness.is_complete() and not any(harness.errors[-1:]))
     await harness.read_changes()
     processes[0].send_signal(signal.SIGSTOP)
     try:
         harness.create("/b", 2, b"new")
-        await wait_until(lambda: harness.recorder._is_stalled and any(harness.problems[-1:]))
+        await wait_until(lambda: harness.recorder._is_stalled and any(harness.errors[-1:]))
     finally:
         processes[0].send_signal(signal.SIGCONT)
-    await wait_until(lambda: harness.problems[-1] is None)
+    await wait_until(lambda: harness.errors[-1] is None)
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()

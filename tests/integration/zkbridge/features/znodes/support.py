@@ -68,7 +68,7 @@ class Commands:
         """Run a command that is expected to fail, and return the `ErrorInfo` that describes the error."""
         with pytest.raises(CommandError) as raised:
             await self.call(method, **params)
-        return raised.value.problem
+        return raised.value.info
 
 
 @asynccontextmanager

@@ -55,7 +55,7 @@ class Bridge:
     async def expect_error(self, method: str, path: str, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self.call(method, path, **params)
-        return raised.value.problem
+        return raised.value.info
 
     async def read(self, path: str) -> ZnodeContents:
         contents: ZnodeContents = await self.call("znode.read", path)
@@ -124,15 +124,15 @@ async def test_missing_parents_are_created_atomically(bridge: Bridge, client: Sy
     assert sequential.path == "/n/m/s-0000000000"
     assert client.exists(sequential.path).ephemeralOwner
     assert (await bridge.create("/a/b/d", parents=True)).created_parents == []
-    problem = await bridge.expect_error("znode.create", "/x/y/z", parents=True, topmost_parent="/x/y")
-    assert problem.code == "not-permitted"
+    error = await bridge.expect_error("znode.create", "/x/y/z", parents=True, topmost_parent="/x/y")
+    assert error.code == "not-permitted"
     assert client.exists("/x") is None
-    problem = await bridge.expect_error("znode.create", "/x/y/z", parents=True, acl=READ_ONLY_ACL)
-    assert problem.code == "acl-denied"
-    assert "/x " in problem.message
+    error = await bridge.expect_error("znode.create", "/x/y/z", parents=True, acl=READ_ONLY_ACL)
+    assert error.code == "acl-denied"
+    assert "/x " in error.message
     assert client.exists("/x") is None
-    problem = await bridge.expect_error("znode.create", "/x" * (MAX_CREATED_PARENTS + 2), parents=True)
-    assert problem.code == "bad-request"
+    error = await bridge.expect_error("znode.create", "/x" * (MAX_CREATED_PARENTS + 2), parents=True)
+    assert error.code == "bad-request"
     assert client.exists("/x") is None
     deepest = await bridge.create("/x" * (MAX_CREATED_PARENTS + 1), parents=True)
     assert deepest.created_parents[-1] == "/x" * MAX_CREATED_PARENTS
@@ -169,9 +169,9 @@ async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: Sy
         assert (await bridge.create("/a/b-", sequential=True, parents=True)).path == "/a/b-0000000000"
         assert client.exists("/app/a/b-0000000000")
         assert (await bridge.create("/a/b-", sequential=True)).path == "/a/b-0000000001"
-        problem = await bridge.expect_error("znode.set", "/zookeeper", data=b"", version=-1)
-        assert problem.code == "no-znode"
-        assert "/app" not in problem.message
+        error = await bridge.expect_error("znode.set", "/zookeeper", data=b"", version=-1)
+        assert error.code == "no-znode"
+        assert "/app" not in error.message
 
 
 # Rejected writes
@@ -214,10 +214,10 @@ async def test_errors_have_a_code_a_message_and_a_hint(bridge: Bridge, client: S
     ]
     before = bridge.session.traffic.requests
     for method, path, params, code, message in expected:
-        problem = await bridge.expect_error(method, path, **params)
-        assert problem.code == code, (method, path, params, problem)
-        assert message in problem.message, (method, path, params, problem)
-        assert problem.hint or code == "bad-request"
+        error = await bridge.expect_error(method, path, **params)
+        assert error.code == code, (method, path, params, error)
+        assert message in error.message, (method, path, params, error)
+        assert error.hint or code == "bad-request"
     assert client.get("/a")[0] == b"2"
     assert bridge.session.traffic.requests > before
 
@@ -235,11 +235,11 @@ async def test_acl_error_names_the_missing_permission(
         ("znode.delete", "/a/b", {"version": -1}, "delete", "/a"),
         ("znode.acl", "/a", {"acl": READ_ONLY_ACL, "aversion": -1}, "admin", "/a"),
     ]:
-        problem = await bridge.expect_error(method, path, **params)
-        assert problem.code == "acl-denied", problem
-        assert f"ACL of {acl_path} " in problem.message
-        assert f"'{permission}'" in problem.message
-        assert "ip:127.0.0.1" in problem.message
+        error = await bridge.expect_error(method, path, **params)
+        assert error.code == "acl-denied", error
+        assert f"ACL of {acl_path} " in error.message
+        assert f"'{permission}'" in error.message
+        assert "ip:127.0.0.1" in error.message
     secret = await bridge.read("/secret")
     assert secret.exists
     assert secret.unreadable
@@ -281,10 +281,10 @@ async def test_read_predicts_whether_writes_are_denied(
 async def test_oversized_write_is_rejected_without_losing_the_connection(bridge: Bridge, client: SyncingClient) -> None:
     client.create("/a")
     max_bytes = DEFAULT_MAX_REQUEST_BYTES - REQUEST_HEADER_BYTES - len(SetDataRequest("/a", b"", 0).serialize())
-    problem = await bridge.expect_error("znode.set", "/a", data=bytes(max_bytes + 1), version=0)
-    assert problem.code == "too-large"
-    assert "jute.maxbuffer" in problem.message
-    assert "1,048,576 bytes" in problem.message
+    error = await bridge.expect_error("znode.set", "/a", data=bytes(max_bytes + 1), version=0)
+    assert error.code == "too-large"
+    assert "jute.maxbuffer" in error.message
+    assert "1,048,576 bytes" in error.message
     await bridge.call("znode.set", "/a", data=b"\xff" * max_bytes, version=0)
     assert client.get("/a")[0] == b"\xff" * max_bytes
     assert len((await bridge.read("/a")).data) == max_bytes
@@ -301,9 +301,9 @@ async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> No
         await asyncio.to_thread(running.wait_until_serving)
         async with running_mirror(running.hosts) as mirrored:
             await mirrored.wait_until_live()
-            problem = await Bridge(mirrored).expect_error("znode.create", "/t", kind="ttl", ttl=1_000)
-            assert problem.code == "unsupported"
-            assert "zookeeper.extendedTypesEnabled" in problem.message
+            error = await Bridge(mirrored).expect_error("znode.create", "/t", kind="ttl", ttl=1_000)
+            assert error.code == "unsupported"
+            assert "zookeeper.extendedTypesEnabled" in error.message
             assert (await Bridge(mirrored).create("/c", kind="container")).path == "/c"
     finally:
         running.stop()
@@ -324,8 +324,8 @@ async def test_write_is_not_sent_unless_the_session_is_live(
     }.items():
         with pytest.raises(CommandError) as raised:
             await make_dispatcher(ZnodeCommands(command_client)).execute(method, {"path": "/a", **params})
-        assert raised.value.problem.code == (state if state in ("read-only", "no-quorum") else "not-live")
-        assert "nothing was done" in raised.value.problem.message
+        assert raised.value.info.code == (state if state in ("read-only", "no-quorum") else "not-live")
+        assert "nothing was done" in raised.value.info.message
     assert bridge.session.traffic.requests == requests
 
 
@@ -390,9 +390,9 @@ async def test_write_with_a_lost_reply_is_applied_once(
     pending_write = asyncio.create_task(bridge.expect_error(method, path, **params))
     await bridge.mirroring.wait_until("the write is applied", lambda: write_counter(client)() != before)
     proxy.reset()
-    problem = await pending_write
-    assert problem.code == "unknown"
-    assert "may or may not have happened" in problem.message
+    error = await pending_write
+    assert error.code == "unknown"
+    assert "may or may not have happened" in error.message
     proxy.replies.set()
     await bridge.mirroring.wait_until_live(2)
     assert write_counter(client)() == before + 1
@@ -439,12 +439,12 @@ async def test_write_rejects_recreated_znode_with_the_same_version(bridge: Bridg
     assert old is not None
     assert new is not None
     assert old.version == new.version == 0
-    for problem in (
+    for error in (
         await bridge.expect_error("znode.delete", "/a", version=0, czxid=old.czxid),
         await bridge.expect_error("znode.delete", "/a", version=-1, mzxid=old.mzxid),
         await bridge.expect_error("znode.set", "/a", data=b"x", version=0, mzxid=old.mzxid),
     ):
-        assert problem.code == "wrong-version"
+        assert error.code == "wrong-version"
     assert client.get("/a")[0] == b"new"
     await bridge.call("znode.delete", "/a", version=0, czxid=new.czxid, mzxid=new.mzxid)
     assert (await bridge.expect_error("znode.delete", "/a", version=0, czxid=new.czxid)).code == "no-znode"
@@ -456,9 +456,9 @@ async def test_timed_out_write_is_visible_to_the_next_read_on_the_same_connectio
     monkeypatch.setattr("zkbridge.zookeeper.command_client.WRITE_TIMEOUT_SECONDS", 0.2)
     bridge, proxy = proxied_bridge
     proxy.replies.clear()
-    problem = await bridge.expect_error("znode.set", "/a", data=b"x", version=0)
-    assert problem.code == "unknown"
-    assert "0.2 s" in problem.message
+    error = await bridge.expect_error("znode.set", "/a", data=b"x", version=0)
+    assert error.code == "unknown"
+    assert "0.2 s" in error.message
     proxy.replies.set()
     assert (await bridge.read("/a")).data == b"x"
     assert bridge.session.epoch == 1

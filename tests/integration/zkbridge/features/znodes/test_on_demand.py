@@ -74,7 +74,7 @@ def has_problem(code: str) -> Any:
 async def get_error_code(bridge: EmbeddedBridge, method: str, **params: Any) -> str:
     with pytest.raises(CommandError) as raised:
         await bridge.call(method, **params)
-    return raised.value.problem.code
+    return raised.value.info.code
 
 
 def create_random_tree(zk: KazooClient) -> None:
@@ -215,7 +215,7 @@ async def test_walk_does_not_continue_on_a_server_that_may_be_behind(bridge: Emb
     await bridge.watch("status", lambda value: value["epoch"] > epoch and value["state"] == "on-demand")
     with pytest.raises(CommandError, match="reconnected while") as raised:
         await walk.step()
-    assert raised.value.problem.code == "not-live"  # A job retries this error from its cursor.
+    assert raised.value.info.code == "not-live"  # A job retries this error from its cursor.
 
 
 async def test_missing_chroot_is_reported(

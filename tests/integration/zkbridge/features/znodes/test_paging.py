@@ -37,7 +37,7 @@ class LockingHub:
         try:
             return await self._bridge.call(command.name, **msgspec.structs.asdict(request) | {"znodes": 1})
         except CommandError as error:
-            raise CallError(error.problem) from None
+            raise CallError(error.info) from None
 
 
 @pytest.mark.parametrize(
@@ -72,4 +72,4 @@ async def test_acl_change_between_pages_never_omits_znodes_silently(
             try:
                 assert [item.path + " (unreadable)" * item.unreadable async for item in items] == expected
             except CallError as error:
-                assert error.problem.code == expected
+                assert error.info.code == expected

@@ -242,7 +242,7 @@ async def test_invalid_requests_are_rejected(ensemble: RunningEnsemble) -> None:
             async def error_code(*ops: Operation, atomic: bool = True) -> str:
                 with pytest.raises(CommandError) as raised:
                     await subtrees.apply(*ops, atomic=atomic)
-                return raised.value.problem.code
+                return raised.value.info.code
 
             assert await error_code() == "bad-request"
             assert await error_code(*[Operation("check", "/app")] * 1_001) == "bad-request"
@@ -264,7 +264,7 @@ async def test_invalid_requests_are_rejected(ensemble: RunningEnsemble) -> None:
             subtrees.state = "stale"
             with pytest.raises(CommandError) as raised:
                 await subtrees.count("/app")
-            assert raised.value.problem.code == "not-live"
+            assert raised.value.info.code == "not-live"
 
 
 @pytest.mark.parametrize("atomic", [True, False])

@@ -74,9 +74,9 @@ async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEn
             preview = await commands.call("session.preview", id=session)
             assert preview.refusal is None
             assert preview.close_bytes_is_lower_bound
-            problem = await commands.refusal("session.expire", id=session)
-            assert problem.code == "too-large"
-            assert f"have {close_session_bytes(paths):,} bytes" in problem.message
+            error = await commands.refusal("session.expire", id=session)
+            assert error.code == "too-large"
+            assert f"have {close_session_bytes(paths):,} bytes" in error.message
             assert (await commands.call("znode.read", path="/visible" if chroot else "/app/visible")).exists
 
 
@@ -84,7 +84,7 @@ async def test_size_limit_for_zooscope_ephemerals_holds_under_concurrent_request
     async with commands_on(ensemble) as commands:
         creates = [commands.call("znode.create", path=f"/{n}{'x' * 15_000}", kind="ephemeral") for n in range(8)]
         results = await asyncio.gather(*creates, return_exceptions=True)
-    assert [result.problem.code for result in results if isinstance(result, CommandError)] == ["too-large"] * 4
+    assert [result.info.code for result in results if isinstance(result, CommandError)] == ["too-large"] * 4
 
 
 async def test_size_check_includes_expanded_auth_entries(ensemble: RunningEnsemble) -> None:

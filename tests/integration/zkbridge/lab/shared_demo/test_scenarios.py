@@ -394,7 +394,7 @@ async def test_run_is_refused_during_another_run_or_a_fault(demo: Command, scena
         on_update = on_activity("Starting a node", lambda _: running.append(asyncio.create_task(try_second_run())))
         assert (await scenario_client.run_scenario("chain", on_update)).state == "canceled"
         await asyncio.gather(*running)
-        assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
+        assert [refusal.info.code for refusal in refusals] == ["invalid-state"]
         assert "'Joining the election' is running" in str(refusals[0])
     lab = LabClient(description.read(demo.path).supervisor_socket)
     node = next(name for name in demo.running() if is_node(name))

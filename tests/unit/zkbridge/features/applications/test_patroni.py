@@ -171,7 +171,7 @@ def test_restored_znodes_leave_the_application_unconfirmed_while_its_problem_is_
     servers.delete(*(path for path, (owner, _) in CASE.before.items() if owner))
     servers.run(30)
     loss = ErrorInfo("moved-backwards", "The ensemble is behind.")
-    servers.inputs.session.send(SessionStatus("stale", servers.now, 1, problem=loss), servers.now)
+    servers.inputs.session.send(SessionStatus("stale", servers.now, 1, error=loss), servers.now)
     for path, (owner, data) in CASE.before.items():
         servers.put(path, data, owner, notify=False)
     servers.features.ensemble.data_loss.accept("ann", servers.now)

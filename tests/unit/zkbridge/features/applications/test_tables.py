@@ -148,7 +148,7 @@ async def test_rows_are_filtered_sorted_and_paginated(options: dict[str, Any], e
 async def test_invalid_request_is_rejected(path: str, options: dict[str, Any], code: str) -> None:
     with pytest.raises(CommandError) as error:
         await Application("/k", KAFKA).reader.read(path, **options)
-    assert error.value.problem.code == code
+    assert error.value.info.code == code
 
 
 async def test_rows_are_rebuilt_only_for_changed_kafka_topics(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -56,8 +56,8 @@ ALL_UP = ensemble(s1="following", s2="leading", s3="following")
 def get_rejection(config: DynamicConfig, **fields: Any) -> tuple[str, str]:
     with pytest.raises(InvalidChangeError) as raised:
         plan_change(config, Reconfigure(**fields))
-    assert raised.value.problem.hint
-    return raised.value.problem.code, raised.value.problem.message
+    assert raised.value.info.hint
+    return raised.value.info.code, raised.value.info.message
 
 
 def test_parse_config_accepts_zookeepers_formats() -> None:

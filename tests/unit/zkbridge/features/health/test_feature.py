@@ -105,7 +105,7 @@ def test_lost_session_is_a_warning_with_the_diagnosis() -> None:
     servers = SimulatedServers()
     servers.run()
     error = ErrorInfo("auth-refused", "The credentials were refused.", "Configure others.")
-    servers.inputs.session.send(SessionStatus("stale", servers.now, 1, problem=error), servers.now)
+    servers.inputs.session.send(SessionStatus("stale", servers.now, 1, error=error), servers.now)
     servers.run(10)
     assert (servers.health.status, servers.health.problems) == ("unknown", [])
     servers.run(21)

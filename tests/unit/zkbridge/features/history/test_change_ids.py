@@ -112,4 +112,4 @@ async def test_unknown_id_is_rejected_as_the_end_of_a_page_or_the_state_to_resto
     for request in (bridge.list_changes(before=foreign_id), bridge.commands.subtree(ReadPastSubtree("/", foreign_id))):
         with pytest.raises(CommandError) as raised:
             await request
-        assert raised.value.problem.code == "no-recording"
+        assert raised.value.info.code == "no-recording"

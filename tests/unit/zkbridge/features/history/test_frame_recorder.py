@@ -32,14 +32,14 @@ class Harness:
 
     def __init__(self, directory: Path, cluster: SimulatedCluster) -> None:
         self.cluster = cluster
-        self.problems = list[ErrorInfo | None]()
+        self.errors = list[ErrorInfo | None]()
         values = TopicCache(cluster.topics)
         recorder_class = LabFrameRecorder if cluster.features.context.profile.is_managed else FrameRecorder
         self.recorder = recorder_class(
             Database(HistoryConfig(str(directory), 1 << 30), NO_FILTER),
             values,
             lambda: cluster.now,
-            self.problems.append,
+            self.errors.append,
             cluster.features.history.markers.collect,
         )
         cluster.topics.changed.connect(self.recorder.wake)
@@ -53,7 +53,7 @@ class Harness:
     async def wait_for_status(self, has_problem: bool) -> None:
         """Advance the clock until the recorder reports a problem. If ``has_problem`` is false, wait for recovery."""
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            while not self.problems or (self.problems[-1] is None) is has_problem:
+            while not self.errors or (self.errors[-1] is None) is has_problem:
                 self.cluster.advance(100)
                 await asyncio.sleep(0.01)
 
@@ -206,8 +206,8 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
     (tmp_path / "file").write_text("not a directory")
     task = asyncio.create_task(harness.recorder.run())
     await harness.wait_for_status(has_problem=True)
-    assert harness.problems[0] is not None
-    assert "Time travel" in harness.problems[0].message
+    assert harness.errors[0] is not None
+    assert "Time travel" in harness.errors[0].message
     with pytest.raises(CommandError, match="cannot be read"):
         await harness.recorder.read(harness.cluster.now)
     (tmp_path / "file").unlink()

@@ -52,7 +52,7 @@ async def test_times_before_the_history_and_invalid_topics_are_rejected(past: Pa
     ):
         with pytest.raises(CommandError) as error:
             await past.read_topic(topic, at, **({"path": "/"} if topic == "children" else {}))
-        assert error.value.problem.code == code
+        assert error.value.info.code == code
 
 
 async def test_change_ids_are_stable_across_points_in_time(past: PastTopics) -> None:

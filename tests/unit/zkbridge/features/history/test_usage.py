@@ -47,7 +47,7 @@ def make_commands(recorder: FakeRecorder, hidden: PathFilter | None = None, tree
 async def test_usage_is_unknown_without_a_tree() -> None:
     with pytest.raises(CommandError) as raised:
         await make_commands(FakeRecorder(), tree=Tree()).read(ReadUsage())
-    assert raised.value.problem.code == "not-live"
+    assert raised.value.info.code == "not-live"
 
 
 async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -70,7 +70,7 @@ def test_documented_url_is_accepted(url: str) -> None:
 def test_hostile_url_is_refused_without_being_quoted(url: str) -> None:
     with pytest.raises(CommandError) as error:
         check_browser_url(url)
-    assert "hunter2" not in repr(error.value.problem)
+    assert "hunter2" not in repr(error.value.info)
 
 
 def test_only_the_host_of_slack_gets_an_http_url_to_apprise() -> None:

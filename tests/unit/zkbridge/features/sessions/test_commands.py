@@ -145,7 +145,7 @@ class ExpiryHarness:
     async def expect_error(self, session: int, **params: Any) -> ErrorInfo:
         with pytest.raises(CommandError) as raised:
             await self.expire(session, **params)
-        return raised.value.problem
+        return raised.value.info
 
 
 async def test_expire_records_the_action_and_uses_the_bridges_server(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -196,10 +196,10 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
         (with_leader_role, "leader roles have changed"),
     ):
         harness.registry.fingerprint = current
-        problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=original)
-        assert problem.code == "wrong-version"
-        assert message in problem.message
-        assert "was not expired" in problem.message
+        error = await harness.expect_error(A, ephemeral_count=2, fingerprint=original)
+        assert error.code == "wrong-version"
+        assert message in error.message
+        assert "was not expired" in error.message
     assert harness.attempts == []
     assert harness.records == []
     # The request is still valid if the session has only lost znodes since the preview.
@@ -218,9 +218,9 @@ async def test_expire_waits_for_the_mirror_before_validating(monkeypatch: pytest
         raise ZooKeeperError(-4)
 
     harness.on_catch_up = lose_connection
-    problem = await harness.expect_error(A)
-    assert problem.code == "invalid-state"
-    assert "was not expired" in problem.message
+    error = await harness.expect_error(A)
+    assert error.code == "invalid-state"
+    assert "was not expired" in error.message
     assert harness.attempts == []
 
 
@@ -237,16 +237,16 @@ async def test_invalid_session_id_is_rejected(monkeypatch: pytest.MonkeyPatch, h
     harness = ExpiryHarness(monkeypatch)
     with pytest.raises(CommandError) as raised:
         await harness.commands.expire(ExpireSession(id=hex_id))
-    assert raised.value.problem.code == "bad-request"
+    assert raised.value.info.code == "bad-request"
 
 
 async def test_next_server_is_tried_if_the_close_was_not_sent(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch, SessionNotClosedError("it cannot be reached"))
     assert (await harness.expire(A)).server == "c:3"
     harness = ExpiryHarness(monkeypatch, *(SessionNotClosedError("it cannot be reached") for _ in range(3)))
-    problem = await harness.expect_error(A)
-    assert problem.code == "not-live"
-    assert problem.message.count("cannot be reached") == 3
+    error = await harness.expect_error(A)
+    assert error.code == "not-live"
+    assert error.message.count("cannot be reached") == 3
     assert len(harness.attempts) == 3
 
 
@@ -290,9 +290,9 @@ async def test_unacknowledged_close_succeeds_if_the_session_disappears(
 async def test_expire_fails_if_it_cannot_be_recorded_or_there_is_no_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch)
     harness.is_disk_full = True
-    problem = await harness.expect_error(A)
-    assert problem.code == "failed"
-    assert "No space left" in problem.message
+    error = await harness.expect_error(A)
+    assert error.code == "failed"
+    assert "No space left" in error.message
     harness.client.live = False
     assert (await harness.expect_error(A)).code == "no-quorum"
 

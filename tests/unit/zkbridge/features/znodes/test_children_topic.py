@@ -120,9 +120,9 @@ def test_recreating_a_child_removes_its_tombstone() -> None:
 def test_invalid_parameter_is_named_in_the_error(query: str) -> None:
     with pytest.raises(InvalidTopicError) as raised:
         SimulatedCluster().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
-    problem = raised.value.problem
-    assert problem.code == "bad-topic"
-    assert repr(query.partition("=")[0]) in problem.message
+    error = raised.value.info
+    assert error.code == "bad-topic"
+    assert repr(query.partition("=")[0]) in error.message
 
 
 @given(

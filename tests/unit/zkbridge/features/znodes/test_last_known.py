@@ -133,7 +133,7 @@ def test_last_known_state_applies_only_while_the_ensemble_is_unavailable(
 ) -> None:
     cluster = ExternalCluster()
     cluster.features.ensemble.set_history_end(7, 1_000)
-    status = SessionStatus(state, STALE_SINCE, problem=ErrorInfo(code, "It failed.") if code else None)
+    status = SessionStatus(state, STALE_SINCE, error=ErrorInfo(code, "It failed.") if code else None)
     cluster.inputs.session.send(status, cluster.now)
     assert cluster.value("status").stale_since == stale_since
 

@@ -124,14 +124,14 @@ async def test_walk_fails_instead_of_omitting_znodes_silently(code: str) -> None
         ensemble.client.session.epoch += 1
     with pytest.raises(CommandError) as raised:
         await finish(walk)
-    assert raised.value.problem.code == code
+    assert raised.value.info.code == code
 
 
 async def test_long_list_needs_consent(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reader, "MANY_CHILDREN", 39)
     with pytest.raises(CommandError) as raised:
         await finish(FakeReader().walk())
-    assert raised.value.problem.code == "many-children"
+    assert raised.value.info.code == "many-children"
     assert await finish(FakeReader().walk(on_many_children="list")) == PATHS
     walk = FakeReader().walk(on_many_children="skip")
     assert await finish(walk) == [path for path in PATHS if not path.startswith("/wide/")]

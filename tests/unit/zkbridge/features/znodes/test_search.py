@@ -196,8 +196,8 @@ def test_invalid_query_is_rejected_with_a_reason(
 ) -> None:
     with pytest.raises(InvalidTopicError) as raised:
         Query(text, target, mode)
-    assert raised.value.problem.code == "bad-query"
-    assert message in raised.value.problem.message
+    assert raised.value.info.code == "bad-query"
+    assert message in raised.value.info.message
 
 
 def test_match_reports_its_span_and_excerpt() -> None:

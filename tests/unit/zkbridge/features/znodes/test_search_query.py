@@ -96,4 +96,4 @@ async def test_limit_applies_separately_to_names_and_data() -> None:
 async def test_invalid_query_is_rejected(params: dict[str, object]) -> None:
     with pytest.raises(CommandError) as raised:
         await search(FakeClient(), **params)
-    assert raised.value.problem.code == "bad-request"
+    assert raised.value.info.code == "bad-request"

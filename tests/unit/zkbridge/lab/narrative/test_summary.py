@@ -865,8 +865,8 @@ def test_each_group_is_reported_by_name() -> None:
 
 def test_initial_entry_shows_the_connection_problem() -> None:
     cluster = SimulatedCluster(live=False)
-    problem = ErrorInfo("refused", "127.0.0.1:2181 refused the connection.")
-    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
+    error = ErrorInfo("refused", "127.0.0.1:2181 refused the connection.")
+    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, error=error), cluster.now)
     assert cluster.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
     assert cluster.summary_entries[0].is_ongoing
 

@@ -64,8 +64,8 @@ async def test_commands_are_refused_if_a_workload_znode_is_hidden_or_redacted(hi
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:
             await make_dispatcher(make_commands(hidden=hidden)).execute(method, {})
-        assert refused.value.problem.code == "protected"
-        assert "/" not in refused.value.problem.message
+        assert refused.value.info.code == "protected"
+        assert "/" not in refused.value.info.message
 
 
 async def test_task_loop_notices_a_workload_started_during_an_iteration() -> None:
