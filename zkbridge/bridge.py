@@ -163,7 +163,7 @@ class Bridge:
             config.socket,
             self.features.znodes.published.values,
             hello=self._build_hello,
-            tree_epoch=lambda: context.tree.epoch,
+            session_generation=lambda: context.tree.session_generation,
             answer=self.services.dispatcher.dispatch,
             clock=clock,
             remote_settings=config.remote,

@@ -70,7 +70,7 @@ class CachedTopic:
     def __init__(self) -> None:
         self.subscribers: set[BrowserConnection] = set()
         self.value: Json | None = None
-        self.epoch = 0
+        self.generation = 0
         self.seq = 0
         self.snapshot = ""  # The encoded snapshot frame, created on demand.
         self.unused_since: float | None = None
@@ -387,7 +387,7 @@ class Hub:
             browser.missed_topics.add(key)
         elif topic.value is not None:
             if not topic.snapshot:
-                topic.snapshot = _encode(Snapshot(key, topic.epoch, topic.seq, topic.value))
+                topic.snapshot = _encode(Snapshot(key, topic.generation, topic.seq, topic.value))
             browser.push(topic.snapshot, time.monotonic())
 
     # Frames from the bridge
@@ -400,7 +400,7 @@ class Hub:
             if topic is not None:
                 assert isinstance(frame.data, dict)
                 topic.value = frame.data
-                topic.epoch = frame.epoch
+                topic.generation = frame.epoch
                 topic.seq = frame.seq
                 topic.snapshot = text
                 self._broadcast(frame.topic, topic, text)
@@ -429,7 +429,7 @@ class Hub:
         topic = self._cache.get(frame.topic)
         if topic is None or topic.value is None:
             return
-        if (frame.epoch, frame.seq) != (topic.epoch, topic.seq + 1):
+        if (frame.epoch, frame.seq) != (topic.generation, topic.seq + 1):
             logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], topic.seq, frame.seq)
             topic.value = None
             topic.snapshot = ""

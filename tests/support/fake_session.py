@@ -45,7 +45,7 @@ class FakeSession(Session):
         self.sent.append((request, callback))
 
     def connect(self) -> None:
-        self.epoch += 1
+        self.generation += 1
         self.is_connected = True
         assert self.listener is not None
         self.listener.on_connected()

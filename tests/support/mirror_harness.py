@@ -81,8 +81,8 @@ class MirrorHarness:
             )
             await asyncio.sleep(0.005)
 
-    async def wait_until_live(self, epoch: int = 1) -> None:
-        await self.wait_until("live", lambda: self.mirror.is_live and self.tree.epoch >= epoch)
+    async def wait_until_live(self, generation: int = 1) -> None:
+        await self.wait_until("live", lambda: self.mirror.is_live and self.tree.session_generation >= generation)
 
     async def wait_until_equal(self, client: KazooClient, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
         """Wait until the mirrored tree matches what ``client`` reads. On timeout, report the first difference."""

@@ -151,8 +151,8 @@ class Mirror:
         self._preview_bytes = preview_bytes
         self._hidden_parents = hidden_parents
         self._requires_watch = requires_watch
-        self._attempted_epoch = 0  # The latest connection on which the watch was requested.
-        self._watched_epoch = 0  # The latest connection on which the tree may be read, because its watch is set.
+        self._attempted_generation = 0  # The latest connection on which the watch was requested.
+        self._watched_generation = 0  # The latest connection on which the tree may be read, because its watch is set.
         self._reader = PipelinedReader(session, self._check_reply, preview_bytes, tree.get)
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
         self._reconciler = Reconciler(hidden_parents)
@@ -289,7 +289,7 @@ class Mirror:
         Returns:
             Whether the mirror stayed live during the whole check.
         """
-        epoch = self._session.epoch
+        generation = self._session.generation
         remaining = iter(paths)
         while chunk := list(islice(remaining, RECHECK_CHUNK_SIZE)):
             # A recheck takes three batches. The first reads the znodes, the second lists the children of any znode that
@@ -302,7 +302,7 @@ class Mirror:
                     self.self_check.cancel()
                 self._start_self_check()
                 await finished.wait()
-        return self.is_live and epoch == self._session.epoch
+        return self.is_live and generation == self._session.generation
 
     def accept_data_loss(self) -> None:
         """Accept the current state of an ensemble that has lost changes, even if it is older than the tree."""
@@ -351,17 +351,17 @@ class Mirror:
     def _request_watch(self) -> None:
         """Try to mirror the tree on this connection, unless that is ruled out or has already been tried."""
         session = self._session
-        if self.policy.begin_attempt() and self._attempted_epoch != session.epoch:
-            self._attempted_epoch = session.epoch
+        if self.policy.begin_attempt() and self._attempted_generation != session.generation:
+            self._attempted_generation = session.generation
             # Nothing else is sent until the reply, because a server can reject the watch.
             session.send(AddWatch(session.hosts.to_absolute("/")), self._on_watch_reply)
 
     def _on_watch_reply(self, value: Any, error: int) -> None:
         session = self._session
-        if self._attempted_epoch != session.epoch:
+        if self._attempted_generation != session.generation:
             return  # The attempt was abandoned.
         if error in (UNIMPLEMENTED, MARSHALLING_ERROR) and self._requires_watch:
-            self._attempted_epoch = 0  # There is no watch to remove.
+            self._attempted_generation = 0  # There is no watch to remove.
             self.policy.on_watch_rejected(_explain_rejected_watch(session.server, error))
         elif self._check_reply(error, MARSHALLING_ERROR, UNIMPLEMENTED):
             if session.hosts.chroot and not error:
@@ -374,7 +374,7 @@ class Mirror:
 
     def _start_reading(self) -> None:
         session = self._session
-        self._watched_epoch = session.epoch
+        self._watched_generation = session.generation
         self._read_config()
         if not session.read_only:  # A read-only server would reject the sync, and reply out of order.
             session.send(Sync(session.hosts.to_absolute("/")), self._on_sync_reply)
@@ -438,11 +438,11 @@ class Mirror:
     def _stop_mirroring(self) -> None:
         """Stop mirroring, in a way that allows another attempt on the same connection."""
         session = self._session
-        if self._attempted_epoch == session.epoch:
+        if self._attempted_generation == session.generation:
             for path in (session.hosts.to_absolute("/"), *([CONFIG_PATH] if session.hosts.chroot else [])):
                 session.send(RemoveWatches(path), lambda value, error: None)
-        self._attempted_epoch = 0
-        self._watched_epoch = 0
+        self._attempted_generation = 0
+        self._watched_generation = 0
         self._session.traffic.watches = 0
         if self._state is TreeState.LIVE:
             self._state = TreeState.STALE
@@ -499,7 +499,7 @@ class Mirror:
     def _go_live_without_walk(self) -> None:
         """Mark the tree as live after a reconnect, once the stream has caught up with the newly connected server."""
         self._state = TreeState.LIVE
-        self._tree.epoch = self._session.epoch
+        self._tree.session_generation = self._session.generation
         self._update_chroot_error(clear_others=True)
         self._report_status()
         self._start_self_check()
@@ -590,7 +590,7 @@ class Mirror:
 
     def _start_walk(self) -> None:
         """Start rereading the whole tree. If there is no watch yet, do nothing: `_start_reading` will do it."""
-        if self._session.connected and self._watched_epoch == self._session.epoch:
+        if self._session.connected and self._watched_generation == self._session.generation:
             self._prepare_walk()
             self._report_status()
             self._continue_walk(self._reread_dirty_paths)
@@ -652,7 +652,7 @@ class Mirror:
         self._restore_kinds(fresh_tree)
         zxid = max(0 if self._is_data_loss_accepted else tree.zxid, self._watches.reflected_zxid)
         if self._state is TreeState.EMPTY:
-            tree.adopt(fresh_tree, self._session.epoch, zxid)
+            tree.adopt(fresh_tree, self._session.generation, zxid)
             # Events during the walk may have added children of unreadable znodes, which must not be shown.
             self._unlisted.prune(tree.unreadable)
             self._reconciler.begin(tree, self._watches.concurrent_events.events)
@@ -684,7 +684,7 @@ class Mirror:
         tree = self._tree
         now = self._clock()
         previous_zxid = tree.zxid
-        differences = self._unlisted.after_walk(tree.replace(fresh_tree, self._session.epoch, zxid))
+        differences = self._unlisted.after_walk(tree.replace(fresh_tree, self._session.generation, zxid))
         # If the tree is still live, no connection broke, so the walk was started to skip a backlog of events.
         is_overload = self._state is TreeState.LIVE
         if not is_overload and not self._is_data_loss_accepted:

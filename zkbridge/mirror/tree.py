@@ -50,8 +50,7 @@ class Tree:
     """The last known state of all znodes.
 
     Attributes:
-        epoch: The number of the last connection to ZooKeeper during which the tree was complete. This is unrelated to
-            ZooKeeper's leader epoch.
+        session_generation: The last `Session.generation` during which the tree was complete.
         generation: Increases when the tree is replaced or pruned. Anything derived from the tree must then be rebuilt.
         zxid: The zxid of the latest transaction that the tree includes.
         kinds_known_zxid: A non-ephemeral znode created after this zxid has an unknown kind, because clients cannot
@@ -61,7 +60,7 @@ class Tree:
     """
 
     def __init__(self) -> None:
-        self.epoch = 0
+        self.session_generation = 0
         self.generation = 0
         self.zxid = 0
         self.kinds_known_zxid = 0
@@ -181,12 +180,12 @@ class Tree:
         self._notify(differences)
         return differences
 
-    def replace(self, fresh_tree: FreshTree, epoch: int, zxid: int) -> list[Difference]:
+    def replace(self, fresh_tree: FreshTree, session_generation: int, zxid: int) -> list[Difference]:
         """Replace the whole tree like `adopt`, and return the differences, parents first."""
         old_root = self._root
         old_directories = self._directories
         old_unreadable = self._unreadable
-        self._load(fresh_tree, epoch, zxid)
+        self._load(fresh_tree, session_generation, zxid)
         differences: list[Difference] = []
 
         def compare(path: str, old: PackedZnode | None, new: PackedZnode | None) -> None:
@@ -211,21 +210,21 @@ class Tree:
         self._notify(differences)
         return differences
 
-    def adopt(self, fresh_tree: FreshTree, epoch: int, zxid: int) -> None:
+    def adopt(self, fresh_tree: FreshTree, session_generation: int, zxid: int) -> None:
         """Replace the whole tree, taking ownership of ``fresh_tree``. Znodes whose parent is missing are ignored."""
-        self._load(fresh_tree, epoch, zxid)
+        self._load(fresh_tree, session_generation, zxid)
         self._notify(None)
 
     def _notify(self, differences: Sequence[Difference] | None) -> None:
         for observer in self.observers:
             observer(differences)
 
-    def _load(self, fresh_tree: FreshTree, epoch: int, zxid: int) -> None:
+    def _load(self, fresh_tree: FreshTree, session_generation: int, zxid: int) -> None:
         self._root = fresh_tree.root
         self._directories = _reachable_directories(fresh_tree)
         self._unreadable = {path for path in fresh_tree.unreadable if self._find(path) is not None}
         self._reloading.clear()
-        self.epoch = epoch
+        self.session_generation = session_generation
         self.zxid = zxid
         self.generation += 1
         self._rebuild_indexes()

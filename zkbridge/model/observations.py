@@ -55,14 +55,14 @@ class SessionStatus(msgspec.Struct, frozen=True):
             - 'read-only': The session is connected to a server in read-only mode.
             - 'on-demand': The session is connected, but the tree is not mirrored.
             - 'data-directory': The tree was read from files rather than from a server.
-        epoch: Increases with each connection.
+        generation: Increases with each connection.
         uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
         on_demand: Why the tree is not mirrored. Unlike the state, it stays set during an outage.
     """
 
     state: Literal["connecting", "live", "catching-up", "stale", "read-only", "on-demand", "data-directory"]
     since: Ms
-    epoch: int = 0
+    generation: int = 0
     zxid: int = 0
     server: str = ""
     session: int = 0

@@ -198,7 +198,7 @@ class Snapshot(Message, frozen=True, tag_field="type", tag="snapshot"):
     topic: str
     """The topic, exactly as in the subscription."""
     epoch: int
-    """Counts the bridge's connections to the ensemble. It is unrelated to ZooKeeper's leader epoch."""
+    """The generation of the bridge's session, which counts its connections. It is not ZooKeeper's epoch."""
     seq: int
     """The value's sequence number within the epoch."""
     data: msgspec.Raw | dict[str, Any]

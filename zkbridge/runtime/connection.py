@@ -308,5 +308,5 @@ class Connection:
         if status.state not in (self._logged_state, "catching-up"):  # Catching up is too frequent to log.
             self._logged_state = status.state
             if status.is_serving:
-                location = f"{status.server}, session {format_hex(status.session)}, epoch {status.epoch}"
+                location = f"{status.server}, session {format_hex(status.session)}, generation {status.generation}"
                 logger.info("%s on %s: %d znodes", status.state, location, len(self._context.tree))

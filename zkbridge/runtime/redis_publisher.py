@@ -37,9 +37,9 @@ class RedisPublisher:
     """
 
     def __init__(
-        self, address: str, run_id: str, values: TopicCache, clock: Callable[[], Ms], epoch: Callable[[], int]
+        self, address: str, run_id: str, values: TopicCache, clock: Callable[[], Ms], generation: Callable[[], int]
     ) -> None:
-        self.writer = FrameWriter(values, clock, epoch, self._build_heartbeat, self._publish)
+        self.writer = FrameWriter(values, clock, generation, self._build_heartbeat, self._publish)
         self._run_id = run_id
         self._redis: Redis = Redis.from_url(
             address,
@@ -48,7 +48,7 @@ class RedisPublisher:
             retry=Retry(NoBackoff(), 0),
         )
         self._hubs_by_topic: dict[str, set[FrameWriter]] = {}
-        # The epoch and sequence number of each topic that was published since the last heartbeat.
+        # The generation and sequence number of each topic that was published since the last heartbeat.
         self._last_published: dict[str, tuple[int, int]] = {}
         self._heartbeat_count = 0
 

@@ -80,8 +80,8 @@ class StreamServer:
 
     Args:
         hello: Returns the first frame of a connection.
-        tree_epoch: Returns `Tree.epoch`, which numbers the bridge's connections to ZooKeeper and is unrelated to
-            ZooKeeper's leader epoch. When it changes, the complete value of every topic is sent again.
+        session_generation: Returns `Tree.session_generation`. When it changes, the complete value of every topic is
+            sent again. Frames carry it as ``epoch``.
         answer: Executes a call and returns the result. It must not raise an exception.
         remote_settings: The TLS listener and Redis settings for remote web processes, from the cluster's ``bridges``
             table. None if all web processes are local.
@@ -93,7 +93,7 @@ class StreamServer:
         values: TopicCache,
         *,
         hello: Callable[[], Hello],
-        tree_epoch: Callable[[], int],
+        session_generation: Callable[[], int],
         answer: Callable[[Call], Awaitable[Result]],
         clock: Callable[[], Ms],
         remote_settings: Bridges | None = None,
@@ -102,7 +102,7 @@ class StreamServer:
         self._remote_settings = remote_settings
         self.values = values
         self.hello = hello
-        self.tree_epoch = tree_epoch
+        self.session_generation = tree_generation
         self.answer = answer
         self.clock = clock
         self.redis_publisher: RedisPublisher | None = None
@@ -144,7 +144,7 @@ class StreamServer:
             from zkbridge.runtime.redis_publisher import RedisPublisher  # redis-py is an optional dependency.
 
             self.redis_publisher = RedisPublisher(
-                self._remote_settings.redis_url, self.hello().run, self.values, self.clock, self.tree_epoch
+                self._remote_settings.redis_url, self.hello().run, self.values, self.clock, self.session_generation
             )
             self._redis_task = asyncio.create_task(self.redis_publisher.run())
 
@@ -227,7 +227,7 @@ class _HubConnection:
         self._server = server
         self._connection = connection
         self.writer = FrameWriter(
-            server.values, server.clock, server.tree_epoch, lambda: server.build_heartbeat(self), self._send
+            server.values, server.clock, server.session_generation, lambda: server.build_heartbeat(self), self._send
         )
         self._enqueue = self.writer.enqueue
         self._running_call_ids: dict[asyncio.Task[None], int] = {}

@@ -135,7 +135,7 @@ class _Subscription:
     sent: Json | None = None  # The last value sent, or None if the next frame must be a snapshot.
     has_new_subscriber: bool = False
     revision: int = -1
-    epoch: int = -1
+    generation: int = -1
     seq: int = 0
     due_at: Ms = 0
     sustained_due_at: Ms = -math.inf
@@ -203,11 +203,11 @@ class HubSubscriptions:
         for key in list(self._subscriptions):
             self.unsubscribe(key)
 
-    def has_changes(self, epoch: int) -> bool:
+    def has_changes(self, generation: int) -> bool:
         """Return whether `step` has any topic to recompute."""
-        return not all(self._is_current(subscription, epoch) for subscription in self._subscriptions.values())
+        return not all(self._is_current(subscription, generation) for subscription in self._subscriptions.values())
 
-    def step(self, now: Ms, epoch: int) -> tuple[list[Frame], Ms | None]:
+    def step(self, now: Ms, generation: int) -> tuple[list[Frame], Ms | None]:
         """Compute the frames that are due. Stop after about `STEP_BUDGET_SECONDS` of CPU time.
 
         Returns:
@@ -218,7 +218,7 @@ class HubSubscriptions:
         next_due_at: Ms | None = None
         waiting: list[_Subscription] = []
         for subscription in self._subscriptions.values():
-            if self._is_current(subscription, epoch):
+            if self._is_current(subscription, generation):
                 continue
             if not self._values.ready(subscription.topic):
                 continue
@@ -232,7 +232,7 @@ class HubSubscriptions:
             if self._cpu_clock() > deadline:
                 return frames, now
             subscription.last_turn = next(self._turns)
-            frame = self._build_frame(subscription, now, epoch)
+            frame = self._build_frame(subscription, now, generation)
             if (
                 subscription.has_new_subscriber
                 and subscription.sent is not None
@@ -241,7 +241,7 @@ class HubSubscriptions:
                 # Existing subscribers need the delta, if there is one, and the new subscriber needs a snapshot.
                 if frame is not None:
                     frames.append(frame)
-                frame = Snapshot(subscription.topic.key, epoch, subscription.seq, subscription.sent)
+                frame = Snapshot(subscription.topic.key, generation, subscription.seq, subscription.sent)
             subscription.has_new_subscriber = False
             if frame is not None:
                 subscription.schedule_next_frame(now)
@@ -262,14 +262,16 @@ class HubSubscriptions:
         rounds = zip_longest(*(queues[user] for user in users))
         return [subscription for turns in rounds for subscription in turns if subscription is not None]
 
-    def _is_current(self, subscription: _Subscription, epoch: int) -> bool:
-        return subscription.epoch == epoch and subscription.revision == self._values.revision(subscription.topic)
+    def _is_current(self, subscription: _Subscription, generation: int) -> bool:
+        return subscription.generation == generation and subscription.revision == self._values.revision(
+            subscription.topic
+        )
 
-    def _build_frame(self, subscription: _Subscription, now: Ms, epoch: int) -> Frame | None:
+    def _build_frame(self, subscription: _Subscription, now: Ms, generation: int) -> Frame | None:
         topic = subscription.topic
         computed = self._values.latest(topic, now)
-        if subscription.epoch != epoch:
-            subscription.epoch = epoch
+        if subscription.generation != generation:
+            subscription.generation = generation
             subscription.sent = None
         subscription.revision = computed.revision
         if computed.error is not None:
@@ -277,14 +279,14 @@ class HubSubscriptions:
         if subscription.sent is None:
             subscription.sent = computed.json
             subscription.seq = self._values.next_seq()
-            return Snapshot(topic.key, epoch, subscription.seq, computed.json)
+            return Snapshot(topic.key, generation, subscription.seq, computed.json)
         patch = create_patch(subscription.sent, computed.json)
         subscription.sent = computed.json
         if not patch:
             return None
         subscription.seq += 1
         self._values.note_seq(subscription.seq)
-        return Delta(topic.key, epoch, subscription.seq, patch)
+        return Delta(topic.key, generation, subscription.seq, patch)
 
 
 def _align_to_interval(due_at: Ms) -> Ms:

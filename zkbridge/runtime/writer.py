@@ -47,7 +47,7 @@ class FrameWriter:
         self,
         values: TopicCache,
         clock: Callable[[], Ms],
-        epoch: Callable[[], int],
+        generation: Callable[[], int],
         build_heartbeat: Callable[[], Message],
         sink: Callable[[Message, bytes], Awaitable[None]],
     ) -> None:
@@ -55,7 +55,7 @@ class FrameWriter:
         self.subscriptions = HubSubscriptions(values, time.thread_time)
         self.outgoing: deque[Message] = deque()
         self._clock = clock
-        self._epoch = epoch
+        self._generation = generation
         self._build_heartbeat = build_heartbeat
         self._sink = sink
 
@@ -66,7 +66,7 @@ class FrameWriter:
 
     def wake_if_changed(self) -> None:
         """Wake `run` only if a subscribed topic has changed. This is cheaper than `wake` when nothing has changed."""
-        if self.subscriptions.has_changes(self._epoch()):
+        if self.subscriptions.has_changes(self._generation()):
             self._changed.set()
 
     def enqueue(self, frame: Message) -> None:
@@ -86,7 +86,7 @@ class FrameWriter:
                 await self._send(self._build_heartbeat())
                 heartbeat_due_at = loop.time() + HEARTBEAT_INTERVAL_SECONDS
             started_at = time.thread_time()
-            frames, next_due_at = self.subscriptions.step(self._clock(), self._epoch())
+            frames, next_due_at = self.subscriptions.step(self._clock(), self._generation())
             cost_seconds = time.thread_time() - started_at
             for frame in frames:
                 await self._send(frame)

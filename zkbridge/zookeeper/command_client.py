@@ -95,12 +95,12 @@ class CommandClient:
         self._servers = servers
         self._tls = tls
         # The largest request size that all servers are known to accept. The size must be probed again after a
-        # reconnection or a change in the set of servers. `_size_probe_key` detects both: it includes `Session.epoch`,
+        # reconnection or a change in the set of servers. `_size_probe_key` detects both: it includes `Session.generation`,
         # which counts the session's connections.
         self._accepted_bytes = ALWAYS_ACCEPTED_BYTES
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
-        self._auth_entry_epoch: int | None = None
+        self._auth_entry_generation: int | None = None
         self._wait_for_budget = wait_for_budget
 
     def paced_by(self, wait_for_budget: Callable[[int], Awaitable[None]]) -> CommandClient:
@@ -222,14 +222,14 @@ class CommandClient:
         auth_entries = sum(entry.scheme == "auth" for acl in acls for entry in acl)
         if not auth_entries:
             return 0
-        if self._auth_entry_epoch != self.session.epoch:
+        if self._auth_entry_generation != self.session.generation:
             self.require_connection()
-            epoch = self.session.epoch
+            generation = self.session.generation
             (reply,) = await self.read(WhoAmI())
             self._auth_entry_bytes = (
                 expanded_auth_bytes(reply.value) if isinstance(reply, Reply) else ASSUMED_AUTH_ENTRY_BYTES
             )
-            self._auth_entry_epoch = epoch
+            self._auth_entry_generation = generation
         return auth_entries * self._auth_entry_bytes
 
     async def check_size(self, length: int) -> None:
@@ -240,7 +240,7 @@ class CommandClient:
         if length <= ALWAYS_ACCEPTED_BYTES:
             return
         servers = frozenset({*self.session.hosts.servers, *self._servers()})
-        probe_key = (self.session.epoch, servers)
+        probe_key = (self.session.generation, servers)
         if self._size_probe_key == probe_key and length <= self._accepted_bytes:
             return
         self.require_connection()

@@ -107,7 +107,7 @@ class Discovery:
         self._on_probe_session = on_probe_session
         self._states: dict[Address, _AddressState] = {}
         self._last_config: str | None = None
-        self._last_epoch = 0
+        self._last_generation = 0
         # The connect string entry that the session is connected to, and the IP address that this entry resolved to.
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
@@ -168,10 +168,10 @@ class Discovery:
     def step(self) -> list[asyncio.Task[None]]:
         """Start the identifications that are due, and return those in progress."""
         config = self._config()
-        if config != self._last_config or self._session.epoch != self._last_epoch:
+        if config != self._last_config or self._session.generation != self._last_generation:
             # A reconfiguration can reassign IDs, and a broken connection can mean that a proxy switched servers.
             self._last_config = config
-            self._last_epoch = self._session.epoch
+            self._last_generation = self._session.generation
             for state in self._states.values():
                 state.is_suspect = state.is_suspect or bool(state.samples)
         candidates = (*self.members, *self._configured_members())
@@ -327,7 +327,7 @@ class Discovery:
         # An advertised name may resolve to a foreign server, so send credentials only to connect string addresses.
         credentials = self._credentials if address in self._hosts().servers else None
         async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection, self._sampling:
-            epoch = self._session.epoch
+            generation = self._session.generation
             zxid_before = await installation.synced_zxid(self._session)
             sample = await sample_session(
                 connection, address[0], IDENTIFY_TIMEOUT_SECONDS, credentials=credentials, min_zxid=zxid_before
@@ -335,7 +335,7 @@ class Discovery:
             is_same = await installation.shares_zxids(self._session, zxid_before, sample)
         if is_same:
             self._on_probe_session()
-        if epoch != self._session.epoch:
+        if generation != self._session.generation:
             raise ProbeSessionError("Zooscope's session moved during the comparison")
         # A leader answers a sync without asking its followers, so a deposed one keeps reporting its old zxid until it
         # notices. Zxids of different epochs therefore prove nothing about a server that looks like one of ours.

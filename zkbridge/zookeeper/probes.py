@@ -61,7 +61,7 @@ class BridgeSession(Protocol):
     """The part of `zkbridge.zookeeper.session.Session` that the probes use."""
 
     @property
-    def epoch(self) -> int: ...
+    def generation(self) -> int: ...
     @property
     def zxid(self) -> int: ...
     async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool: ...
@@ -96,7 +96,7 @@ class ServerProbes:
         self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
         self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
         self._clock_offsets: dict[str, float] = {}
-        # Maps each server ID to (epoch, reply). The reply is the server's last reply to ``srvr``, and the epoch
+        # Maps each server ID to (generation, reply). The reply is the server's last reply to ``srvr``, and the generation
         # identifies the connection that the bridge's session had at that time.
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
         self._has_unresponsive_peer = False
@@ -172,7 +172,7 @@ class ServerProbes:
     async def _query(self, member: Member) -> Probe:
         if member.address_certainty == "nowhere":
             return Probe(member, self._clock(), reason=_ADDRESS_UNKNOWN)
-        epoch = self._session.epoch if self._session is not None else 0
+        generation = self._session.generation if self._session is not None else 0
         try:
             reply = await query_srvr(member.host, member.port, PROBE_TIMEOUT_SECONDS, tls=self._tls)
         except FourLetterWordError as error:
@@ -185,7 +185,7 @@ class ServerProbes:
                 unconfirmed = msgspec.structs.replace(member, address_certainty="nowhere")
                 return Probe(unconfirmed, self._clock(), reason=_UNCONFIRMED.format(member.address))
             member = confirmed
-        self._last_replies[member.id] = (epoch, reply)
+        self._last_replies[member.id] = (generation, reply)
         return await self._build_probe(member, reply, _SRVR_NOT_ALLOWED if reply.mode == "mute" else "")
 
     async def _probe_indirectly(self, member: Member, error: FourLetterWordError) -> Probe:
@@ -197,8 +197,8 @@ class ServerProbes:
         if session is not None:
             # The last reply is still valid if the session has stayed connected, because a server closes all connections
             # before it takes another role (Learner.shutdown and Leader.shutdown).
-            epoch, last_reply = self._last_replies.get(member.id, (0, SrvrReply("mute")))
-            last_reply = last_reply if epoch == session.epoch else SrvrReply("mute")
+            generation, last_reply = self._last_replies.get(member.id, (0, SrvrReply("mute")))
+            last_reply = last_reply if generation == session.generation else SrvrReply("mute")
             return Probe(member, self._clock(), last_reply.mode, reason, last_reply.version, session.zxid)
         self._clock_offsets.pop(member.id, None)
         failure: ProbeFailure = "timeout" if error.timed_out else "refused"

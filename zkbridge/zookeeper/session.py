@@ -1,7 +1,6 @@
 """Maintain one session with the ensemble: connect, reconnect, fail over, and report why there is no connection.
 
-Each new TCP connection starts an *epoch*, which is unrelated to ZooKeeper's leader epoch. A *round* is one attempt to
-connect to each server in turn.
+Each new TCP connection starts a *generation*. A *round* is one attempt to connect to each server in turn.
 
 The `SessionListener` receives events on the event loop, in the order in which they arrived. It must not block.
 
@@ -84,7 +83,7 @@ AdmissionCheck = Callable[[WireConnection, tuple[str, int], str, bool], Awaitabl
 
 class SessionListener(Protocol):
     def on_connected(self) -> None:
-        """Handle a new connection, which starts a new epoch."""
+        """Handle a new connection, which starts a new generation."""
 
     def event(self, event: WatchEvent) -> None:
         """Handle a watch event. Its path is relative to the chroot, or '' if the znode is outside the chroot."""
@@ -129,7 +128,7 @@ class Session:
         self.hosts = hosts
         self._filter = SessionFilter(hidden, hosts) if hidden else None
         self.listener: SessionListener | None = None
-        self.epoch = 0
+        self.generation = 0
         self.min_zxid = 0
         self.server = ""
         self.id = 0
@@ -295,7 +294,7 @@ class Session:
         # Keep the order of the connect string for the first connection. The string may list unrelated ensembles, and
         # the first connection decides which one is shown. A random order could select a different ensemble after each
         # restart, which would mix their histories.
-        shuffle = bool(self.epoch) or admission_check is None
+        shuffle = bool(self.generation) or admission_check is None
         for host, address, port in await self._resolve_addresses(attempts, shuffle=shuffle):
             if self._is_closing:
                 return True
@@ -460,9 +459,9 @@ class Session:
         self._splitter = MultiReadSplitter(
             partial(send_with_retries, connection.send_all), is_supported=connection.capabilities.supports(MultiRead())
         )
-        self.epoch += 1
+        self.generation += 1
         self.traffic.watches = 0
-        log.info("Connected with session 0x%x to %s, epoch %d", granted.session, self.server, self.epoch)
+        log.info("Connected with session 0x%x to %s, generation %d", granted.session, self.server, self.generation)
         if self.listener is not None:
             self.listener.on_connected()
         started_at = loop.time()
@@ -544,7 +543,7 @@ def build_session_status(
         state = "read-only"
     elif is_live:
         state = "live" if behind_since is None else "catching-up"
-    elif has_published or (on_demand is not None and session.epoch):
+    elif has_published or (on_demand is not None and session.generation):
         state = "stale"
     since = previous.since
     if state == "catching-up" and behind_since is not None:
@@ -554,7 +553,7 @@ def build_session_status(
     return SessionStatus(
         state=state,
         since=since,
-        epoch=session.epoch,
+        generation=session.generation,
         zxid=zxid,
         server=session.server,
         session=session.id,

@@ -184,7 +184,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
             socket,
             TopicCache(searches, searches.release),
             hello=lambda: Hello("", "", 0),
-            tree_epoch=lambda: 1,
+            session_generation=lambda: 1,
             answer=answer,
             clock=lambda: time.time() * 1000,
         )

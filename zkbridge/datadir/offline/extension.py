@@ -113,7 +113,7 @@ class OfflineConnection(Connection):
         tree = self._context.tree
         # Unlike a server's replies, the files reveal the kind of every znode, including containers and TTL znodes.
         tree.kinds_known_zxid = (1 << 63) - 1
-        tree.adopt(loaded.fresh_tree, epoch=1, zxid=loaded.zxid)
+        tree.adopt(loaded.fresh_tree, session_generation=1, zxid=loaded.zxid)
         self.session.open(tree, loaded.details)
         self._at_ms = loaded.at_ms
         self._loader.percent = 0
@@ -141,7 +141,7 @@ class OfflineConnection(Connection):
         status = SessionStatus(
             "data-directory" if is_loaded else "connecting",
             self._at_ms or self._context.started_at,
-            self.session.epoch,
+            self.session.generation,
             self.session.zxid,
             error=self._error,
             data_directory=directory,

@@ -46,11 +46,11 @@ class OfflineSession(Session):
         self._details = details
         self.server = "the data directory"
         self.read_only = True
-        self.epoch = tree.epoch
+        self.generation = tree.session_generation
 
     @property
     def connected(self) -> bool:
-        return self.epoch > 0
+        return self.generation > 0
 
     @property
     def zxid(self) -> int:

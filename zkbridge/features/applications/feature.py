@@ -101,7 +101,7 @@ class ApplicationsFeature:
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         previous = self._previous_session
         self._previous_session = status
-        if status.is_serving and (not previous.is_serving or previous.epoch != status.epoch):
+        if status.is_serving and (not previous.is_serving or previous.generation != status.generation):
             self._reload(now_ms)
             self.is_loaded = True
 

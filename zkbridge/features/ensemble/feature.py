@@ -221,7 +221,7 @@ class EnsembleFeature:
         )
 
     def _note_response(self, status: SessionStatus, now_ms: Ms) -> None:
-        if status.epoch or (status.error is not None and status.error.code == "no-quorum"):
+        if status.generation or (status.error is not None and status.error.code == "no-quorum"):
             self.state.has_responded = True
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:

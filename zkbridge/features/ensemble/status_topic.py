@@ -53,7 +53,7 @@ def build_status(
     """Compute the topic's value. ``quorum`` and ``quorum_lost_at`` are None until the servers have been polled."""
     # Before the first connection, the servers may seem to be down only because a host or port is wrong. Do not report a
     # lost quorum at that stage unless the session has diagnosed one too.
-    can_report_no_quorum = session_status.epoch > 0 or (
+    can_report_no_quorum = session_status.generation > 0 or (
         session_status.error is not None and session_status.error.code == "no-quorum"
     )
     is_quorum_lost = (
@@ -83,7 +83,7 @@ def build_status(
         state="no-quorum" if is_quorum_lost else session_status.state,
         since=since,
         cluster=cluster,
-        epoch=session_status.epoch,
+        epoch=session_status.generation,
         lab=is_managed,
         zxid=format_hex(session_status.zxid) if session_status.zxid and not session_status.on_demand else "",
         server=session_status.server if session_status.state != "stale" and not is_quorum_lost else "",

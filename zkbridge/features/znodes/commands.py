@@ -98,7 +98,7 @@ class ZnodeCommands:
         self._find_write_warning = find_write_warning
         self._last_known = last_known
         self._allow_changes = allow_changes
-        self._skips_acls_by_epoch: dict[int, bool] = {}
+        self._skips_acls_by_generation: dict[int, bool] = {}
         self._skip_acl_lock = asyncio.Lock()
         self._client = client
         self._hidden = hidden
@@ -348,19 +348,19 @@ class ZnodeCommands:
                 leader checks the ACL before the version (PrepRequestProcessor), so BAD_VERSION means that ACLs are
                 skipped.
         """
-        epoch = self._client.session.epoch
-        if self._allow_changes and epoch not in self._skips_acls_by_epoch:
+        generation = self._client.session.generation
+        if self._allow_changes and generation not in self._skips_acls_by_generation:
             try:
                 # Even read-only users can trigger the probe. The lock keeps concurrent reads from each sending one.
                 async with asyncio.timeout(READ_TIMEOUT_SECONDS), self._skip_acl_lock:
-                    if epoch not in self._skips_acls_by_epoch:
+                    if generation not in self._skips_acls_by_generation:
                         await self._client.write(probe)
             except ZooKeeperError as error:
                 if error.code in (errors.NO_AUTH, errors.BAD_VERSION):
-                    self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
+                    self._skips_acls_by_generation = {generation: error.code == errors.BAD_VERSION}
             except (CommandError, TimeoutError):
                 pass  # Assume that the servers enforce ACLs, so that the read can still be answered.
-        return self._skips_acls_by_epoch.get(epoch, False)
+        return self._skips_acls_by_generation.get(generation, False)
 
     async def _synced_read(self, sync_path: str, *requests: ZooKeeperRequest) -> list[Reply | ZooKeeperError]:
         """Send reads after a sync with the leader. A read-only server has no leader, so the sync is skipped."""

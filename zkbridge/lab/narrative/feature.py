@@ -188,7 +188,7 @@ class NarrativeFeature:
         self._previous_session = status
         self._initial_state.problem = status.error.message if status.error is not None else ""
         self._on_ensemble(now_ms)
-        if status.is_serving and (not previous.is_serving or previous.epoch != status.epoch):
+        if status.is_serving and (not previous.is_serving or previous.generation != status.generation):
             is_initial = self._initial_state.live_since is None
             if is_initial:
                 self._initial_state.live_since = now_ms

@@ -135,7 +135,7 @@ async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
         assert ACCEPT_HINT in error.hint
         assert harness.mirror.status.state == "stale"
         assert len(harness.tree) == size
-        assert harness.session.epoch == 1
+        assert harness.session.generation == 1
         harness.mirror.accept_data_loss()
         await harness.wait_until_live(2)
         assert len(harness.tree) == size - ZNODE_COUNT
@@ -239,7 +239,7 @@ async def test_log_stays_intact_if_clock_jumps_during_gap(ensemble: RunningEnsem
         ):
             for new_offset in (3_600_000.0, -3_600_000.0, 0.0):
                 await harness.wait_until_live()
-                epoch = harness.session.epoch
+                generation = harness.session.generation
                 client.create("/seen-", sequence=True)
                 await harness.wait_until_equal(client)
                 proxy.replies.clear()
@@ -248,7 +248,7 @@ async def test_log_stays_intact_if_clock_jumps_during_gap(ensemble: RunningEnsem
                 offset = new_offset
                 client.create("/unseen-", sequence=True)
                 proxy.replies.set()
-                await harness.wait_until_live(epoch + 1)
+                await harness.wait_until_live(generation + 1)
                 await harness.wait_until_equal(client)
                 assert harness.mirror.status.state == "live"
                 assert harness.mirror.self_check.mismatches == 0

@@ -1,7 +1,7 @@
 """Test the mirror under connection resets, network partitions and slow links.
 
 A "walk" reads the whole tree. A "gap" is an entry in the change log that marks a period in which the mirror may have
-missed changes. A session's "epoch" counts its connections, and is unrelated to ZooKeeper's leader epoch.
+missed changes.
 """
 
 from __future__ import annotations
@@ -84,13 +84,13 @@ async def test_each_connection_reset_logs_one_gap_and_tree_recovers(
             writer_task = asyncio.create_task(write_until_stopped(first, stop))
             for number in range(RESET_COUNT):
                 await asyncio.sleep(0.05 * number / RESET_COUNT)
-                epoch = harness.session.epoch
+                generation = harness.session.generation
                 proxy.reset()
-                await harness.wait_until_live(epoch + 1)
+                await harness.wait_until_live(generation + 1)
             stop.set()
             assert await writer_task > 100
             await harness.wait_until_equal(second)
-            assert len(gaps(harness)) == harness.session.epoch - 1 >= RESET_COUNT
+            assert len(gaps(harness)) == harness.session.generation - 1 >= RESET_COUNT
             # Consecutive gaps can overlap, because a walk may read a znode that changed after the mirror's latest zxid.
             starts, ends = map(list, zip(*gaps(harness), strict=True))
             assert starts == sorted(starts)
@@ -141,13 +141,13 @@ async def test_session_fails_over_after_partition_in_any_direction(ensemble: Run
             for directions in (["requests"], ["replies"], ["requests", "replies"]):
                 await harness.wait_until("live", lambda: harness.mirror.status.state == "live")
                 partitioned = proxies[int(harness.session.server.rpartition(":")[2])]
-                epoch = harness.session.epoch
+                generation = harness.session.generation
                 for direction in directions:
                     getattr(partitioned, direction).clear()
                 with ensemble.client() as client:
                     path = client.create("/unseen-", sequence=True)
                     await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
-                    await harness.wait_until_live(epoch + 1)
+                    await harness.wait_until_live(generation + 1)
                     assert path in harness.tree
                     assert harness.mirror.status.state == "live"
                     await harness.wait_until_equal(client)
@@ -166,7 +166,7 @@ async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemb
         with ensemble.client() as client:
             await harness.wait_until_live()
             before = harness.session.id
-            epoch = harness.session.epoch
+            generation = harness.session.generation
             proxy.requests.clear()
             proxy.replies.clear()
             started_at = time.monotonic()
@@ -176,7 +176,7 @@ async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemb
             proxy.reset()
             proxy.requests.set()
             proxy.replies.set()
-            await harness.wait_until_live(epoch + 1)
+            await harness.wait_until_live(generation + 1)
             assert harness.session.id != before
             gap, created = harness.changes
             assert (gap.kind, created.kind, created.path) == ("gap", "created", "/meanwhile")
@@ -199,7 +199,7 @@ async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
                 assert time.monotonic() - started_at > 2 * harness.session.timeout_ms / 1000
                 client.create("/later")
                 await harness.wait_until("the change arrives", lambda: "/later" in harness.tree)
-                assert harness.session.epoch == 1
+                assert harness.session.generation == 1
                 assert harness.mirror.status.error is None
                 await harness.wait_until_equal(client)
 
@@ -212,12 +212,12 @@ async def test_znode_recreated_during_walk_is_logged_consistently(ensemble: Runn
         async with proxied(ensemble.plan.ports[0].client) as proxy:
             proxy.rate = SLOW_BYTES_PER_SECOND
             async with running_mirror(f"127.0.0.1:{proxy.port}") as harness:
-                for epoch in (1, 2):
+                for generation in (1, 2):
                     await harness.wait_until("a walk is in progress", lambda: harness.mirror.status.znodes_read > 1)
                     assert not harness.mirror.is_live
                     await asyncio.to_thread(recreate_repeatedly, client, 1_000)
                     proxy.rate = 0
-                    await harness.wait_until_live(epoch)
+                    await harness.wait_until_live(generation)
                     await harness.wait_until_equal(client)
                     proxy.rate = SLOW_BYTES_PER_SECOND
                     proxy.reset()

@@ -100,7 +100,7 @@ async def test_mirror_retries_rejected_reads_on_the_same_connection(
             await asyncio.to_thread(create_children, "/after")
             await mirror.wait_until_equal(client)
             assert proxy.rejections > 0
-            assert mirror.session.epoch == 1
+            assert mirror.session.generation == 1
 
 
 async def test_multi_read_is_sent_in_parts_of_1000_operations(ensemble: RunningEnsemble) -> None:

@@ -49,7 +49,7 @@ async def test_mirror_connects_and_reconnects_with_ticket(kerberos: Realm, clust
         assert "/zookeeper" in harness.tree
         session = harness.session.id
         harness.session.drop_connection("forced by the test")
-        await harness.wait_until_live(epoch=2)
+        await harness.wait_until_live(generation=2)
         assert harness.session.id == session
 
 

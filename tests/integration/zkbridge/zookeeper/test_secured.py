@@ -79,7 +79,7 @@ async def test_mirror_connects_and_reconnects_with_credentials(
         # After a lost connection, the same session is resumed and authenticated again.
         session = harness.session.id
         harness.session.drop_connection("forced by the test")
-        await harness.wait_until_live(epoch=2)
+        await harness.wait_until_live(generation=2)
         assert harness.session.id == session
 
 

@@ -78,7 +78,7 @@ async def start_bridge(
         directory / run / "bridge.sock",
         TopicCache(source),
         hello=lambda: Hello(run, "here", clock()),
-        tree_epoch=lambda: 1,
+        session_generation=lambda: 1,
         answer=handle_call,
         clock=clock,
         remote_settings=listening,

@@ -33,7 +33,7 @@ class RedisDeployment:
             directory / "run" / "bridge.sock",
             TopicCache(self.source),
             hello=lambda: Hello("run", "here", time.time() * 1000),
-            tree_epoch=lambda: 1,
+            session_generation=lambda: 1,
             answer=self._handle_call,
             clock=lambda: time.time() * 1000,
             remote_settings=bridges,

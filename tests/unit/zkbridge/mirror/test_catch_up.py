@@ -94,7 +94,7 @@ async def test_catch_up_survives_reconnect_after_sync_reply() -> None:
     session.reply()
     await asyncio.wait_for(task, TIMEOUT_SECONDS)
     assert tree.get("/a") is not None
-    assert tree.epoch == 2
+    assert tree.session_generation == 2
 
 
 async def test_catch_up_fails_if_sync_is_lost() -> None:

@@ -52,7 +52,7 @@ async def test_tree_is_published_only_after_walk() -> None:
     assert statuses[-1].state == "connecting"
     session.reply()
     assert sorted(path for path, _ in tree.walk()) == ["/", "/a"]
-    assert (statuses[-1].state, tree.epoch) == ("live", 1)
+    assert (statuses[-1].state, tree.session_generation) == ("live", 1)
 
 
 async def test_late_reply_does_not_resurrect_deleted_znode() -> None:
@@ -234,7 +234,7 @@ async def test_replies_from_previous_connection_are_ignored() -> None:
         callback([pack(Znode(czxid=3))] * len(request.data) if isinstance(request, MultiRead) else None, 0)
     session.reply()
     assert sorted(path for path, _ in tree.walk()) == ["/", "/a"]
-    assert (tree.epoch, statuses[-1].state) == (2, "live")
+    assert (tree.session_generation, statuses[-1].state) == (2, "live")
     assert [change.kind for change in log.latest()][0] == "gap"
 
 
@@ -306,7 +306,7 @@ async def test_large_backlog_triggers_new_walk() -> None:
     assert statuses[-1].state == "live"
     assert dict(tree.walk()) == session.states
     gap = log.latest(MAX_LOG_ENTRIES)[0]
-    assert (gap.kind, gap.overloaded, tree.epoch, tree.generation) == ("gap", True, 1, 2)
+    assert (gap.kind, gap.overloaded, tree.session_generation, tree.generation) == ("gap", True, 1, 2)
     session.deliver(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
     await wait_for_requests(session)
     session.reply()
@@ -491,7 +491,7 @@ async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session.connect()
     session.reply()
     assert tree.zxid == 9
-    assert tree.epoch == 1
+    assert tree.session_generation == 1
     assert statuses[-1].error is None, "a server that lags is no evidence of data loss"
 
 

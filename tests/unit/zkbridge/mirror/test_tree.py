@@ -87,9 +87,9 @@ def check_indexes(tree: Tree, model: dict[str, Znode]) -> None:
 @given(st.dictionaries(paths, znodes), st.dictionaries(paths, znodes))
 def test_replace_returns_all_differences(old: dict[str, Znode], new: dict[str, Znode]) -> None:
     tree = Tree()
-    tree.replace(fresh_tree(old), epoch=1, zxid=1)
+    tree.replace(fresh_tree(old), session_generation=1, zxid=1)
     before = all_znodes(tree)
-    differences = tree.replace(fresh_tree(new), epoch=2, zxid=9)
+    differences = tree.replace(fresh_tree(new), session_generation=2, zxid=9)
     after = all_znodes(tree)
     reachable = {p: state for p, state in new.items() if all(ancestor in new for ancestor in ancestors(p))}
     assert after == reachable
@@ -98,7 +98,7 @@ def test_replace_returns_all_differences(old: dict[str, Znode], new: dict[str, Z
     assert {difference.path: (difference.old, difference.new) for difference in differences} == {
         p: (before.get(p), after.get(p)) for p in before.keys() | after.keys() if before.get(p) != after.get(p)
     }
-    assert (tree.epoch, tree.zxid) == (2, 9)
+    assert (tree.session_generation, tree.zxid) == (2, 9)
 
 
 def test_child_without_parent_is_ignored() -> None:

@@ -43,7 +43,7 @@ class ServerHarness:
     def __init__(self, path: Path) -> None:
         self.source = FakeTopicSource()
         self.source.put("status", a=1)
-        self.epoch = 1
+        self.generation = 1
         self.gate = asyncio.Event()
         self.gate.set()
         self.calls: list[Call] = []
@@ -51,7 +51,7 @@ class ServerHarness:
             path,
             TopicCache(self.source),
             hello=lambda: Hello("run", "here", clock()),
-            tree_epoch=lambda: self.epoch,
+            session_generation=lambda: self.generation,
             answer=self.answer,
             clock=clock,
         )
@@ -107,7 +107,7 @@ async def test_server_sends_hello_snapshot_delta_and_heartbeats(harness: ServerH
         delta = await receive(hub)
         assert delta["patch"] == {"numbers": {"a": 2}}
         assert delta["seq"] == snapshot["seq"] + 1
-        harness.epoch = 2
+        harness.generation = 2
         harness.server.wake()
         assert (await receive(hub))["epoch"] == 2
         await hub.send('{"op":"unsubscribe","topic":"status"}')

@@ -97,14 +97,14 @@ async def test_session_connects_if_further_connections_get_no_answer(monkeypatch
     async with session_on(Firewalled(max_sessions=1)) as session:
         session.listener = Mock(on_connected=lambda: session.drop_connection("the test is done"))
         await session.connect_once()
-    assert session.epoch == 1
+    assert session.generation == 1
 
 
 async def test_keeper_is_rejected_although_it_knows_every_request() -> None:
     async with session_on(Server(b"ClickHouse Keeper version: v25.8.1.1\nMode: leader\n")) as session:
         assert not await session.connect_once()
     assert session.error is not None
-    assert (session.error.code, session.epoch) == ("clickhouse-keeper", 0)
+    assert (session.error.code, session.generation) == ("clickhouse-keeper", 0)
 
 
 def test_table_covers_every_request_including_those_in_a_multi() -> None:

@@ -103,14 +103,14 @@ async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_respon
         await writer.drain()
 
     session = FakeSession(is_connected=True)
-    session.epoch = 1
+    session.generation = 1
     session.reply_zxid = 0x100000009
     async with fake_server(respond) as port:
         server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock, session=session)
         await server_probes.probe_all()
         responses[0] = b""
         (at_limit,) = await server_probes.probe_all()
-        session.epoch = 2
+        session.generation = 2
         (reconnected,) = await server_probes.probe_all()
         session.is_connected = False
         (closing,) = await server_probes.probe_all()

@@ -257,7 +257,7 @@ async def test_connection_survives_a_stalled_event_loop(virtual_time: VirtualTim
         virtual_time.advance(3.0)
         await asyncio.sleep(0.6)
         assert session.connected
-        assert session.epoch == 1
+        assert session.generation == 1
         await session.close()
         task.cancel()
 

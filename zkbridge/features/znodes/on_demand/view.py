@@ -99,7 +99,7 @@ class View:
         if stat is None or stat.is_unreadable:
             self._data_version = None
             return stat
-        version = (self._reader.client.session.epoch, stat.czxid, stat.mzxid, stat.aversion)
+        version = (self._reader.client.session.generation, stat.czxid, stat.mzxid, stat.aversion)
         if self._znode is not None and version == self._data_version:
             cached = self._znode
             return replace(stat, data=cached.data, is_null=cached.is_null, is_unreadable=cached.is_unreadable)

@@ -85,7 +85,7 @@ class StreamingWalk:
         self._on_many_children = on_many_children
         self._queue: deque[_Part] | None = None
         self._step_znodes = GROWTH_FACTOR
-        self._epoch = reader.client.session.epoch
+        self._generation = reader.client.session.generation
 
     @property
     def is_done(self) -> bool:
@@ -104,7 +104,7 @@ class StreamingWalk:
             front.append(part)
             capacity -= _count(part)
         queue.extendleft(reversed(await self._read(await self._list(front))))
-        if self._reader.client.session.epoch != self._epoch:
+        if self._reader.client.session.generation != self._generation:
             # Without a sync, the new server may lack znodes that were listed, and they would count as deleted.
             raise CommandError("not-live", "Zooscope reconnected while it was reading the znodes.", "Try again.")
         entries: list[WalkEntry] = []

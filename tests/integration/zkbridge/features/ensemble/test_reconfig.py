@@ -58,7 +58,7 @@ class Bridge:
 
     def _status(self) -> Status:
         status = self.mirroring.mirror.status
-        return Status(status.state, 0, "tested", status.epoch, server=status.server)
+        return Status(status.state, 0, "tested", status.generation, server=status.server)
 
     def list_followers(self) -> list[str]:
         servers = self.ensemble_state.value(clock()).servers

@@ -322,7 +322,7 @@ def test_servers_are_monitored_without_persistent_watches(make_ensemble: Factory
         observer.wait_until_passed("fault-tolerance")
         session = observer.session
         assert session.on_demand is not None
-        assert (session.state, session.on_demand.code, session.epoch) == ("on-demand", "no-persistent-watches", 1)
+        assert (session.state, session.on_demand.code, session.generation) == ("on-demand", "no-persistent-watches", 1)
 
 
 def test_throttled_reads_are_retried_and_reported(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -347,4 +347,4 @@ def test_throttled_reads_are_retried_and_reported(make_ensemble: Factory, monkey
         wait_for("one of Zooscope's reads is throttled", overload)
         observer.wait_for_problem("throttled-requests", "warning")
         wait_for("the mirror is live", lambda: observer.session.state == "live")
-        assert observer.session.epoch == 1
+        assert observer.session.generation == 1

@@ -43,7 +43,7 @@ class Bridge:
 
     def _status(self) -> Status:
         status = self.mirroring.mirror.status
-        return Status(status.state, 0, "tested", status.epoch, server=status.server)
+        return Status(status.state, 0, "tested", status.generation, server=status.server)
 
     async def call(self, method: str, path: str, **params: Any) -> Any:
         return await self._dispatcher.execute(method, msgspec.to_builtins({"path": path, **params}))
@@ -288,7 +288,7 @@ async def test_oversized_write_is_rejected_without_losing_the_connection(bridge:
     await bridge.call("znode.set", "/a", data=b"\xff" * max_bytes, version=0)
     assert client.get("/a")[0] == b"\xff" * max_bytes
     assert len((await bridge.read("/a")).data) == max_bytes
-    assert bridge.session.epoch == 1
+    assert bridge.session.generation == 1
 
 
 async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> None:
@@ -461,4 +461,4 @@ async def test_timed_out_write_is_visible_to_the_next_read_on_the_same_connectio
     assert "0.2 s" in error.message
     proxy.replies.set()
     assert (await bridge.read("/a")).data == b"x"
-    assert bridge.session.epoch == 1
+    assert bridge.session.generation == 1

@@ -31,7 +31,7 @@ async def read_as(ensemble: RunningEnsemble) -> AsyncIterator[ReadAs]:
 
         def status() -> Status:
             current = mirrored.mirror.status
-            return Status(current.state, 0, "tested", current.epoch, server=current.server)
+            return Status(current.state, 0, "tested", current.generation, server=current.server)
 
         command = ImpersonationCommand(
             CommandClient(mirrored.session, status, clock), PathFilter(["/app/hush"], ["/keys"])

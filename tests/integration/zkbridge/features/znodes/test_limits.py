@@ -48,7 +48,7 @@ async def test_write_is_rejected_if_any_server_has_a_lower_limit(
                 continue
             with pytest.raises(CommandError, match=f"127.0.0.1:{default_limit_servers[0][1]} would reject it"):
                 await command_client.write(create)
-        assert mirrored.session.epoch == 1
+        assert mirrored.session.generation == 1
 
 
 def connect_when_live(stack: Stack) -> ApiClient:

@@ -210,9 +210,9 @@ async def test_walk_does_not_continue_on_a_server_that_may_be_behind(bridge: Emb
 
     walk = StreamingWalk(job_reader, "/wide")
     await walk.step()
-    epoch = session.epoch
+    generation = session.generation
     session.drop_connection("the test moves the session")
-    await bridge.watch("status", lambda value: value["epoch"] > epoch and value["state"] == "on-demand")
+    await bridge.watch("status", lambda value: value["epoch"] > generation and value["state"] == "on-demand")
     with pytest.raises(CommandError, match="reconnected while") as raised:
         await walk.step()
     assert raised.value.info.code == "not-live"  # A job retries this error from its cursor.

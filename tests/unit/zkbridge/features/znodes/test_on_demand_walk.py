@@ -25,7 +25,7 @@ class FakeReader:
         self.paths = set(paths)
         self.unreadable: set[str] = set()
         self.read_sizes: list[int] = []
-        self.client = SimpleNamespace(session=SimpleNamespace(epoch=1))
+        self.client = SimpleNamespace(session=SimpleNamespace(generation=1))
         self._data_length = data_length
 
     def walk(self, root: str = "/", **options: Any) -> StreamingWalk:
@@ -121,7 +121,7 @@ async def test_walk_fails_instead_of_omitting_znodes_silently(code: str) -> None
     if code == "acl-denied":
         ensemble.unreadable.add("/a")
     else:
-        ensemble.client.session.epoch += 1
+        ensemble.client.session.generation += 1
     with pytest.raises(CommandError) as raised:
         await finish(walk)
     assert raised.value.info.code == code

@@ -33,7 +33,7 @@ NAMES = st.text("ab.-é\u20ac<0", min_size=1, max_size=4).filter(lambda name: na
 DATA = st.binary(max_size=4) | st.text("ab\nc\u20ac", max_size=6).map(str.encode)
 
 
-def build_tree(znodes: dict[str, bytes], epoch: int = 1) -> Tree:
+def build_tree(znodes: dict[str, bytes], generation: int = 1) -> Tree:
     """Build a tree from paths and their data, adding missing ancestors."""
     directories: dict[str, dict[str, bytes]] = {}
     for path, data in znodes.items():
@@ -45,7 +45,7 @@ def build_tree(znodes: dict[str, bytes], epoch: int = 1) -> Tree:
         if path != "/":
             directories[parent_of(path)][name_of(path)] = pack(Znode(data=data))
     tree = Tree()
-    tree.replace(FreshTree(pack(Znode(data=znodes.get("/", b""))), directories), epoch, epoch)
+    tree.replace(FreshTree(pack(Znode(data=znodes.get("/", b""))), directories), generation, generation)
     return tree
 
 
