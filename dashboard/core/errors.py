@@ -82,7 +82,7 @@ logger = logging.getLogger(__name__)
 
 
 class RequestError(Exception):
-    """Abort the request with ``problem``. The request had no effect, unless the problem's code is "unknown".
+    """Abort the request with ``info``. The request had no effect, unless its code is "unknown".
 
     ``details`` holds further top-level keys of the JSON response.
     """

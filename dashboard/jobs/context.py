@@ -272,7 +272,7 @@ def is_system_path(path: str) -> bool:
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """The result of a job. ``message`` says what was done. ``problem`` says why the job did not complete."""
+    """The result of a job. ``message`` says what was done. ``error`` says why the job did not complete."""
 
     state: Literal["done", "failed", "canceled", "unknown"]
     message: str
@@ -285,7 +285,7 @@ class JobCanceledError(Exception):
 
 
 class JobFailedError(Exception):
-    """Raised if a job cannot continue because of ``problem``. Completed batches are not rolled back."""
+    """Raised if a job cannot continue because of ``info``. Completed batches are not rolled back."""
 
     def __init__(self, info: ErrorInfo) -> None:
         super().__init__(info.message)

@@ -134,7 +134,7 @@ def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
     """Correct the outcome of a job that has stopped after it began to write."""
     if (error := outcome.error) and context.client.has_written:
         message, hint = (_NOTHING_WAS_DONE.sub("", text).strip() for text in (error.message, error.hint))
-        outcome = replace(outcome, problem=replace(error, message=message, hint=hint))
+        outcome = replace(outcome, error=replace(error, message=message, hint=hint))
     if count := len(context.temporary_acl_paths):
         paths = ", ".join(islice(context.temporary_acl_paths, MAX_NAMED_TEMPORARY_ACLS))
         others = f" and {count - MAX_NAMED_TEMPORARY_ACLS:,} more" if count > MAX_NAMED_TEMPORARY_ACLS else ""
@@ -147,7 +147,7 @@ def _shorten_texts(outcome: Outcome) -> Outcome:
     error = outcome.error
     if error is not None:
         error = replace(error, message=shorten(error.message), hint=shorten(error.hint))
-    return replace(outcome, message=shorten(outcome.message), problem=error)
+    return replace(outcome, message=shorten(outcome.message), error=error)
 
 
 async def _describe_current_state(work: JobWork) -> str:

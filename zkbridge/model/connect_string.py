@@ -16,7 +16,7 @@ DEFAULT_PORT = 2181
 
 
 class ConnectStringError(ValueError):
-    """The connect string is invalid. The ``problem`` attribute explains why."""
+    """The connect string is invalid. The ``info`` attribute explains why."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)

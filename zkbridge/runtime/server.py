@@ -102,7 +102,7 @@ class StreamServer:
         self._remote_settings = remote_settings
         self.values = values
         self.hello = hello
-        self.session_generation = tree_generation
+        self.session_generation = session_generation
         self.answer = answer
         self.clock = clock
         self.redis_publisher: RedisPublisher | None = None

@@ -89,7 +89,7 @@ class TopicCache:
     def latest(self, topic: Topic, now: Ms) -> ComputedValue:
         """Return the topic's current value.
 
-        If the computation fails, the result has a ``problem``. The computation is retried when the revision changes.
+        If the computation fails, the result has an ``error``. The computation is retried when the revision changes.
         """
         revision = self._source.revision(topic)
         entry = self._latest.get(topic.key)

@@ -95,8 +95,8 @@ class CommandClient:
         self._servers = servers
         self._tls = tls
         # The largest request size that all servers are known to accept. The size must be probed again after a
-        # reconnection or a change in the set of servers. `_size_probe_key` detects both: it includes `Session.generation`,
-        # which counts the session's connections.
+        # reconnection or a change in the set of servers. `_size_probe_key` detects both: it includes
+        # `Session.generation`, which counts the session's connections.
         self._accepted_bytes = ALWAYS_ACCEPTED_BYTES
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0

@@ -111,7 +111,7 @@ class LeaderAddress(msgspec.Struct, frozen=True):
 
 
 class LearnerError(Exception):
-    """The learner cannot connect to the leader, or the connection failed. ``problem`` has the reason."""
+    """The learner cannot connect to the leader, or the connection failed. ``info`` has the reason."""
 
     def __init__(self, code: str, text: str, hint: str = "") -> None:
         super().__init__(text)

@@ -96,8 +96,8 @@ class ServerProbes:
         self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
         self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
         self._clock_offsets: dict[str, float] = {}
-        # Maps each server ID to (generation, reply). The reply is the server's last reply to ``srvr``, and the generation
-        # identifies the connection that the bridge's session had at that time.
+        # Maps each server ID to (generation, reply). The reply is the server's last reply to ``srvr``, and the
+        # generation identifies the connection that the bridge's session had at that time.
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
         self._has_unresponsive_peer = False
         self._last_probes: tuple[Probe, ...] = ()

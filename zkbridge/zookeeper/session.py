@@ -92,7 +92,7 @@ class SessionListener(Protocol):
         """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOSS`."""
 
     def on_error_changed(self) -> None:
-        """Handle a change of `Session.problem`."""
+        """Handle a change of `Session.error`."""
 
 
 class Session:
@@ -109,7 +109,7 @@ class Session:
         timeout_ms: The negotiated session timeout.
         round_trip_seconds: The time that it took to connect. This is an upper bound on the network round-trip time.
         pings_enabled: Clear this event to imitate a suspended client. The session then expires after its timeout.
-        problem: The current connection problem, if any. The listener is responsible for clearing it with `set_error`.
+        error: The current connection error, if any. The listener is responsible for clearing it with `set_error`.
         failed_round_started_at: The start time of the last round in which every connection attempt failed. It is reset
             to 0 when a connection succeeds.
     """

@@ -18,7 +18,7 @@ async def connect_temporarily(
 ) -> AsyncIterator[None]:
     """Try each server once, and close the session on exit.
 
-    The caller must check ``session.connected``. After a timeout, ``session.problem`` is None.
+    The caller must check ``session.connected``. After a timeout, ``session.error`` is None.
     """
     listener = session.listener = _ConnectListener()
     connect_task = asyncio.create_task(session.connect_once())

@@ -81,7 +81,7 @@ class Loader:
         self.directory = directory
         self.percent = 0
         self._max_memory_mb = max_memory_mb
-        self._problems: dict[object, ErrorInfo] = {}
+        self._errors: dict[object, ErrorInfo] = {}
         self._is_canceled = False
         self._has_snapshot = True
         self._last_zxid = 0
@@ -90,8 +90,8 @@ class Loader:
         self._log_fraction = 0.0
 
     @property
-    def problems(self) -> list[ErrorInfo]:
-        return list(self._problems.values())
+    def errors(self) -> list[ErrorInfo]:
+        return list(self._errors.values())
 
     def cancel(self) -> None:
         self._is_canceled = True
@@ -111,7 +111,7 @@ class Loader:
             if transaction.zxid > database.zxid:
                 if not is_successor(database.zxid, transaction.zxid):
                     hint = "No snapshot has their changes, so the tree is incomplete from there on."
-                    self._add_gap_problem(database.zxid, transaction.zxid, hint)
+                    self._add_gap_error(database.zxid, transaction.zxid, hint)
                 database.apply(transaction)
         self._last_zxid = database.zxid
         if database.zxid == snapshot_zxid:
@@ -124,7 +124,7 @@ class Loader:
         if (newest_zxid := max(end_zxid, self._last_zxid)) > database.zxid:
             message = f"The snapshot has some changes up to zxid {newest_zxid:#x}, but the logs end before that."
             hint = "The tree may be inconsistent. If the server has a dataLogDir, specify it with --log-dir."
-            self._add_problem("fuzzy", ErrorInfo("fuzzy-snapshot", message, hint))
+            self._add_error("fuzzy", ErrorInfo("fuzzy-snapshot", message, hint))
         return LoadedTree(*self._convert_to_tree(database, preview_bytes), database.zxid, at_ms)
 
     def read_history(self, timeline: Timeline) -> Iterator[Batch]:
@@ -143,7 +143,7 @@ class Loader:
                 "A snapshot has their net changes, but not their sessions. This is normal if the server was "
                 "synchronized with a snapshot from the leader."
             )
-            self._add_gap_problem(previous_zxid, next_zxid, hint)
+            self._add_gap_error(previous_zxid, next_zxid, hint)
 
         self._snapshot_fraction = 0.0
         self._log_fraction = 0.0
@@ -167,14 +167,14 @@ class Loader:
             raise DataDirectoryError(f"{self.directory.path} has neither an intact snapshot nor a log.{reasons}")
         self._has_snapshot = False
         hint = "The tree has only what the logs create, starting from an empty root."
-        self._add_problem("no snapshot", ErrorInfo("no-snapshot", "There is no intact snapshot.", hint))
+        self._add_error("no snapshot", ErrorInfo("no-snapshot", "There is no intact snapshot.", hint))
         return create_empty_database(), 0
 
     def _read_snapshot(self, file: DataFile, on_progress: ProgressCallback) -> Snapshot | None:
         try:
             return read_snapshot(file, on_progress)
         except SnapshotError as error:
-            self._add_problem(
+            self._add_error(
                 file, ErrorInfo("damaged-snapshot", f"{file.path.name} {error}, so it was skipped.", CHECK_HINT)
             )
             return None
@@ -203,7 +203,7 @@ class Loader:
         zxid = 0
         for item in read_logs(logs, on_progress):
             if isinstance(item, LogDamage):
-                self._add_damage_problem(item)
+                self._add_damage_error(item)
             elif item.transaction.zxid > zxid:
                 zxid = item.transaction.zxid
                 if (write_count := len(item.transaction.writes)) > PROGRESS_INTERVAL_ZNODES:
@@ -250,19 +250,19 @@ class Loader:
         check_memory(_STEP, self._max_memory_mb)
         self.percent = min(int(percent), 99)
 
-    def _add_damage_problem(self, damage: LogDamage) -> None:
+    def _add_damage_error(self, damage: LogDamage) -> None:
         message = f"{damage.file.path.name}, offset {damage.offset:,}: {damage.describe()}"
         hint = "This is normal after a crash." if damage.is_torn else f"The damaged part was skipped. {CHECK_HINT}"
-        self._add_problem((damage.file, damage.offset), ErrorInfo("damaged-log", message, hint))
+        self._add_error((damage.file, damage.offset), ErrorInfo("damaged-log", message, hint))
 
-    def _add_gap_problem(self, previous_zxid: int, next_zxid: int, hint: str) -> None:
+    def _add_gap_error(self, previous_zxid: int, next_zxid: int, hint: str) -> None:
         message = f"Transactions are missing from the logs after zxid {previous_zxid:#x} and before {next_zxid:#x}."
-        self._add_problem(next_zxid, ErrorInfo("missing-transactions", message, hint))
+        self._add_error(next_zxid, ErrorInfo("missing-transactions", message, hint))
 
-    def _add_problem(self, key: object, error: ErrorInfo) -> None:
+    def _add_error(self, key: object, error: ErrorInfo) -> None:
         """Add a problem, unless an earlier pass over the files has already added one with the same ``key``."""
-        if len(self._problems) >= MAX_PROBLEMS and key not in self._problems:
+        if len(self._errors) >= MAX_PROBLEMS and key not in self._errors:
             key = "more"
             error = ErrorInfo("damaged-log", "There are more problems than can be listed here.", CHECK_HINT)
         # Sanitize the message, because it may contain a file name that is not valid UTF-8 and cannot be sent as JSON.
-        self._problems.setdefault(key, replace(error, message=replace_control_characters(error.message)))
+        self._errors.setdefault(key, replace(error, message=replace_control_characters(error.message)))

@@ -9,8 +9,8 @@ from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.status import Status
 
 
-def status(state: Any, problem: str = "") -> Status:
-    return Status(state, 0.0, "zoo", 1, server="a:1", problem=ErrorInfo("x", problem) if problem else None)
+def status(state: Any, error: str = "") -> Status:
+    return Status(state, 0.0, "zoo", 1, server="a:1", problem=ErrorInfo("x", error) if error else None)
 
 
 def get_reported_states(states: list[str]) -> list[str]:

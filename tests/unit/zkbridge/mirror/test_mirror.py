@@ -268,7 +268,7 @@ async def test_data_loss_is_reported_until_accepted() -> None:
     session.connect()
     session.reply()
     assert statuses[-1].state == "live"
-    assert statuses[-1].problem is None
+    assert statuses[-1].error is None
 
 
 async def test_unreadable_znode_keeps_last_known_stat() -> None:

@@ -54,7 +54,7 @@ class Cluster(SimulatedServers):
 
     def lose_data(self) -> None:
         session = self.context.session
-        self.inputs.session.send(replace(session, problem=ErrorInfo("restored", "")), self.now)
+        self.inputs.session.send(replace(session, error=ErrorInfo("restored", "")), self.now)
         self.features.ensemble.data_loss.accept("ann", self.now)
         self.inputs.session.send(session, self.now)
 
