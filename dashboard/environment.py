@@ -72,7 +72,7 @@ GroupRoles = Annotated[
 
 class General(msgspec.Struct, frozen=True):
     home: Annotated[str, Meta(title="a directory path")] = ""
-    """Zooscope's data directory, with all lasting state in `state`. In a checkout, it defaults to `.run`. Otherwise, it
+    """Zooscope's home directory, with all lasting state in `state`. In a checkout, it defaults to `.run`. Otherwise, it
     defaults to `zooscope` in `$XDG_DATA_HOME` (`~/.local/share`), or in `~/Library/Application Support` on macOS."""
     state_dir: AbsolutePath = ""
     """Selects the instance that commands such as `users` and `links` act on, if several are running. It is the

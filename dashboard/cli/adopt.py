@@ -35,9 +35,11 @@ if TYPE_CHECKING:
 @click.argument("directory", default="")
 @click.argument("key", default="")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
-@click.option("--data-dir", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host.")
+@click.option(
+    "--data-dir", "history_root", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host."
+)
 @flags.cluster
-def adopt(directory: str, key: str, yes: bool, data_dir: Path | None) -> None:
+def adopt(directory: str, key: str, yes: bool, history_root: Path | None) -> None:
     """Give the history and the rules in DIRECTORY to the cluster KEY, from its next start.
 
     It first shows what the cluster's settings would erase, and who would gain access. Zooscope can keep running.
@@ -46,7 +48,7 @@ def adopt(directory: str, key: str, yes: bool, data_dir: Path | None) -> None:
     environ = flags.get_environment()
     startup.upgrade_layout(environ)
     configuration = load(require_cluster(environ) if names_cluster(environ) else environ, Role.DATABASE)
-    root = str(data_dir or state.get_data_dir(configuration.state_dir))
+    root = str(history_root or state.get_history_root(configuration.state_dir))
     clusters, kind = _find_clusters(configuration, environ, key)
     state.label_rc2_directories(configuration.state_dir, clusters, kind)
     if names_cluster(environ):
@@ -88,7 +90,7 @@ def _find_clusters(
     kind: OwnerKind
     if not (file := source.read_text()):
         clusters = state.read_clusters(state_dir / CONFIG_FILE)
-        owners = dict(ClusterDirectories(str(state.get_data_dir(state_dir))).list_all()).values()
+        owners = dict(ClusterDirectories(str(state.get_history_root(state_dir))).list_all()).values()
         is_unnamed = any((owner.kind, [owner.key]) == ("unnamed-run", _get_keys(clusters)) for owner in owners)
         kind = "unnamed-run" if is_unnamed else "named-run"
     elif Path(file).parts[-3:] == form.file.parts[-3:]:  # The home may have been copied since.

@@ -45,6 +45,7 @@ logger = logging.getLogger(__name__)
 @click.option("--socket", type=flags.PATH, help="Unix socket to listen on, in a directory with mode 0700.")
 @click.option(
     "--data-dir",
+    "history_root",
     type=click.Path(readable=False),
     default="",
     metavar="DIR",
@@ -61,7 +62,7 @@ logger = logging.getLogger(__name__)
 def bridge(
     cluster: str,
     socket: Path | None,
-    data_dir: str,
+    history_root: str,
     owner: OwnerKind | None,
     lab: Path | None,
     trace: tuple[str, str] | None,
@@ -82,19 +83,19 @@ def bridge(
         raise click.UsageError("--zookeeper requires --socket, the Unix socket to listen on.")
     clusters.validate_cluster(selected, configuration.file)
     # The history of 1.0.0rc2 was in the home itself, and has just been moved.
-    is_default = not data_dir or Path(data_dir).absolute() == configuration.home / "history"
+    is_default = not history_root or Path(history_root).absolute() == configuration.home / "history"
     if is_default and not get_selected_state_dir(environ):
         state_dir.create(configuration.state_dir)
-        data_dir = str(state.get_data_dir(configuration.state_dir))
+        history_root = str(state.get_history_root(configuration.state_dir))
     kind = owner or ("named-run" if cluster and not configuration.file else state.get_kind(environ))
     configured = configuration.clusters
     if owner is None and kind == "unnamed-run":
-        (selected,) = configured = state.assign_keys(data_dir, configured, kind)
+        (selected,) = configured = state.assign_keys(history_root, configured, kind)
     with clusters.locate_errors(selected.name, configuration.file):
         connection = clusters.build_connection_config(selected)
         notifications = clusters.build_notification_config(selected, configuration.url)
     extension = _load_lab_extension(lab) if lab is not None else None
-    directories = ClusterDirectories(data_dir, configured, kind)
+    directories = ClusterDirectories(history_root, configured, kind)
     directory = directories.claim(selected)
 
     def load_notifications() -> NotificationConfig:
@@ -135,8 +136,8 @@ def _report_unused_state(
     variables, options = ["ZOOSCOPE_HOME"], []
     if not is_launched:  # The command knows only the clusters of `serve`.
         options = flags.list_given_settings()
-        if data_dir := click.get_current_context().params["data_dir"]:
-            options += ["--data-dir", os.path.abspath(data_dir)]
+        if history_root := click.get_current_context().params["history_root"]:
+            options += ["--data-dir", os.path.abspath(history_root)]
         variables += map(get_variable_name, _PREVIEWED_SETTINGS)
     unused = tuple(
         UnusedState(message, state.format_adopt_command(str(path), cluster.name, *options, variables=variables))

@@ -14,18 +14,20 @@ from zkbridge.storage.ownership import ClusterDirectories
 
 @flags.command("zooscope migrate", "zooscope migrate --check", "zooscope migrate --database-only")
 @click.option("--check", is_flag=True, help="Exit with 1 if migrations are pending, without applying them.")
-@click.option("--data-dir", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host.")
+@click.option(
+    "--data-dir", "history_root", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host."
+)
 @click.option("--database-only", is_flag=True, help="Skip the history, so that bridges can keep running.")
 @click.option("--verbosity", type=click.IntRange(0, 3), default=1, metavar="N", help="With 0, print only errors.")
-def migrate(check: bool, data_dir: Path | None, database_only: bool, verbosity: int) -> int:
+def migrate(check: bool, history_root: Path | None, database_only: bool, verbosity: int) -> int:
     """Create or upgrade the database, and upgrade the history files on this host.
 
     Run this before 'web'. 'serve' and 'demo' do it automatically, and a bridge upgrades its own files when it starts.
     """
-    if data_dir and database_only:
+    if history_root and database_only:
         raise click.UsageError("--data-dir cannot be used with --database-only.")
-    if data_dir and not data_dir.is_dir():
-        raise click.UsageError(f"--data-dir: {data_dir} is not a directory.")
+    if history_root and not history_root.is_dir():
+        raise click.UsageError(f"--data-dir: {history_root} is not a directory.")
     if check and startup.upgrade_layout(os.environ, is_dry_run=True):
         click.echo("The state of an earlier release has yet to be moved to the directory 'state'.", err=True)
         return EXIT_PROBLEMS
@@ -34,7 +36,7 @@ def migrate(check: bool, data_dir: Path | None, database_only: bool, verbosity: 
         from django.core.management import call_command
 
         call_command("migrate", check_unapplied=check, interactive=False, verbosity=verbosity)
-    return 0 if database_only else _migrate_histories(_list_directories(configuration, data_dir), check, verbosity)
+    return 0 if database_only else _migrate_histories(_list_directories(configuration, history_root), check, verbosity)
 
 
 def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) -> int:
@@ -61,8 +63,8 @@ def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) 
     return exit_status
 
 
-def _list_directories(configuration: Configuration, data_dir: Path | None) -> set[Path]:
-    """Return the directories in ``data_dir``, or else in the home, and those of the clusters with a ``history_dir``."""
-    directories = set((data_dir or state.get_data_dir(configuration.state_dir)).glob("*"))
+def _list_directories(configuration: Configuration, history_root: Path | None) -> set[Path]:
+    """Return the directories in ``history_root``, or else in the home, and those of the clusters with a ``history_dir``."""
+    directories = set((history_root or state.get_history_root(configuration.state_dir)).glob("*"))
     configured = ClusterDirectories("", kind="entry" if configuration.file else "named-run")
     return directories | {path for cluster in configuration.clusters if (path := configured.get_path(cluster))}

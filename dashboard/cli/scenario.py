@@ -39,7 +39,7 @@ class ScenarioBatch(NamedTuple):
     "zooscope scenario --list",
     "zooscope scenario --all",
     name="scenario",
-    errors=(java.JavaMissingError, run_dir.DataDirectoryError, site.StartupError, readiness.NoFreePortError),
+    errors=(java.JavaMissingError, run_dir.HomeDirectoryError, site.StartupError, readiness.NoFreePortError),
 )
 @click.argument("name", type=click.Choice(list(SCENARIOS_BY_NAME)), required=False, metavar="[NAME]")
 @click.option("--list", "should_list", is_flag=True, help="List the scenarios.")

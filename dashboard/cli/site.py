@@ -87,5 +87,5 @@ def run_site(
 
     try:
         return asyncio.run(main())
-    except (site.StartupError, run_dir.DataDirectoryError, StorageError) as error:
+    except (site.StartupError, run_dir.HomeDirectoryError, StorageError) as error:
         raise click.ClickException(str(error)) from None

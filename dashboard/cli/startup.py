@@ -18,7 +18,7 @@ from dashboard.imports import loading_modules
 from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
 from zkbridge.launcher import state_layout
-from zkbridge.launcher.run_dir import DataDirectoryError, find_web_dirs, is_in_use
+from zkbridge.launcher.run_dir import HomeDirectoryError, find_web_dirs, is_in_use
 from zkbridge.launcher.site import CONFIG_FILE
 
 # The settings of the web process that can be relative paths. It runs in another directory than the command.
@@ -59,7 +59,7 @@ def upgrade_layout(environ: Mapping[str, str], *, for_serve: bool = False, is_dr
         if for_serve or not find_web_dirs(home)[1]:  # The other commands act on a running demo.
             state_layout.reject_rc1_home(home)
         has_moves = state_layout.upgrade(home, pinned, is_dry_run=is_dry_run)
-    except DataDirectoryError as error:
+    except HomeDirectoryError as error:
         raise ConfigError(str(error)) from None
     own = state_layout.get_web_dir(home) / state_layout.DATABASE_FILE
     if selected and os.path.exists(selected / own.name) and not os.path.exists(own):

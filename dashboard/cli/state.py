@@ -19,7 +19,7 @@ from zkbridge.storage.ownership import ClusterDirectories, OwnerKind
 SOURCE_FILE = "clusters-source"
 
 
-def get_data_dir(state_dir: Path) -> Path:
+def get_history_root(state_dir: Path) -> Path:
     """Return the directory of the histories that belong to a web process's directory."""
     return (state_dir.parent if state_dir.name == "web" else state_dir) / "history"
 
@@ -35,11 +35,11 @@ def get_kind(environ: Mapping[str, str]) -> OwnerKind:
     return "named-run" if environ.get("ZOOSCOPE_NAME", "").strip() else "unnamed-run"
 
 
-def assign_keys(data_dir: str, clusters: Sequence[Cluster], kind: OwnerKind) -> tuple[Cluster, ...]:
+def assign_keys(history_root: str, clusters: Sequence[Cluster], kind: OwnerKind) -> tuple[Cluster, ...]:
     """Return the clusters, with the key of its earlier state for an unnamed run."""
     if kind != "unnamed-run":
         return tuple(clusters)
-    directories = ClusterDirectories(data_dir, clusters, kind)
+    directories = ClusterDirectories(history_root, clusters, kind)
     return tuple(replace(cluster, name=directories.find_run_key(cluster)) for cluster in clusters)
 
 
@@ -51,7 +51,7 @@ def label_rc2_directories(state_dir: Path, clusters: Sequence[Cluster], kind: Ow
     form = read_clusters(form_file)
     if not form and form_file.exists() and form_file.stat().st_size:  # It is invalid, and may have those entries.
         form = last_run
-    ClusterDirectories(str(get_data_dir(state_dir)), clusters, kind).label_rc2(last_run, form)
+    ClusterDirectories(str(get_history_root(state_dir)), clusters, kind).label_rc2(last_run, form)
 
 
 def read_clusters(file: Path) -> tuple[Cluster, ...]:
@@ -69,12 +69,12 @@ def prepare_run(
 
     Each bridge does this too, but an error there would appear only as a crash.
     """
-    data_dir = str(get_data_dir(state_dir))
+    history_root = str(get_history_root(state_dir))
     label_rc2_directories(state_dir, clusters, kind)
     with contextlib.suppress(OSError):  # A full disk must not stop the monitoring.
         (state_dir / SOURCE_FILE).write_text(file and os.path.abspath(file))
-    clusters = assign_keys(data_dir, clusters, kind)
-    directories = ClusterDirectories(data_dir, clusters, kind, report)
+    clusters = assign_keys(history_root, clusters, kind)
+    directories = ClusterDirectories(history_root, clusters, kind, report)
     for cluster in clusters:
         directories.claim(cluster)
     matches = {path for cluster in clusters for path, _ in directories.list_matches(cluster)}  # Bridges report these.

@@ -195,7 +195,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     """Enables the transaction stream from the leader's quorum port. Use `tls` if the servers have `sslQuorum=true`."""
     history_dir: LocalPath = ""
     """Directory for the history (znode changes, time travel, events, incidents and charts) and edited rules.
-    Defaults to a subdirectory of Zooscope's data directory."""
+    Defaults to a subdirectory of Zooscope's home directory."""
     history_size_mb: Annotated[int, Meta(title=_HISTORY_SIZE_VALUES)] = DEFAULT_HISTORY_SIZE_MB
     """Disk limit of the history, in millions of bytes. With 0, only edited rules are stored."""
     history_retention_days: Annotated[int, Meta(ge=RETENTION_DAYS_RANGE[0], le=RETENTION_DAYS_RANGE[-1])] = (

@@ -178,8 +178,8 @@ HOME_HINT = "Set ZOOSCOPE_HOME to another directory."
 MAX_FAILED_RUNS = 5
 
 
-class DataDirectoryError(Exception):
-    """The data directory cannot be used."""
+class HomeDirectoryError(Exception):
+    """The home directory cannot be used."""
 
 
 class RunDirectory:
@@ -212,7 +212,7 @@ class RunDirectory:
         """Use the home's state directory, which outlives the run.
 
         Raises:
-            DataDirectoryError: The directory is unusable, or another run has locked it.
+            HomeDirectoryError: The directory is unusable, or another run has locked it.
         """
         state_dir = self.path.parent / STATE_DIRECTORY
         try:
@@ -221,12 +221,12 @@ class RunDirectory:
             fcntl.flock(self._state_lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             (state_dir / "web").mkdir(mode=0o700, exist_ok=True)
         except BlockingIOError:
-            raise DataDirectoryError(
+            raise HomeDirectoryError(
                 f"Another Zooscope instance is using {state_dir}. A second one needs its own home. {HOME_HINT} "
                 "To monitor several clusters with one instance, use --config."
             ) from None
         except OSError as error:
-            raise DataDirectoryError(
+            raise HomeDirectoryError(
                 f"Cannot store the database in {state_dir}: {error.strerror}. {HOME_HINT}"
             ) from None
         self.web.rmdir()
@@ -247,17 +247,17 @@ def create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:
         The directory, and the leftover processes that were killed.
 
     Raises:
-        DataDirectoryError: ``home`` cannot be used.
+        HomeDirectoryError: ``home`` cannot be used.
     """
     home = home.absolute()
     if not str(home).isprintable():
-        raise DataDirectoryError(f"The data directory {str(home)!r} contains unprintable characters. {HOME_HINT}")
+        raise HomeDirectoryError(f"The home directory {str(home)!r} contains unprintable characters. {HOME_HINT}")
     try:
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return _create(home, kind)
     except OSError as error:
-        message = f"Cannot use the data directory {home}: {error.strerror}. {HOME_HINT}"
-        raise DataDirectoryError(message) from None
+        message = f"Cannot use the home directory {home}: {error.strerror}. {HOME_HINT}"
+        raise HomeDirectoryError(message) from None
 
 
 def _create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:

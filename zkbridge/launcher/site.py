@@ -296,8 +296,8 @@ class Site(ABC):
             self.launch_bridge(bridge, *options)
 
     def launch_bridge(self, bridge: BridgeSpec, *options: str) -> None:
-        data_options = ("--data-dir", str(self.run_dir.history), "--owner", self.owner_kind)
-        command = [*self._commands.bridge, "--cluster", bridge.cluster.name, *data_options, *options]
+        history_options = ("--data-dir", str(self.run_dir.history), "--owner", self.owner_kind)
+        command = [*self._commands.bridge, "--cluster", bridge.cluster.name, *history_options, *options]
         program = self._build_helper(bridge.program, command, respawn=True, needed_secrets=bridge.secrets)
         self.supervisor.launch(msgspec.structs.replace(program, grace_seconds=BRIDGE_GRACE_SECONDS))
 

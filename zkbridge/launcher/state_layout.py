@@ -15,7 +15,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from zkbridge.common import RC1_HINT, is_rc1_schema
-from zkbridge.launcher.run_dir import STATE_DIRECTORY, DataDirectoryError, hold_lock
+from zkbridge.launcher.run_dir import STATE_DIRECTORY, HomeDirectoryError, hold_lock
 from zkbridge.storage.directory import StorageError, wait_until_unused
 
 DATABASE_FILE = "zooscope.sqlite3"
@@ -40,7 +40,7 @@ def upgrade(home: Path, pinned: Collection[Path] = (), *, is_dry_run: bool = Fal
         pinned: The files that a setting names. They stay where they are.
 
     Raises:
-        DataDirectoryError: The home has two states, a misplaced one or that of 1.0.0rc1, or its files cannot be moved.
+        HomeDirectoryError: The home has two states, a misplaced one or that of 1.0.0rc1, or its files cannot be moved.
     """
     try:
         if not _list_moves(home, pinned):
@@ -53,26 +53,26 @@ def upgrade(home: Path, pinned: Collection[Path] = (), *, is_dry_run: bool = Fal
                     parent.mkdir(mode=0o700, exist_ok=True)
                 source.rename(target)
     except (OSError, StorageError) as error:
-        raise DataDirectoryError(f"Cannot move the state in {home} to {home / STATE_DIRECTORY}: {error}") from None
+        raise HomeDirectoryError(f"Cannot move the state in {home} to {home / STATE_DIRECTORY}: {error}") from None
     return True
 
 
 def reject_rc1_home(home: Path) -> None:
-    """Raise `DataDirectoryError` if the only state in ``home`` is where 1.0.0rc1 kept it, for each port."""
+    """Raise `HomeDirectoryError` if the only state in ``home`` is where 1.0.0rc1 kept it, for each port."""
     if not os.path.exists(state := home / STATE_DIRECTORY) and (webs := sorted(home.glob("kept-*/web"))):
-        raise DataDirectoryError(
+        raise HomeDirectoryError(
             f"1.0.0rc1 kept its state in {webs[0].parent}. If 1.0.0rc2 has already used that directory, rename it to "
             f"{state}. Otherwise, run 'zooscope serve' of 1.0.0rc2 once, and then this release."
         )
 
 
 def reject_home_as_state_dir(state_dir: Path) -> None:
-    """Raise `DataDirectoryError` if a database in ``state_dir`` would be beside the real one."""
+    """Raise `HomeDirectoryError` if a database in ``state_dir`` would be beside the real one."""
     # A home, its state directory, and the directory that the chart of 1.0.0rc2 used in the home.
     homes = [state_dir, *([state_dir.parent] if state_dir.name == "zooscope" else [])]
     for web in (state_dir / "web", *map(get_web_dir, homes)):
         if _find_markers(web):
-            raise DataDirectoryError(
+            raise HomeDirectoryError(
                 f"ZOOSCOPE_STATE_DIR is {state_dir}, but the users are stored in {web}. Remove that variable, and set "
                 "ZOOSCOPE_HOME instead, as the current systemd units do. See 'zooscope docs upgrades'."
             )
@@ -86,7 +86,7 @@ def _list_moves(home: Path, pinned: Collection[Path]) -> list[tuple[Path, Path]]
         _reject_two([marker for marker in (*old, *misplaced, *_find_markers(web)) if marker.name == name])
     _reject_two(sorted({marker.parent for marker in old}))
     if misplaced:
-        raise DataDirectoryError(
+        raise HomeDirectoryError(
             f"Found Zooscope's users in {misplaced[0].parent}, but they belong in {web}. Move that directory, and the "
             f"directories 'history' and 'clusters' next to it, to {web.parent}."
         )
@@ -109,7 +109,7 @@ def _reject_rc1_database(file: Path) -> None:
     uri = f"{file.as_uri()}?mode=ro&immutable=1"
     with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
         if is_rc1_schema(database.execute("SELECT app, name FROM django_migrations").fetchall()):
-            raise DataDirectoryError(f"The database {file} was written by 1.0.0rc1. {RC1_HINT}")
+            raise HomeDirectoryError(f"The database {file} was written by 1.0.0rc1. {RC1_HINT}")
 
 
 def _find_markers(directory: Path) -> list[Path]:
@@ -118,7 +118,7 @@ def _find_markers(directory: Path) -> list[Path]:
 
 def _reject_two(paths: list[Path]) -> None:
     if len(paths) > 1:
-        raise DataDirectoryError(
+        raise HomeDirectoryError(
             f"Found the state of two installations: {paths[0]} and {paths[1]}. Zooscope never merges them. Move one "
             "installation's files elsewhere, and start again. See 'zooscope docs upgrades'."
         )

@@ -1,6 +1,6 @@
 """Decide which directory holds a cluster's state. See rule 4 in docs/operations/data-safety.md.
 
-    <data directory or history_dir>/  KEY             The state of a file's entry.
+    <history root or history_dir>/    KEY             The state of a file's entry.
                                       KEY~run         The state of a --zookeeper run.
                                       KEY~1           State that was set aside.
                                       KEY~replaced-1  State that an adopted directory has replaced.
@@ -36,7 +36,7 @@ OWNER_FILE = "owner.json"
 ADOPTION_FILE = "adoption.json"
 # Marks a directory whose open alerts have yet to move to its successor.
 HANDOVER_FILE = "handover"
-# In the data directory: for each directory name, every ``history_dir`` that it has had. The last is the current one.
+# In the history root: for each directory name, every ``history_dir`` that it has had. The last is the current one.
 LOCATIONS_FILE = ".locations.json"
 # All that 1.0.0rc2 recorded about a directory. It is removed when the directory is first used.
 RC2_CONNECT_STRING_FILE = "connect-string"
@@ -128,12 +128,12 @@ class Directory(NamedTuple):
 
 
 class ClusterDirectories:
-    """The directories under ``data_dir`` and under each ``history_dir`` that has been used with it.
+    """The directories under ``history_root`` and under each ``history_dir`` that has been used with it.
 
     The methods raise `StorageError`, with the path, if a directory is in use or cannot be read or moved.
 
     Args:
-        data_dir: Holds the directories of the clusters without a ``history_dir``. If it is '', they have none.
+        history_root: Holds the directories of the clusters without a ``history_dir``. If it is '', they have none.
         clusters: All configured clusters.
         kind: What they are.
         report: Receives a message about each change.
@@ -141,19 +141,19 @@ class ClusterDirectories:
 
     def __init__(
         self,
-        data_dir: str,
+        history_root: str,
         clusters: Sequence[Cluster] = (),
         kind: OwnerKind = "entry",
         report: Callable[[str], None] = logger.warning,
     ) -> None:
-        self._data_dir = data_dir
+        self._history_root = history_root
         self._clusters = clusters
         self._kind = kind
         self._report = report
 
     def get_path(self, cluster: Cluster) -> Path | None:
         """Return where a cluster's files belong, or None if it stores nothing."""
-        if not (cluster.history_dir or self._data_dir):
+        if not (cluster.history_dir or self._history_root):
             return None
         root = self._resolve(cluster.history_dir)
         if os.path.exists(root / cluster.name / SET_ASIDE_FILE):  # The history from before a data loss is only read.
@@ -300,7 +300,7 @@ class ClusterDirectories:
     def _find_current(self, target: Path) -> Directory | None:
         """Return the directory at ``target``, or else the one of that name under the previous ``history_dir``."""
         previous = self._read_locations().get(target.name, [""])[-1]
-        paths = [target, *([self._resolve(previous) / target.name] if previous or self._data_dir else [])]
+        paths = [target, *([self._resolve(previous) / target.name] if previous or self._history_root else [])]
         return next((Directory(path, owner) for path in paths if (owner := _read_owner(path))), None)
 
     def _find_user(self, directory: Directory) -> Cluster | None:
@@ -351,29 +351,31 @@ class ClusterDirectories:
         (target / HANDOVER_FILE).unlink(missing_ok=True)
 
     def _resolve(self, history_dir: str) -> Path:
-        return Path(history_dir or self._data_dir).resolve()
+        return Path(history_dir or self._history_root).resolve()
 
     def _list_roots(self) -> list[Path]:
         earlier = itertools.chain.from_iterable(self._read_locations().values())
-        roots = (self._data_dir, *earlier, *(cluster.history_dir for cluster in self._clusters))
+        roots = (self._history_root, *earlier, *(cluster.history_dir for cluster in self._clusters))
         # An earlier one may be inaccessible, such as a home directory after the state has been copied to a service.
         return sorted({self._resolve(root) for root in roots if os.path.isdir(root)})
 
     def _read_locations(self) -> dict[str, list[str]]:
-        locations = _read(Path(self._data_dir, LOCATIONS_FILE), dict[str, list[str]]) if self._data_dir else None
+        locations = (
+            _read(Path(self._history_root, LOCATIONS_FILE), dict[str, list[str]]) if self._history_root else None
+        )
         return locations or {}
 
     def _remember_location(self, name: str, history_dir: str) -> None:
         locations = self._read_locations()
-        if self._data_dir and (history_dir or name in locations):
+        if self._history_root and (history_dir or name in locations):
             locations[name] = [*(root for root in locations.get(name, ()) if root != history_dir), history_dir]
-            _write(Path(self._data_dir, LOCATIONS_FILE), locations)
+            _write(Path(self._history_root, LOCATIONS_FILE), locations)
 
     @contextlib.contextmanager
     def _lock(self, root: Path) -> Iterator[None]:
         """Exclude the bridges that start at the same time."""
         with _explain_errors(), contextlib.ExitStack() as locks:
-            needed = {root, self._resolve("")} if self._data_dir else {root}
+            needed = {root, self._resolve("")} if self._history_root else {root}
             for directory in sorted(needed):
                 with contextlib.suppress(OSError):  # Some network file systems cannot lock a directory.
                     directory.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -149,7 +149,7 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
     first.use_persistent_state()
     (first.web / "secret-key").write_text("first key")
     second, _ = run_dir.create(tmp_path, "serve")
-    with pytest.raises(run_dir.DataDirectoryError, match="ZOOSCOPE_HOME"):
+    with pytest.raises(run_dir.HomeDirectoryError, match="ZOOSCOPE_HOME"):
         second.use_persistent_state()
     second.remove()
     assert run_dir.find_web_dirs(tmp_path) == ([first.web], True)
@@ -165,6 +165,6 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
 def test_unusable_state_directory_is_reported(tmp_path: Path) -> None:
     run, _ = run_dir.create(tmp_path, "serve")
     (tmp_path / "state").write_text("")
-    with pytest.raises(run_dir.DataDirectoryError, match="state: .*ZOOSCOPE_HOME"):
+    with pytest.raises(run_dir.HomeDirectoryError, match="state: .*ZOOSCOPE_HOME"):
         run.use_persistent_state()
     run.remove()
