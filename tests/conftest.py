@@ -13,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.support.hung_waits import explain_timeout
-from zkbridge.launcher import readiness
+from zkbridge.launcher.ports import DEFAULT_PORT_RANGE, PORT_RANGE_VARIABLE
 
 # The number of examples that each Hypothesis test tries, unless it sets its own. ``-m ""`` selects the thorough number.
 QUICK_EXAMPLE_COUNT = 40
@@ -61,9 +61,9 @@ def pytest_configure(config: pytest.Config) -> None:
     worker = getattr(config, "workerinput", None)
     if worker is not None:
         worker_index, worker_count = int(worker["workerid"].removeprefix("gw")), int(worker["workercount"])
-        port_count = min(PORTS_PER_WORKER, len(readiness.DEFAULT_PORT_RANGE) // (2 * worker_count))
-        first_port = readiness.DEFAULT_PORT_RANGE[0] + 2 * port_count * worker_index
-        os.environ[readiness.PORT_RANGE_VARIABLE] = f"{first_port}-{first_port + port_count - 1}"
+        port_count = min(PORTS_PER_WORKER, len(DEFAULT_PORT_RANGE) // (2 * worker_count))
+        first_port = DEFAULT_PORT_RANGE[0] + 2 * port_count * worker_index
+        os.environ[PORT_RANGE_VARIABLE] = f"{first_port}-{first_port + port_count - 1}"
 
 
 def pytest_collection_finish() -> None:

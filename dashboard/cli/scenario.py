@@ -17,7 +17,8 @@ from zkbridge.lab import description, download, java, network
 from zkbridge.lab.scenario_cli import ScenarioDemo, ScenarioOutcome, run_scenarios
 from zkbridge.lab.scenarios.engine import NO_NETWORK_FAULTS, SCENARIOS
 from zkbridge.lab.scenarios.script import Scenario
-from zkbridge.launcher import readiness, run_dir, site
+from zkbridge.launcher import run_dir, site
+from zkbridge.launcher.ports import NoFreePortError, free_ports
 from zkbridge.launcher.terminal import Terminal
 
 NODE_COUNT = 5
@@ -39,7 +40,7 @@ class ScenarioBatch(NamedTuple):
     "zooscope scenario --list",
     "zooscope scenario --all",
     name="scenario",
-    errors=(java.JavaMissingError, run_dir.HomeDirectoryError, site.StartupError, readiness.NoFreePortError),
+    errors=(java.JavaMissingError, run_dir.HomeDirectoryError, site.StartupError, NoFreePortError),
 )
 @click.argument("name", type=click.Choice(list(SCENARIOS_BY_NAME)), required=False, metavar="[NAME]")
 @click.option("--list", "should_list", is_flag=True, help="List the scenarios.")
@@ -114,7 +115,7 @@ def _run_in_temporary_lab(servers: int, names: list[str], terminal: Terminal) ->
     runtime = download.find_or_download()
     run, _ = run_dir.create(get_home(os.environ), "scenario")
     # ScenarioDemo requires an address, although it serves no dashboard.
-    address = site.listen("127.0.0.1", readiness.free_ports(1)[0], terminal)
+    address = site.listen("127.0.0.1", free_ports(1)[0], terminal)
     noun = "servers" if servers > 1 else "server"
     terminal.print_line(f"Starting a temporary lab with {servers} {noun} and {NODE_COUNT} nodes.")
 

@@ -27,7 +27,8 @@ from dashboard.cli.main import zooscope
 from tests import ROOT
 from tests.support.ensemble import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher import readiness, run_dir
+from zkbridge.launcher import run_dir
+from zkbridge.launcher.ports import PORT_RANGE_VARIABLE, free_ports, read_port_range
 from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry
 
 MANAGE = ROOT / "manage.py"
@@ -45,9 +46,9 @@ def allocate_port_range() -> str:
     Concurrent commands need disjoint ranges, because two commands could otherwise pick the same free port. The ranges
     are allocated directly above the range of the test process.
     """
-    if not os.environ.get(readiness.PORT_RANGE_VARIABLE):
+    if not os.environ.get(PORT_RANGE_VARIABLE):
         return ""
-    process_ports = readiness.read_port_range(os.environ)
+    process_ports = read_port_range(os.environ)
     range_count = len(process_ports) // MAX_PORTS_PER_COMMAND
     range_index = next(_port_range_counter) % range_count
     first = process_ports[-1] + 1 + range_index * MAX_PORTS_PER_COMMAND
@@ -99,9 +100,9 @@ class Command:
         self._output_fd, child_fd = pty.openpty() if terminal else os.pipe()
         terminal_wrapper = [sys.executable, "-c", ATTACH_TERMINAL_SCRIPT] if terminal else []
         base_environment = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
-        (port,) = readiness.free_ports(1)
+        (port,) = free_ports(1)
         base_environment |= {
-            readiness.PORT_RANGE_VARIABLE: allocate_port_range(),
+            PORT_RANGE_VARIABLE: allocate_port_range(),
             "ZOOSCOPE_HOME": str(home),
             "ZOOSCOPE_PORT": str(port),
             "ZOOSCOPE_PRINT_LINKS": "true",

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.support.ensemble import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 REALM = "ZOOSCOPE.TEST"
 CLIENT = f"bridge@{REALM}"

@@ -12,7 +12,7 @@ from tests.support.ensemble import wait_for
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab import java
 from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 # TLS needs these Netty jars. Apache's releases include them, but the classpath of Debian's zookeeper.jar does not.
 NETTY_JARS = tuple(

@@ -31,7 +31,7 @@ from tests import ROOT
 from tests.support.ensemble import ManagedService, wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.common import LAB_MARKER_FILE
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.patch import apply_patch
 
 MANAGE = [sys.executable, str(ROOT / "manage.py")]

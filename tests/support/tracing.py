@@ -11,7 +11,7 @@ from tests.support.cli import Command
 from tests.support.ensemble import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.students import Student
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 class TracingApi:

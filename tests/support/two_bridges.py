@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.support.ensemble import wait_for
 from tests.support.stack import MANAGE, Stack
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 CONFIG = """
 [clusters.tested]

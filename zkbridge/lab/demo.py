@@ -13,7 +13,7 @@ from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
 from zkbridge.lab.supervisor import LabSupervisor
-from zkbridge.launcher import readiness
+from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.site import (
     DATABASE_VARIABLE,
@@ -78,7 +78,7 @@ class Demo(Site):
         super().__init__(self.lab, commands, address, (cluster,), terminal, trace_port)
         self.java = java
         self.nodes = nodes
-        self.storage = f"{fenced_storage.HOST}:{readiness.free_ports(1)[0]}"
+        self.storage = f"{fenced_storage.HOST}:{free_ports(1)[0]}"
 
     async def start_and_serve(self) -> None:
         """Start all processes and serve until canceled.

@@ -12,7 +12,7 @@ import msgspec
 
 from zkbridge.lab.java import Java
 from zkbridge.lab.links import HOST, MAX_SERVER_ID, format_hosts_file
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.supervisor import Program
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import CommandError

@@ -22,6 +22,7 @@ import psutil
 from zkbridge.common.clusters import Cluster, list_cluster_variables
 from zkbridge.common.connections import FILE_VARIABLE
 from zkbridge.launcher import browser, readiness
+from zkbridge.launcher.ports import NoFreePortError, listen_from
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.run_dir import hold_lock
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
@@ -334,8 +335,8 @@ class Site(ABC):
             StartupError: No port is free.
         """
         try:
-            self._trace_listener = readiness.listen_from(self.address.host, self._trace_port)
-        except readiness.NoFreePortError as error:
+            self._trace_listener = listen_from(self.address.host, self._trace_port)
+        except NoFreePortError as error:
             raise StartupError(f"{error} Choose another one with --trace-port.") from None
         self.trace_address = format_address(self.address.reachable_host, self._trace_listener.getsockname()[1])
         feed_socket = str(self.run_dir.sockets / "trace.sock")
@@ -481,8 +482,8 @@ def listen(
             f"Cannot listen on {host!r}: {error.strerror or error}. Check --host or ZOOSCOPE_HOST."
         ) from None
     try:
-        listener = readiness.listen_from(host, preferred_port, allow_next_port)
-    except readiness.NoFreePortError as error:
+        listener = listen_from(host, preferred_port, allow_next_port)
+    except NoFreePortError as error:
         raise StartupError(f"{error} Choose another one with --port.") from None
     port = listener.getsockname()[1]
     if port != preferred_port:

@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 from tests.support.cli import Command, manage
 from tests.support.ensemble import ManagedService, connected
 from zkbridge.lab import description
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 class Demo(ManagedService):

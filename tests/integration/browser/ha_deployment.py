@@ -29,7 +29,7 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.two_bridges import TwoBridges
 from zkbridge.common import LAB_MARKER_FILE
 from zkbridge.lab import credentials
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 KILL_INTERVAL_SECONDS = 1.0
 

@@ -12,7 +12,7 @@ from types import MappingProxyType
 from tests import ROOT
 from tests.support.ensemble import accepts_connections, wait_for
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 HOST = "tools.localhost"
 """Browsers resolve this name to the loopback address without DNS."""

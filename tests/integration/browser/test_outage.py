@@ -21,7 +21,7 @@ from tests.integration.browser.page import Page, znode_url
 from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble
 from tests.unit.dashboard.jobs.support import read_zip
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.thorough
 

@@ -13,7 +13,7 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.nginx import HOST, Nginx
 from tests.integration.browser.page import Page, znode_url
 from tests.support.cli import Command
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.thorough
 

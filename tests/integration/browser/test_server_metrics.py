@@ -16,7 +16,7 @@ from tests.integration.browser.conftest import DESKTOP_VIEWPORT, sign_in
 from tests.integration.browser.page import Page
 from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble, connected
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.thorough
 

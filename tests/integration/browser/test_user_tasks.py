@@ -20,7 +20,7 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
 from tests.support.cli import Command
 from tests.support.trees import create_znodes, delete_subtree
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PASSWORD = "correct horse battery"  # noqa: S105
 

@@ -11,7 +11,7 @@ from websockets.asyncio.client import connect
 from tests.support.cli import Command
 from tests.support.proxy import proxied
 from tests.support.signed_in_user import SignedInUser
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 CONFIGURED_ORIGIN = "http://zoo.example:9000"
 

@@ -14,7 +14,7 @@ from tests.support.stack import LiveClient
 from tests.support.timeouts import REVOCATION_TIMEOUT_SECONDS
 from tests.support.two_bridges import TwoBridges, run_stack
 from tests.unit.dashboard.live.redis_server import RedisServer
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.ensemble
 

@@ -26,7 +26,7 @@ from tests.support.ensemble import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import MANAGE, LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 needs_postgres = pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 

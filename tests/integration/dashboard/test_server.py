@@ -33,7 +33,7 @@ from tests import ROOT
 from tests.integration.dashboard import server_app
 from tests.support.ensemble import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 # This limit is larger than the kernel's socket buffers, but much smaller than the bodies that the tests transfer.
 MAX_BUFFERED_BYTES = 30_000_000

@@ -10,7 +10,7 @@ from tests import ROOT
 from tests.long.applications.programs import CHEAP_JVM_OPTIONS, Programs
 from tests.support.ensemble import wait_for
 from zkbridge.lab.java import find
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PATH = "/kafka"
 SOLR = os.environ.get("SOLR_TIP") or ROOT / ".venv/solr/libexec/apache-solr"

@@ -13,7 +13,7 @@ import yaml
 from tests.long.applications.comparison import ApplicationState
 from tests.long.applications.programs import Programs, find_program
 from tests.support import postgres
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PATH = "/service/orders-db"
 FAST_FAILOVER = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}

@@ -21,7 +21,7 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PATH = "/clickhouse"
 TABLES = ("hits", "visits")

@@ -15,7 +15,7 @@ from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack
 from zkbridge.lab.java import find
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PATH = "/flink/shop"
 MAIN = "org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint"

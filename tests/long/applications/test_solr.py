@@ -18,7 +18,7 @@ from tests.support.problems import assert_no_critical_notifications, assert_no_c
 from tests.support.receiver import Receiver
 from tests.support.solr_tables import COLUMNS, Rows, to_comparable
 from tests.support.stack import LiveClient, Stack
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 def _get_shown_status(page: LiveClient, path: str) -> Status | None:

@@ -13,7 +13,7 @@ from tests.long.applications.solr import Solr, call_collections_api
 from tests.long.applications.test_solr_config import read_znodes
 from tests.support.cli import Client, Command
 from tests.support.ensemble import RunningEnsemble, wait_for
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 @pytest.mark.timeout(900)

@@ -15,7 +15,7 @@ from tests.long.applications.solr import Solr, call_collections_api
 from tests.support.cli import Client, Command
 from tests.support.ensemble import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 CONFIG = """
 [clusters.old]

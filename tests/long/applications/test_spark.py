@@ -17,7 +17,7 @@ from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PATH = "/spark"
 

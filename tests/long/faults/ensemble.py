@@ -31,7 +31,7 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST, format_hosts_file, peer_address
 from zkbridge.lab.servers import JVM_FLAGS, MAIN_CLASS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 # The second is the line that docs/guide/servers.md recommends.
 WHITELISTS = {"srvr": "srvr", "full": "srvr,mntr,conf,cons,wchs,wchp"}

@@ -19,7 +19,7 @@ from tests.long.soak.topic_client import TopicClient
 from tests.support.cli import CHECKOUT, Command
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 # The events that the test reads. It also keeps some that it does not check, because they help to explain a failure.
 EVENT_KINDS = (

@@ -20,7 +20,7 @@ from tests.long.release.containers import IMAGE_UID, Container, build_image, cre
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.unit.upgrades import support
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 CHART = ROOT / "deploy/chart"
 SECRETS = {"digest": "zooscope:secret", "metrics-token": "0123456789abcdef" * 2}

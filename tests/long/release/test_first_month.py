@@ -26,7 +26,7 @@ from tests.long.release.user import User
 from tests.support.cli import ZOOSCOPE, Command
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.timeout(1_200)
 

@@ -26,7 +26,7 @@ from tests.integration.browser.nginx import CONFIG_TEMPLATE
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 PAGE = (ROOT / "docs/operations/high-availability.md").read_text()
 ADDRESSES = {"zoo1.example": "127.0.0.2", "zoo2.example": "127.0.0.3", "db.example": "127.0.0.4"}

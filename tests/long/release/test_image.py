@@ -12,7 +12,7 @@ import pytest
 from tests import ROOT
 from tests.long.release.containers import IMAGE_UID, build_image, create_container, is_ready, run
 from tests.support.ensemble import RunningEnsemble, wait_for
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.timeout(2_400)
 

@@ -13,7 +13,7 @@ import requests
 from tests.support.ensemble import wait_for
 from tests.support.identity_provider import SECRET
 from tests.support.stack import Stack
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 SERVER = Path(__file__).parent / "oidc_provider/server.js"
 ANN = {"preferred_username": "ann", "email": "ann@example.com", "email_verified": True, "groups": ["zk-admins"]}

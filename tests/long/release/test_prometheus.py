@@ -23,7 +23,7 @@ from tests import ROOT
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.stack import Stack
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 RULES = ROOT / "deploy/prometheus-rules.yaml"
 

@@ -19,7 +19,7 @@ from tests.long.release.containers import is_ready, run
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.unit.upgrades import support
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.storage.directory import WRITER_TIMEOUT_SECONDS
 
 UNITS = {name: ROOT / f"deploy/zooscope-{name}@.service" for name in ("web", "bridge")}

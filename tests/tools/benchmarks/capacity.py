@@ -27,7 +27,7 @@ from tests.tools.benchmarks.metrics import Metric, percentile
 from tests.tools.benchmarks.runner import Rounds
 from tests.tools.benchmarks.viewers import create_user_cookies, make_timestamped_delta, send_frames
 from tests.unit.dashboard.live.support import FakeBridge
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 CLIENT_COUNTS = (200, 400, 600, 800, 1_000, 1_250, 1_500)
 # The machine is considered overloaded when the p99 frame latency reaches this value.

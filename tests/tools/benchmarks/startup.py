@@ -22,7 +22,7 @@ from tests.support.stack import LiveClient
 from tests.tools.benchmarks.ensemble import temporary_ensemble
 from tests.tools.benchmarks.metrics import Metric
 from tests.tools.benchmarks.runner import Rounds
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 BARE_APPLICATION = """
 from django.conf import settings

@@ -36,7 +36,7 @@ from tests.tools.benchmarks.ensemble import temporary_ensemble
 from tests.tools.benchmarks.metrics import Metric, percentile
 from tests.tools.benchmarks.runner import Rounds
 from tests.unit.dashboard.live.support import FakeBridge, until
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.frames import Delta, Snapshot
 
 CLIENT_COUNT = 200

@@ -14,7 +14,7 @@ from dashboard.configuration import load
 from dashboard.core import state_dir
 from tests.support.cli import ZOOSCOPE, Client, Command, invoke
 from tests.support.stack import MANAGE
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 @pytest.mark.thorough

@@ -55,7 +55,7 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.datadir import backup as backup_module
 from zkbridge.datadir.backup import LOCK_FILE, WORK_DIRECTORY, BackupError, QuorumPort, back_up
 from zkbridge.lab import java
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.zookeeper.learner import LeaderAddress
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]

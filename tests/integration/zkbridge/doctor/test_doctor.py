@@ -21,7 +21,7 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.zkbridge.features.applications.cases import CASES
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.problems import Health
 
 pytestmark = pytest.mark.thorough

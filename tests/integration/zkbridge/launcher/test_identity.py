@@ -15,7 +15,7 @@ from tests.support.cli import Client, Command, manage, serving
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.ensemble
 

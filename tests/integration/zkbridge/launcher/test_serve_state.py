@@ -20,7 +20,7 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.upgrades import support
 from zkbridge.launcher import state_layout
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.run_dir import read_start_time
 
 UNREACHABLE_HOSTS = "127.0.0.1:1"

@@ -17,7 +17,7 @@ from tests.support import postgres
 from tests.support.cli import Client, Command, manage
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = [pytest.mark.thorough, pytest.mark.ensemble]
 

@@ -26,7 +26,7 @@ from tests.long.faults.network import Network, Route
 from tests.long.faults.plan import Kind
 from tests.support import postgres
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 HOST = "127.0.0.1"
 WRITE_INTERVAL_SECONDS = 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 import subprocess
 
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 class RedisServer:

@@ -27,7 +27,7 @@ from tests.unit.dashboard.live.support import FakeBrowser, until
 from tests.unit.zkbridge.runtime.support import FakeTopicSource
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.common.clusters import Bridges, Cluster
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.calls import PARTICIPANT_READ
 from zkbridge.protocol.classroom import ParticipantRequest
 from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Result

@@ -24,7 +24,7 @@ from zkbridge.features.tracing.forwarding import MAX_BUFFERED_BYTES
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
 from zkbridge.lab.relay import Relay, rewrite_election_address
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
 

@@ -12,7 +12,7 @@ import pytest
 
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.readiness import is_free
+from zkbridge.launcher.ports import is_free
 from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, read_start_time, signal_processes
 from zkbridge.storage.directory import StorageDirectory
 

@@ -30,7 +30,7 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.features.ensemble.reconfig import ReconfigCommands
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.ensemble import ReconfigPreview, Reconfigured, Server, ServerSpec

@@ -21,7 +21,7 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.ssh import ssh_tunnel
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

@@ -8,7 +8,7 @@ from kazoo.security import make_acl
 
 from tests.support.ensemble import RunningEnsemble, connected
 from zkbridge.lab import java
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 
 def diverge(ensemble: RunningEnsemble, server: str) -> None:

@@ -21,7 +21,7 @@ from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import LeaderTerm, Servers
 from zkbridge.protocol.events import Event, Events

@@ -12,7 +12,7 @@ import pytest
 from tests.support.ensemble import RunningEnsemble, accepts_connections, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.two_bridges import TwoBridges, run_stack
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

@@ -13,7 +13,7 @@ from tests.integration.conftest import Factory
 from tests.support.cli import Command
 from tests.support.ensemble import wait_for
 from tests.support.signed_in_user import SignedInUser
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

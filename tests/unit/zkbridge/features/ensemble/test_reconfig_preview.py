@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 
 from tests.unit.zkbridge.zookeeper.fakes import SRVR, Handler, fake_server, never_respond, respond_with
 from zkbridge.features.ensemble.reconfig import FAILED_PROBE_DELAY_SECONDS, ReconfigCommands
-from zkbridge.launcher.readiness import free_ports
+from zkbridge.launcher.ports import free_ports
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Reconfigure, ServerSpec
