@@ -64,7 +64,7 @@ def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) 
 
 
 def _list_directories(configuration: Configuration, history_root: Path | None) -> set[Path]:
-    """Return the directories in ``history_root``, or else in the home, and those of the clusters with a ``history_dir``."""
+    """Return the directories in ``history_root``, or else in the home, and those in each ``history_dir``."""
     directories = set((history_root or state.get_history_root(configuration.state_dir)).glob("*"))
     configured = ClusterDirectories("", kind="entry" if configuration.file else "named-run")
     return directories | {path for cluster in configuration.clusters if (path := configured.get_path(cluster))}

@@ -125,7 +125,16 @@ class Reconciler:
         for path, indexes in indexes_by_path.items():
             before = self._state_before(path, changed, tree)
             after = self._add_entries_for_path(
-                path, indexes, events, pending, *before, tree, last_create_or_delete, last_child_event, indexed_entries
+                path,
+                indexes,
+                events,
+                pending,
+                state=before.znode,
+                is_exact=before.is_exact,
+                tree=tree,
+                last_create_or_delete=last_create_or_delete,
+                last_child_event=last_child_event,
+                indexed_entries=indexed_entries,
             )
             self._retain_state(path, after, pending, tree)
         for path in changed.keys() - indexes_by_path.keys():

@@ -124,7 +124,7 @@ def unpack(packed: PackedZnode, *, is_unreadable: bool = False) -> Znode:
     czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid = STAT.unpack_from(
         packed, len(packed) - STAT.size
     )
-    return Znode(
+    return Znode(  # Keywords take half as long again, for every read of the mirror.
         czxid,
         mzxid,
         pzxid,

@@ -71,8 +71,16 @@ class Owner(msgspec.Struct, frozen=True):
     @classmethod
     def from_cluster(cls, cluster: Cluster, kind: OwnerKind) -> Owner:
         concealed = erasure.encode_paths(PathFilter(cluster.hidden, cluster.redacted)).decode()
-        limits = cluster.history_retention_days, cluster.history_size_mb
-        return cls(kind, cluster.name, cluster.zookeeper, read_principals(cluster), cluster.private, concealed, *limits)
+        return cls(
+            kind=kind,
+            key=cluster.name,
+            zookeeper=cluster.zookeeper,
+            principals=read_principals(cluster),
+            private=cluster.private,
+            concealed=concealed,
+            retention_days=cluster.history_retention_days,
+            size_mb=cluster.history_size_mb,
+        )
 
     @property
     def directory_name(self) -> str:
