@@ -12,7 +12,8 @@ from urllib.request import urlopen
 
 import msgspec
 
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.download import find_or_download
 from zkbridge.lab.servers import CLASS_DATA_ARCHIVE

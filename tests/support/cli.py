@@ -25,7 +25,7 @@ from click.testing import CliRunner, Result
 
 from dashboard.cli.main import zooscope
 from tests import ROOT
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.ports import PORT_RANGE_VARIABLE, free_ports, read_port_range

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.support.learner_harness import wait_until
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.bridge import Bridge, BridgeConfig
 from zkbridge.features.notifications.notifier import NotificationConfig

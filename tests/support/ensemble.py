@@ -8,7 +8,7 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, Self
@@ -18,6 +18,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError, NoNodeError
 from kazoo.security import make_acl, make_digest_acl
 
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.credentials import generate_superuser, set_acl
 from zkbridge.lab.java import find
@@ -36,14 +37,6 @@ SRVR_TIMEOUT_SECONDS = 5.0
 
 BOB_CREDENTIALS = "bob:secret"
 BOB_ONLY_ACL = [make_digest_acl(*BOB_CREDENTIALS.split(":"), all=True)]
-
-
-def wait_for(description: str, condition: Callable[[], object], timeout: float = TIMEOUT_SECONDS) -> None:
-    """Poll ``condition`` until it is true. Fail after ``timeout`` seconds."""
-    deadline = time.monotonic() + timeout
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out after {timeout:g} s waiting for: {description}"
-        time.sleep(0.02)
 
 
 def accepts_connections(port: int) -> bool:

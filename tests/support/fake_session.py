@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable
 from typing import Any
 
 import msgspec
 
-from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.polling import until
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
@@ -126,12 +124,6 @@ class FakeSession(Session):
         self.listener.event(event)
 
 
-async def wait_until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(TIMEOUT_SECONDS):
-        while not condition():  # noqa: ASYNC110
-            await asyncio.sleep(0.001)
-
-
 async def wait_for_requests(session: FakeSession) -> None:
     """Wait until the mirror has sent a request."""
-    await wait_until(lambda: session.sent)
+    await until(lambda: session.sent)

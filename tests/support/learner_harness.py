@@ -7,7 +7,8 @@ import contextlib
 import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_until
 from zkbridge.lab.links import HOST
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import ErrorInfo
@@ -91,7 +92,3 @@ class LearnerHarness:
     @staticmethod
     def may_read(acl: Sequence[object]) -> bool:
         return any(getattr(entry, "scheme", "") == "world" for entry in acl)
-
-
-async def wait_until(description: str, condition: Callable[[], object]) -> None:
-    await asyncio.to_thread(wait_for, description, condition)

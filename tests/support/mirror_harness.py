@@ -13,6 +13,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 from tests.support.learner_harness import LearnerHarness
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.mirror.change_log import ChangeLog
@@ -74,12 +75,7 @@ class MirrorHarness:
     async def wait_until(
         self, description: str, condition: Callable[[], object], timeout_seconds: float = TIMEOUT_SECONDS
     ) -> None:
-        deadline = time.monotonic() + timeout_seconds
-        while not condition():
-            assert time.monotonic() < deadline, (
-                f"Timed out after {timeout_seconds:g} s: {description}; {self.mirror.status}"
-            )
-            await asyncio.sleep(0.005)
+        await wait_until(description, condition, timeout_seconds, explain=lambda: self.mirror.status)
 
     async def wait_until_live(self, generation: int = 1) -> None:
         await self.wait_until("live", lambda: self.mirror.is_live and self.tree.session_generation >= generation)

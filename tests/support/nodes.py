@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.node_names import get_node_name
 from zkbridge.lab.process_log import ProcessLogReader

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack

@@ -13,7 +13,8 @@ from kazoo.protocol.states import ZnodeStat
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support.cli import Command
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 
 # The server takes a snapshot and starts a new log after every 50 to 100 transactions.
 SETTINGS = {"snapCount": "100", "autopurge.purgeInterval": "0", "forceSync": "no"}

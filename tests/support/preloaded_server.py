@@ -8,7 +8,8 @@ from pathlib import Path
 from unittest.mock import patch
 
 from tests.support.data_files import encode_snapshot, encode_znode, write_data_dir
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 
 HEAP_BYTES_PER_ZNODE = 1_000
 YOUNG_GENERATION_MB = 64

@@ -8,7 +8,8 @@ from contextlib import asynccontextmanager
 
 import asyncssh
 
-from tests.support.ensemble import accepts_connections, wait_for
+from tests.support.ensemble import accepts_connections
+from tests.support.polling import wait_for
 
 HOST = "127.0.0.1"
 

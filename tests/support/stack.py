@@ -28,7 +28,8 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
 from tests import ROOT
-from tests.support.ensemble import ManagedService, wait_for
+from tests.support.ensemble import ManagedService
+from tests.support.polling import wait_for, wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.common import LAB_MARKER_FILE
 from zkbridge.launcher.ports import free_ports
@@ -210,10 +211,7 @@ class LiveClient:
         await self._socket.send(json.dumps(frame))
 
     async def until(self, description: str, condition: Callable[[], object], seconds: float = TIMEOUT_SECONDS) -> None:
-        deadline = time.monotonic() + seconds
-        while not condition():
-            assert time.monotonic() < deadline, f"timed out waiting for: {description}; last frames: {self.frames[-3:]}"
-            await asyncio.sleep(0.002)
+        await wait_until(description, condition, seconds, explain=lambda: f"Last frames: {self.frames[-3:]}")
 
     def frames_of_type(self, kind: str) -> list[dict[str, Any]]:
         return [frame for frame in self.frames if frame["type"] == kind]

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.students import Student
 from zkbridge.launcher.ports import free_ports

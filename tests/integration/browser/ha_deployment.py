@@ -22,8 +22,9 @@ import psutil
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.nginx import HOST, Nginx
 from tests.support import postgres
-from tests.support.ensemble import accepts_connections, wait_for
+from tests.support.ensemble import accepts_connections
 from tests.support.identity_provider import SECRET, FakeIdentityProvider
+from tests.support.polling import wait_for
 from tests.support.stack import MANAGE
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.two_bridges import TwoBridges

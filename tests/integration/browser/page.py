@@ -11,6 +11,7 @@ from urllib.parse import quote, urlsplit
 
 from playwright.sync_api import BrowserContext, ConsoleMessage, Dialog, Locator, StorageState, expect
 
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_MS, TIMEOUT_SECONDS
 
 LIST_NODES_SCRIPT = """() => [...document.querySelectorAll('.slot-diagram .node')].map((node) => ({
@@ -159,13 +160,14 @@ class Page:
 
     def wait_until(self, description: str, condition: Callable[[], Any], timeout: float = TIMEOUT_SECONDS) -> Any:
         """Poll ``condition`` and return its first true result. Browser events are processed between polls."""
-        deadline = time.monotonic() + timeout
-        while not (result := condition()):
-            assert time.monotonic() < deadline, (
-                f"Timed out after {timeout:g} s waiting until {description}. Nodes: {self.nodes()}"
-            )
-            self.tab.wait_for_timeout(50)
-        return result
+        return wait_for(
+            description,
+            condition,
+            timeout,
+            interval_seconds=0.05,
+            explain=lambda: f"Nodes: {self.nodes()}",
+            sleep=lambda seconds: self.tab.wait_for_timeout(seconds * 1000),
+        )
 
     @contextmanager
     def expect_to_appear(self, selector: str, text_pattern: str = "") -> Iterator[None]:

@@ -15,7 +15,7 @@ from playwright.sync_api import expect
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, Response
 from tests.integration.browser.servers import server_roles, servers_in_role
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from zkbridge.lab.process_log import ProcessLogReader
 from zkbridge.lab.records import ProcessRecord
 

@@ -16,7 +16,8 @@ from tests.integration.browser.conftest import DESKTOP_VIEWPORT, sign_in
 from tests.integration.browser.page import Page
 from tests.integration.conftest import Factory
 from tests.support.cli import Client, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 
 pytestmark = pytest.mark.thorough
 

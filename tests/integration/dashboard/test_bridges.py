@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.ensemble import RunningEnsemble, accepts_connections, wait_for
+from tests.support.ensemble import RunningEnsemble, accepts_connections
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from tests.support.timeouts import REVOCATION_TIMEOUT_SECONDS

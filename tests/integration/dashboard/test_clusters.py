@@ -13,7 +13,8 @@ import pytest
 
 from tests.support.cli import Command
 from tests.support.cluster_viewer import Viewer
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.timeouts import TIMEOUT_SECONDS
 

@@ -20,7 +20,8 @@ from websockets.typing import Origin
 
 from dashboard.live.hub import CLOSE_CLUSTER_EDITED, CLOSE_FORBIDDEN
 from tests.support.cli import Client, Command, serving
-from tests.support.ensemble import connected, wait_for
+from tests.support.ensemble import connected
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.secured_server import secured_server
 from tests.support.signed_in_user import SignedInUser

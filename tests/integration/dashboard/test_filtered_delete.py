@@ -8,7 +8,8 @@ import pytest
 from kazoo.security import make_acl
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.results import nonzero_counts
 from tests.support.stack import LiveClient, Stack
 from tests.support.trees import create_znodes

@@ -19,8 +19,9 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.fuzzing import fuzz
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import LAB_PERMISSIONS, PERMISSIONS
 

@@ -17,7 +17,8 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.results import nonzero_counts, numbers_in
 from tests.support.stack import Stack
 from tests.support.trees import create_znodes

@@ -12,7 +12,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
 

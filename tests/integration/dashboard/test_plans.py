@@ -23,7 +23,8 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from tests.unit.dashboard.jobs.support import make_zip
 

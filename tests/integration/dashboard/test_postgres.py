@@ -22,7 +22,7 @@ import pytest
 
 from dashboard.web_settings import POSTGRES_POOL
 from tests.support import postgres
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import MANAGE, LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

@@ -12,7 +12,8 @@ import pytest
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import REVOCATION_TIMEOUT_SECONDS, TIMEOUT_SECONDS
 

@@ -20,7 +20,8 @@ from dashboard.api.recording import STARTUP_MS
 from tests import ROOT
 from tests.integration.zkbridge.features.history.support import has_frames_after, is_recorded
 from tests.support.cli import MANAGE
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

@@ -31,7 +31,7 @@ from dashboard import server
 from dashboard.server import MIN_BYTES_PER_SECOND, REQUEST_GRACE_SECONDS
 from tests import ROOT
 from tests.integration.dashboard import server_app
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher.ports import free_ports
 

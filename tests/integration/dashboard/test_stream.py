@@ -14,7 +14,8 @@ from collections.abc import Iterator
 import pytest
 
 from tests import ROOT
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
 

@@ -18,10 +18,11 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES
+from tests.support.polling import wait_until
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS, TIMEOUT_SECONDS
 from tests.support.websocket_clients import RawClient
-from tests.unit.dashboard.live.support import FakeBridge, until
+from tests.unit.dashboard.live.support import FakeBridge
 from zkbridge.protocol.frames import Delta, Snapshot
 
 STALLED_BROWSERS = 20
@@ -55,7 +56,7 @@ async def bridge(stack: Stack) -> AsyncIterator[FakeBridge]:
 
 
 async def feed(bridge: FakeBridge) -> None:
-    await until("the hub subscribes", lambda: set(TOPICS) <= set(bridge.subscribed))
+    await wait_until("the hub subscribes", lambda: set(TOPICS) <= set(bridge.subscribed))
     for topic in TOPICS:
         await bridge.send(Snapshot(topic, 1, 1, {"fill": PADDING}))
     seq = 1

@@ -19,8 +19,9 @@ from tests.long.soak import checks, reference_tree
 from tests.long.soak.history import check_history
 from tests.long.soak.processes import InstrumentedStack, Writers, get_znodes
 from tests.long.soak.runner import create_ensemble
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import read_all_znodes
+from tests.support.polling import wait_for
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

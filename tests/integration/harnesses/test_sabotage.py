@@ -13,7 +13,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.long.soak.runner import KEEP_LOGS_SETTINGS, SoakRun, start_soak_run
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 
 pytestmark = [pytest.mark.thorough, pytest.mark.ensemble]
 

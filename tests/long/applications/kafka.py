@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.long.applications.programs import CHEAP_JVM_OPTIONS, Programs
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from zkbridge.lab.java import find
 from zkbridge.launcher.ports import free_ports
 

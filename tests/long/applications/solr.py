@@ -14,7 +14,7 @@ import pytest
 
 from tests import ROOT
 from tests.long.applications.programs import CHEAP_JVM_OPTIONS, Programs, find_program
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.solr_tables import STATES, Rows, derive_health, list_expected_rows
 
 CHROOT = "/solr"

@@ -17,7 +17,8 @@ from tests.long.applications.comparison import (
     wait_for_message,
 )
 from tests.long.applications.programs import Programs, find_program
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack

@@ -12,7 +12,8 @@ import pytest
 from tests.long.applications.comparison import ApplicationState, wait_for_agreement
 from tests.long.applications.curator import make_curator_command
 from tests.long.applications.programs import Programs
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack

@@ -13,8 +13,8 @@ from tests.integration.conftest import Factory
 from tests.long.applications.curator import make_curator_command
 from tests.long.applications.kafka import Kafka
 from tests.long.applications.programs import Programs
-from tests.support.ensemble import wait_for
 from tests.support.on_call import OnCall, monitor
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient

@@ -18,7 +18,8 @@ from tests.long.applications.comparison import read_table, wait_for_equal_rows, 
 from tests.long.applications.kafka import KRAFT_NODE, PATH, Kafka
 from tests.long.applications.programs import Programs
 from tests.support.cli import Client, Command, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
 from tests.support.stack import LiveClient, Stack

@@ -12,7 +12,8 @@ from tests.long.applications.programs import Programs
 from tests.long.applications.solr import Solr, call_collections_api
 from tests.long.applications.test_solr_config import read_znodes
 from tests.support.cli import Client, Command
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.launcher.ports import free_ports
 
 

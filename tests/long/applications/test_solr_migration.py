@@ -13,7 +13,7 @@ from tests.integration.conftest import Factory
 from tests.long.applications.programs import Programs
 from tests.long.applications.solr import Solr, call_collections_api
 from tests.support.cli import Client, Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher.ports import free_ports
 

@@ -13,7 +13,8 @@ from kazoo.client import KazooClient
 
 from dashboard.cli.api import Api
 from tests.support.cli import Client, Command
-from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.lab import java
 from zkbridge.lab.servers import HOST
 

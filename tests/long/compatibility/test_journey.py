@@ -17,7 +17,8 @@ from dashboard.jobs.write_warnings import UNCHECKED_WARNING
 from tests.long.compatibility.conftest import Release, count_unknown_opcodes
 from tests.support.cli import Client
 from tests.support.embedded_bridge import running_bridge
-from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(600)]

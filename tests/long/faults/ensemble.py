@@ -60,7 +60,7 @@ _TERM_START = re.compile(r"Peer state changed: (leading|following) - broadcast")
 _TERM_END = re.compile(r"Peer state changed: looking|[Ss]hutting down$|shutdown Follower")
 
 
-async def wait_until(condition: Callable[[], object], seconds: float) -> bool:
+async def becomes_true(condition: Callable[[], object], seconds: float) -> bool:
     """Poll ``condition`` for at most ``seconds``, and return whether it became true."""
     deadline = time.monotonic() + seconds
     while not condition():

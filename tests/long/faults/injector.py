@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 
 from tests.long.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagreements, find_violations
-from tests.long.faults.ensemble import DIRECT_HOST, Ensemble, wait_until
+from tests.long.faults.ensemble import DIRECT_HOST, Ensemble, becomes_true
 from tests.long.faults.prober import PROBE_PATH, Connection, Prober
 from tests.long.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout, View
 from tests.long.faults.zooscope import Zooscope
@@ -90,7 +90,7 @@ class Injector:
     async def _recover(self) -> None:
         await self._ensemble.heal()
         healed_at = time.time()
-        if not await wait_until(lambda: self._prober.has_committed_everywhere(healed_at), RECOVERY_TIMEOUT_SECONDS):
+        if not await becomes_true(lambda: self._prober.has_committed_everywhere(healed_at), RECOVERY_TIMEOUT_SECONDS):
             raise TimeoutError("ZooKeeper did not recover.")
 
     def _page_shows_recovery(self) -> bool:
@@ -104,7 +104,7 @@ class Injector:
         return all(sent.state == "resolved" for (check, _), sent in latest.items() if check in AVAILABILITY_CHECKS)
 
     async def _expect(self, expected: str, condition: Callable[[], object]) -> bool:
-        is_met = await wait_until(condition, REACTION_TIMEOUT_SECONDS)
+        is_met = await becomes_true(condition, REACTION_TIMEOUT_SECONDS)
         if not is_met:
             self._record.timeouts.append(Timeout(time.time(), expected))
         return is_met
@@ -219,7 +219,7 @@ class Injector:
             notifications = [sent for sent in self._zooscope.read_notifications() if sent.problem.check == DATA_LOSS]
             return bool(notifications) and notifications[-1].state == "firing"
 
-        if await wait_until(is_reported, REACTION_TIMEOUT_SECONDS) and fault.variant == "zooscope-restart":
+        if await becomes_true(is_reported, REACTION_TIMEOUT_SECONDS) and fault.variant == "zooscope-restart":
             await self._zooscope.stop()
             await self._zooscope.start()
             await asyncio.sleep(15)  # A problem that was forgotten would resolve in this time.

@@ -12,7 +12,7 @@ from selenium.webdriver import Firefox, FirefoxOptions, FirefoxService
 from selenium.webdriver.common.by import By
 
 from tests.integration.browser.demo import Demo
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 
 # Firefox does not report these violations as console messages.
 REPORT_POLICY_VIOLATIONS_SCRIPT = """() => addEventListener("securitypolicyviolation", (event) =>

@@ -15,7 +15,7 @@ from urllib.request import urlopen
 import psutil
 
 from tests import ROOT
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 

@@ -17,7 +17,8 @@ import yaml
 
 from tests import ROOT
 from tests.long.release.containers import IMAGE_UID, Container, build_image, create_container, is_ready, run
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.unit.upgrades import support
 from zkbridge.launcher.ports import free_ports

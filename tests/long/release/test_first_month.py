@@ -24,7 +24,8 @@ from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.integration.browser.page import Page
 from tests.long.release.user import User
 from tests.support.cli import ZOOSCOPE, Command
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from zkbridge.launcher.ports import free_ports
 

@@ -11,7 +11,8 @@ import pytest
 
 from tests import ROOT
 from tests.long.release.containers import IMAGE_UID, build_image, create_container, is_ready, run
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.timeout(2_400)

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import requests
 
-from tests.support.ensemble import wait_for
 from tests.support.identity_provider import SECRET
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from zkbridge.launcher.ports import free_ports
 

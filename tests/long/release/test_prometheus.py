@@ -21,7 +21,8 @@ import yaml
 
 from tests import ROOT
 from tests.support import postgres
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from zkbridge.launcher.ports import free_ports
 

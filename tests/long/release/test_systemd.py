@@ -16,7 +16,8 @@ import pytest
 from dashboard.decoding.service import SMALL_VALUE_BYTES
 from tests import ROOT
 from tests.long.release.containers import is_ready, run
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.unit.upgrades import support
 from zkbridge.launcher.ports import free_ports

@@ -8,7 +8,8 @@ import duckdb
 
 from tests.long.soak import checks, transactions
 from tests.long.soak.record import Op
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.model.znode import join

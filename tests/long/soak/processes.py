@@ -14,7 +14,7 @@ import msgspec
 from tests import ROOT
 from tests.long.soak.bridge import Dump
 from tests.long.soak.record import Summary
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from zkbridge.model.znode import Znode
 

@@ -18,7 +18,8 @@ from tests.long.soak.faults import FAULTS, FaultInjector, generate_schedule
 from tests.long.soak.processes import InstrumentedStack, Writers, get_znodes
 from tests.long.soak.topic_client import TopicClient
 from tests.long.soak.writers import DIRECTORIES, WRITERS
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.proxy import Proxy, proxied
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.model.znode import Znode

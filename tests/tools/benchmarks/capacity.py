@@ -20,7 +20,7 @@ import psutil
 
 from dashboard.live.hub import MAX_USER_CONNECTIONS
 from tests import ROOT
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from tests.support.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_sent_value
 from tests.tools.benchmarks.metrics import Metric, percentile

@@ -15,7 +15,8 @@ from pathlib import Path
 import psutil
 
 from tests import ROOT
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.trees import create_znodes, generate_tree
 from tests.tools.benchmarks.applications import simulate_applications
 from tests.tools.benchmarks.ensemble import temporary_ensemble

@@ -22,7 +22,8 @@ import psutil
 
 from tests.support.api_client import ApiClient
 from tests.support.embedded_bridge import running_bridge
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.preloaded_server import PreloadedServer
 from tests.support.stack import LiveClient, Stack
 from tests.tools.benchmarks.initial_load import make_reader_command, run_reader

@@ -10,7 +10,7 @@ from typing import Any
 import psutil
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from tests.support.trees import create_znodes
 from tests.tools.benchmarks.ensemble import temporary_ensemble

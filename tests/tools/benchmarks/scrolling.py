@@ -22,7 +22,7 @@ from playwright.sync_api import Browser, Page, sync_playwright
 from tests import ROOT
 from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.integration.browser.scrolling import EMPTY_LIST_HTML, ScrollRecording, measure_expand, scroll, toggle_row
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from tests.support.trees import create_znodes, generate_wide_parent
 from tests.tools.benchmarks.ensemble import temporary_ensemble

@@ -16,7 +16,8 @@ from pathlib import Path
 from urllib.request import Request, urlopen
 
 from tests.support.cli import ZOOSCOPE, Command
-from tests.support.ensemble import accepts_connections, wait_for
+from tests.support.ensemble import accepts_connections
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from tests.tools.benchmarks.ensemble import temporary_ensemble

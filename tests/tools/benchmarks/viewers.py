@@ -28,14 +28,14 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import unix_connect
 
 from tests import ROOT
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for, wait_until
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.websocket_clients import FRAMES_PER_SECOND, PADDING, Received, get_probe_value
 from tests.tools.benchmarks.ensemble import temporary_ensemble
 from tests.tools.benchmarks.metrics import Metric, percentile
 from tests.tools.benchmarks.runner import Rounds
-from tests.unit.dashboard.live.support import FakeBridge, until
+from tests.unit.dashboard.live.support import FakeBridge
 from zkbridge.launcher.ports import free_ports
 from zkbridge.protocol.frames import Delta, Snapshot
 
@@ -125,7 +125,7 @@ async def measure_fan_out(stack: Stack) -> tuple[Run, Run]:
 
 async def send_frames(bridge: FakeBridge) -> None:
     """Wait until the web process has subscribed, send the topic's full value, and then send a delta every 50 ms."""
-    await until("the web process has subscribed", lambda: "status" in bridge.subscribed, 60)
+    await wait_until("the web process has subscribed", lambda: "status" in bridge.subscribed, 60)
     await bridge.send(Snapshot("status", 1, 1, {"fill": PADDING}))
     due = time.monotonic()
     for seq in itertools.count(2):

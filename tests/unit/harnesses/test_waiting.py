@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from tests.support.fake_session import wait_until
 from tests.support.hung_waits import explain_timeout
+from tests.support.polling import until
 from tests.support.virtual_time import VirtualTime
 
 
@@ -25,9 +25,9 @@ async def test_timeout_names_the_condition(virtual_time: VirtualTime) -> None:
     is_elected = False
     with pytest.raises(TimeoutError) as caught:
         async with asyncio.timeout(0.01):
-            await wait_until(lambda: is_elected)
+            await until(lambda: is_elected)
     explain_timeout(caught.value)
-    assert "wait_until(lambda: is_elected)" in str(caught.value)
+    assert "until(lambda: is_elected)" in str(caught.value)
 
 
 async def test_hung_test_names_what_its_tasks_await() -> None:

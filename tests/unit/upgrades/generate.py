@@ -21,7 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.cli import Command, manage
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stored_state import dump_cells
 from tests.unit.upgrades import formats, support

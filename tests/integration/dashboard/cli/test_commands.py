@@ -16,7 +16,8 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
 from tests.support.cli import CHECKOUT, ZOOSCOPE, Client, Command, manage
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]

@@ -14,7 +14,8 @@ from kazoo.security import make_acl
 
 from tests import ROOT
 from tests.support.cli import ZOOSCOPE, Client, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.java import find
 

@@ -21,7 +21,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from tests.support.cli import CHECKOUT
 from tests.support.data_files import encode_acl, encode_buffer, get_zxid, list_files
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.datadir.check import ServerReport
 from zkbridge.datadir.server import ServerSettings

@@ -46,7 +46,8 @@ from tests.support.data_files import (
     read_all,
     write_data_dir,
 )
-from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected
+from tests.support.polling import wait_for
 from tests.support.secured_server import NETTY_JARS
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.trees import create_znodes, generate_large_znodes

@@ -24,7 +24,8 @@ from tests.integration.zkbridge.datadir.support import (
 )
 from tests.support.cli import CHECKOUT
 from tests.support.data_files import LOG_HEADER, encode_create, get_zxid, list_files, list_records, read_all
-from tests.support.ensemble import RunningEnsemble, connected, wait_for
+from tests.support.ensemble import RunningEnsemble, connected
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.datadir.files import DataDirectoryError, locate
 from zkbridge.datadir.recover import RecoveryOptions, format_time, recover

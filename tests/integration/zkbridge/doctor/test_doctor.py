@@ -15,7 +15,8 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.cli import CHECKOUT, Command
-from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, accepts_connections, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, accepts_connections
+from tests.support.polling import wait_for
 from tests.support.secured_server import secured_server
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS

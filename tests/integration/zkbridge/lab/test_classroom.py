@@ -16,7 +16,7 @@ from typing import IO, Any
 
 import pytest
 
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.lesson import (
     JAVA_LEADER,
     JAVA_SOLUTION,
@@ -28,6 +28,7 @@ from tests.support.lesson import (
     with_check,
     with_java_check,
 )
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.tracing import TracingApi, run_tracing
 from zkbridge.lab.java import find

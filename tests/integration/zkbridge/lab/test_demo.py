@@ -12,7 +12,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.run_dir import read_start_time

@@ -6,8 +6,9 @@ import signal
 
 import pytest
 
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.nodes import Nodes
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.node_names import get_node_name
 from zkbridge.protocol.znodes import get_sequence_number

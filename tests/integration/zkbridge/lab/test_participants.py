@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -13,7 +12,7 @@ from kazoo.exceptions import NoNodeError
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import RunningEnsemble, list_children
-from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.polling import wait_until
 from zkbridge.lab import description
 from zkbridge.lab.classroom.participants import (
     FIRST_HEARTBEAT_GRACE_MS,
@@ -37,15 +36,6 @@ async def election(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[C
     election = ClassroomElection(SessionFactory(tmp_path))
     yield election
     await election.close()
-
-
-async def wait_until(
-    description: str, condition: Callable[[], object], timeout_seconds: float = TIMEOUT_SECONDS
-) -> None:
-    deadline = time.monotonic() + timeout_seconds
-    while not condition():
-        assert time.monotonic() < deadline, f"Timed out after {timeout_seconds:g} s: {description}"
-        await asyncio.sleep(0.005)
 
 
 def list_in_order(election: ClassroomElection) -> list[str]:

@@ -8,7 +8,8 @@ import urllib.request
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.lab.servers import HOST
 
 pytestmark = pytest.mark.ensemble

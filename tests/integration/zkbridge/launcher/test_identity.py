@@ -12,7 +12,8 @@ from urllib.error import HTTPError
 import pytest
 
 from tests.support.cli import Client, Command, manage, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.ports import free_ports

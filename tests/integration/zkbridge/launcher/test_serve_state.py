@@ -15,7 +15,8 @@ import pytest
 
 from dashboard.core import state_dir
 from tests.support.cli import Client, Command, manage, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.upgrades import support

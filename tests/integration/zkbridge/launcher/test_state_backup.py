@@ -15,7 +15,8 @@ import pytest
 from tests import ROOT
 from tests.support import postgres
 from tests.support.cli import Client, Command, manage
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.ports import free_ports
 

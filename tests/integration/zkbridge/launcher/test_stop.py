@@ -12,7 +12,7 @@ import pytest
 
 from tests.support.cli import Client, Command
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.fake_session import wait_until
+from tests.support.polling import until
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import ReadChanges
@@ -115,7 +115,7 @@ async def start_parent(home: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Sup
     await supervisor.start()
     log = home / "log"
     supervisor.launch(Program("bridge", "helper", [sys.executable, "-c", PARENT_SCRIPT], log))
-    await wait_until(log.read_text)
+    await until(log.read_text)
     return supervisor, int(log.read_text())
 
 

@@ -16,7 +16,8 @@ from urllib.request import Request, urlopen
 import pytest
 
 from dashboard.api import api
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

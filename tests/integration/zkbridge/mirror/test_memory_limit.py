@@ -9,9 +9,10 @@ import pytest
 
 from tests.integration.zkbridge.doctor.test_doctor import get_verdict
 from tests.integration.zkbridge.features.health.observer import HealthObserver
-from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.learner_harness import LearnerHarness, wait_until
+from tests.support.ensemble import RunningEnsemble
+from tests.support.learner_harness import LearnerHarness
 from tests.support.mirror_harness import running_mirror
+from tests.support.polling import wait_for, wait_until
 from tests.support.trees import create_znodes, delete_subtree, generate_large_znodes, generate_wide_parent
 from zkbridge.mirror import policy
 from zkbridge.model.hidden import PathFilter

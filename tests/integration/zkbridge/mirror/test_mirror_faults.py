@@ -13,8 +13,9 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
+from tests.support.polling import wait_for
 from tests.support.proxy import proxied
 from zkbridge.protocol.status import ACCEPT_HINT
 

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 
 

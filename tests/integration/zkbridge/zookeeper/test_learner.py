@@ -13,7 +13,8 @@ from tests.integration.zkbridge.zookeeper.support import background_load, kill_l
 from tests.long.soak.record import Op
 from tests.long.soak.transactions import HEADER, committed, read, records
 from tests.support.ensemble import RunningEnsemble
-from tests.support.learner_harness import LearnerHarness, wait_until
+from tests.support.learner_harness import LearnerHarness
+from tests.support.polling import wait_until
 from tests.support.secured_server import NETTY_JARS
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack

@@ -9,8 +9,9 @@ import msgspec
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
+from tests.support.polling import wait_for
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.model.observations import Probe, ServerMetricsReport

@@ -6,7 +6,8 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.long.soak.transactions import committed
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.ensemble

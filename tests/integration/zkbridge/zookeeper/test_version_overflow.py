@@ -6,7 +6,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.snapshots import set_version
 from tests.support.stack import Stack
 

@@ -12,6 +12,7 @@ import subprocess
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from http.client import HTTPException
 from pathlib import Path
 from typing import Any, ClassVar
@@ -25,6 +26,7 @@ from tests.long.faults.applications.record import Status, Write
 from tests.long.faults.network import Network, Route
 from tests.long.faults.plan import Kind
 from tests.support import postgres
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher.ports import free_ports
 
@@ -48,12 +50,8 @@ KINDS = {
 }
 
 
-def poll(description: str, condition: Callable[[], object]) -> None:
-    """Like `wait_for`, but for a condition that is expensive to evaluate."""
-    deadline = time.monotonic() + RECOVERY_TIMEOUT_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for: {description}"
-        time.sleep(1)
+# For a condition that is expensive to evaluate.
+poll = partial(wait_for, timeout=RECOVERY_TIMEOUT_SECONDS, interval_seconds=1)
 
 
 class Cluster(ABC):

@@ -14,20 +14,11 @@ from websockets.asyncio.server import Server, ServerConnection, unix_serve
 from websockets.exceptions import ConnectionClosed
 
 from dashboard.live.browser_connection import BrowserConnection
-from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.frames import Call, Heartbeat, Hello, HubFrame, Result, Subscribe, Unsubscribe
 from zkbridge.protocol.patch import apply_patch
 
 _VIEWER_NUMBERS = itertools.count()
-
-
-async def until(description: str, condition: Callable[[], object], timeout_seconds: float = TIMEOUT_SECONDS) -> None:
-    """Poll until ``condition`` is true. On timeout, fail with ``description``."""
-    deadline = time.monotonic() + timeout_seconds
-    while not condition():
-        assert time.monotonic() < deadline, f"Timed out after {timeout_seconds:g} s: {description}"
-        await asyncio.sleep(0.005)
 
 
 class FakeBridge:

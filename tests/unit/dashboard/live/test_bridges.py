@@ -21,9 +21,10 @@ from websockets.asyncio.server import ServerConnection, serve
 
 from dashboard.live import bridge_connection
 from dashboard.live.hub import Hub
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.virtual_time import VirtualTime
-from tests.unit.dashboard.live.support import FakeBrowser, until
+from tests.unit.dashboard.live.support import FakeBrowser
 from tests.unit.zkbridge.runtime.support import FakeTopicSource
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.common.clusters import Bridges, Cluster
@@ -109,16 +110,16 @@ async def test_failover_is_invisible_to_browsers(
     browser = FakeBrowser()
     hub.join(browser.connection)
     hub.subscribe(browser.connection, "status")
-    await until("the first bridge sends a value", lambda: "status" in browser.values)
+    await wait_until("the first bridge sends a value", lambda: "status" in browser.values)
     first = browser.values["status"]
     assert (await hub.call(PARTICIPANT_READ, ParticipantRequest(), "ada")).name == hub.run_id
     await asyncio.sleep(1.1)  # The hub reconnects immediately only if the lost connection had been stable.
     await servers[0].close()
-    await until("the second bridge sends a value", lambda: browser.values["status"] != first)
+    await wait_until("the second bridge sends a value", lambda: browser.values["status"] != first)
     assert (await hub.call(PARTICIPANT_READ, ParticipantRequest(), "ada")).name == hub.run_id
     assert {frame.get("bridge", "up") for frame in browser.frames if frame["type"] == "heartbeat"} == {"up"}
     await servers[1].close()
-    await until("both bridges are down", lambda: hub.get_bridge_state() == "down")
+    await wait_until("both bridges are down", lambda: hub.get_bridge_state() == "down")
 
 
 async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
@@ -134,15 +135,15 @@ async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
         return [hub.run_id for hub in hubs] == [run, run]
 
     hubs[0].start()
-    await until("the first bridge is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
+    await wait_until("the first bridge is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
     await first.close()
-    await until("the second bridge is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
+    await wait_until("the second bridge is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
     first = await start_bridge(directory, "restarted", bridges, ports[0])
     hubs[1].start()
-    await until("all hubs use the second bridge", lambda: all_use(f"run-{ports[1]}"))
+    await wait_until("all hubs use the second bridge", lambda: all_use(f"run-{ports[1]}"))
     second._last_tick_ms -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
     second.tick()
-    await until("all hubs use the first bridge", lambda: all_use("restarted"))
+    await wait_until("all hubs use the first bridge", lambda: all_use("restarted"))
     for hub in hubs:
         await hub.stop()
     for server in (first, second):
@@ -163,10 +164,10 @@ async def test_new_bridge_does_not_take_over_despite_clock_skew(
     second = await start_bridge(directory, "second", bridges, ports[1], clock_lag_seconds=3_600)
     hub = Hub(make_cluster(bridges, *ports))
     hub.start()
-    await until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
+    await wait_until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     assert hub.run_id == "first"
     await first.close()
-    await until("the second bridge is used", lambda: hub.run_id == "second")
+    await wait_until("the second bridge is used", lambda: hub.run_id == "second")
     await hub.stop()
     await second.close()
 
@@ -179,7 +180,7 @@ async def test_paused_hub_keeps_its_bridge(
     await hub.wait_for_bridge_state(TIMEOUT_SECONDS)
     hub.join(browser.connection)
     virtual_time.advance(HEARTBEAT_TIMEOUT_SECONDS + 0.1)  # Simulate CPU starvation.
-    await until("more heartbeats arrive", lambda: len(browser.get_frames("heartbeat")) > 3)
+    await wait_until("more heartbeats arrive", lambda: len(browser.get_frames("heartbeat")) > 3)
     assert len(browser.get_frames("hello")) == 1
     assert {heartbeat.get("bridge", "up") for heartbeat in browser.get_frames("heartbeat")} == {"up"}
 
@@ -194,14 +195,16 @@ async def test_standby_bridge_failure_is_reported(
     admin.connection.role = "admin"
     for browser in (admin, viewer):
         hub.join(browser.connection)
-    await until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
+    await wait_until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     await servers[1].close()
-    await until("one bridge is down", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
+    await wait_until("one bridge is down", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
     _, address = hub.get_bridge_addresses()
-    await until("the admin is notified", lambda: admin.get_frames("heartbeat")[-1].get("bridges_down") == [address])
+    await wait_until(
+        "the admin is notified", lambda: admin.get_frames("heartbeat")[-1].get("bridges_down") == [address]
+    )
     assert not any("bridges_down" in heartbeat for heartbeat in viewer.get_frames("heartbeat"))
     assert hub.get_bridge_state() == "up"
-    await until("the hub tries to reconnect", lambda: "Connect call failed" in caplog.text)
+    await wait_until("the hub tries to reconnect", lambda: "Connect call failed" in caplog.text)
     await asyncio.sleep(2 * bridge_connection.MAX_RECONNECT_DELAY_SECONDS)
     assert caplog.text.count("Connect call failed") == 1
 
@@ -221,9 +224,9 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
             last = await start_bridge(directory, "run", bridges, ports[2])
             hub = Hub(make_cluster(bridges, *ports))
             hub.start()
-            await until("the last bridge is up", lambda: hub.get_bridge_state() == "up")
+            await wait_until("the last bridge is up", lambda: hub.get_bridge_state() == "up")
             await last.close()
-            await until("all bridges are down", lambda: hub.get_bridge_state() == "down")
+            await wait_until("all bridges are down", lambda: hub.get_bridge_state() == "down")
             await hub.stop()
 
 
@@ -234,7 +237,7 @@ async def test_ca_without_key_usage_is_rejected_with_a_hint(directory: Path, cap
     server = await start_bridge(directory, "run", credentials, port)
     hub = Hub(make_cluster(credentials, port))
     hub.start()
-    await until("the reason is logged", lambda: "key usage" in caplog.text and "high-availability" in caplog.text)
+    await wait_until("the reason is logged", lambda: "key usage" in caplog.text and "high-availability" in caplog.text)
     assert hub.get_bridge_state() == "down"
     await hub.stop()
     await server.close()
@@ -279,7 +282,7 @@ async def test_client_without_valid_certificate_is_rejected(
         hub = Hub(make_cluster(credentials, port))
         hub.start()
         rejection = f"Rejected the web process at 127.0.0.1: {bridge_message}" if bridge_message else ""
-        await until("the reason is logged", lambda: web_message in caplog.text and rejection in caplog.text)
+        await wait_until("the reason is logged", lambda: web_message in caplog.text and rejection in caplog.text)
         assert hub.get_bridge_state() == "down"
         await hub.stop()
     await server.close()
@@ -300,17 +303,17 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
 
     try:
         hubs[0].start()
-        await until("a web process is connected", lambda: hubs[0].get_bridge_state() == "up")
+        await wait_until("a web process is connected", lambda: hubs[0].get_bridge_state() == "up")
         start_time = time.monotonic()
         for _ in range(server_module.MAX_PENDING_HANDSHAKES + 20):
             idle_clients.append(await asyncio.open_connection("127.0.0.1", port))
-        await until("the oldest connections are closed", lambda: count_closed() >= 20)
+        await wait_until("the oldest connections are closed", lambda: count_closed() >= 20)
         # Once the handshake timeout has passed, the bridge closes the remaining connections too.
         if time.monotonic() - start_time < server_module.HANDSHAKE_TIMEOUT_SECONDS:
             assert count_closed() == 20
             assert all(reader.at_eof() for reader, _ in idle_clients[:20])
         hubs[1].start()
-        await until("a second web process is connected", lambda: hubs[1].get_bridge_state() == "up")
+        await wait_until("a second web process is connected", lambda: hubs[1].get_bridge_state() == "up")
         assert hubs[0].get_bridge_state() == "up"
     finally:
         for _, writer in idle_clients:
@@ -325,7 +328,7 @@ async def test_bridge_reloads_renewed_certificate(directory: Path, authority: Ce
     server = await start_bridge(directory, "run", issue_credentials(authority, lifetime=timedelta(days=-1)), port)
     hub = Hub(make_cluster(issue_credentials(authority), port))  # This overwrites the bridge's expired certificate.
     hub.start()
-    await until("the hub is connected", lambda: hub.get_bridge_state() == "up")
+    await wait_until("the hub is connected", lambda: hub.get_bridge_state() == "up")
     await hub.stop()
     await server.close()
 
@@ -353,10 +356,10 @@ async def test_hub_logs_unusable_key_file(
     for hub in hubs:
         hub.start()
     source = "from the 'bridges' table"
-    await until(
+    await wait_until(
         "the missing file is logged", lambda: f"/nothing.pem {source}: No such file or directory" in caplog.text
     )
-    await until("the invalid file is logged", lambda: f"{invalid_file} {source}: " in caplog.text)
+    await wait_until("the invalid file is logged", lambda: f"{invalid_file} {source}: " in caplog.text)
     for hub in hubs:
         await hub.stop()
 
@@ -374,8 +377,8 @@ async def test_viewer_count_includes_all_web_processes(directory: Path, authorit
         heartbeats = [browser.get_frames("heartbeat") for browser in browsers]
         return {frames[-1]["viewers"] for frames in heartbeats if frames}
 
-    await until("all browsers report three viewers", lambda: get_viewer_counts() == {3})
+    await wait_until("all browsers report three viewers", lambda: get_viewer_counts() == {3})
     await hubs[1].stop()
-    await until("two viewers remain", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
+    await wait_until("two viewers remain", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
     await hubs[0].stop()
     await server.close()

@@ -23,9 +23,10 @@ from dashboard.decoding.service import DecodingService
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.urls import validate_prefix
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.dashboard.live.sockets import ORIGIN, LiveSocket, sign_in
-from tests.unit.dashboard.live.support import FakeBridge, FakeBrowser, until
+from tests.unit.dashboard.live.support import FakeBridge, FakeBrowser
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.protocol.calls import VIEW
 from zkbridge.protocol.frames import Snapshot
@@ -73,22 +74,22 @@ async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> Non
     first_bridge, second_bridge = site.bridges
     browser = FakeBrowser()
     site.hubs[0].join(browser.connection)
-    await until("hello is sent", lambda: browser.get_frames("hello"))
+    await wait_until("hello is sent", lambda: browser.get_frames("hello"))
     hello = browser.get_frames("hello")[0]
     assert hello["name"] == "one"
     first, second = hello["clusters"]
     assert first == {"name": "one", "title": "One", "label": "production"}
     assert second == {"name": "two", "title": "Two"}
-    await until(
+    await wait_until(
         "each bridge has one subscription", lambda: first_bridge.subscribed == second_bridge.subscribed == ["status"]
     )
     assert set(get_states(browser).values()) <= {"connecting"}
     await first_bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     await second_bridge.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
-    await until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
+    await wait_until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
     await first_bridge.send(Snapshot("status", 1, 2, {"state": "live", "health": "critical"}))
     await second_bridge.stop()
-    await until("both problems are reported", lambda: get_states(browser) == {"one": "critical", "two": "down"})
+    await wait_until("both problems are reported", lambda: get_states(browser) == {"one": "critical", "two": "down"})
     assert browser.get_frames("heartbeat")[-1].get("bridge", "up") == "up"
     site.hubs[0].leave(browser.connection)
 
@@ -97,11 +98,11 @@ async def test_status_topic_stays_subscribed_without_browsers(site: TwoClusters)
     browser = FakeBrowser()
     site.hubs[0].join(browser.connection)
     site.hubs[0].subscribe(browser.connection, "status")
-    await until("the bridge has one subscription", lambda: site.bridges[0].subscribed == ["status"])
+    await wait_until("the bridge has one subscription", lambda: site.bridges[0].subscribed == ["status"])
     site.hubs[0].unsubscribe(browser.connection, "status")
     site.hubs[0].tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
     await site.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
-    await until("the state is still reported", lambda: get_states(browser).get("one") == "live")
+    await wait_until("the state is still reported", lambda: get_states(browser).get("one") == "live")
     assert not site.bridges[0].unsubscribed
     site.hubs[0].leave(browser.connection)
 
@@ -109,7 +110,7 @@ async def test_status_topic_stays_subscribed_without_browsers(site: TwoClusters)
 async def test_cluster_switcher_data_is_omitted_if_there_is_only_one_cluster(hub: Hub, bridge: FakeBridge) -> None:
     browser = FakeBrowser()
     hub.join(browser.connection)
-    await until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
+    await wait_until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
     assert "clusters" not in browser.get_frames("hello")[0]
     assert "states" not in browser.get_frames("heartbeat")[-1]
     assert bridge.subscribed == []
@@ -210,7 +211,7 @@ async def test_health_check_passes_while_any_bridge_is_up(site: TwoClusters) -> 
 
     assert await health() == (200, "up"), "the first request must wait for the bridge state"
     await site.bridges[0].stop()
-    await until("the bridge is down", lambda: site.hubs[0].get_bridge_state() == "down")
+    await wait_until("the bridge is down", lambda: site.hubs[0].get_bridge_state() == "down")
     assert [await health(path) for path in ("/healthz", "/c/one/healthz", "/c/two/healthz")] == [
         (200, "up"),
         (503, "down"),
@@ -220,7 +221,7 @@ async def test_health_check_passes_while_any_bridge_is_up(site: TwoClusters) -> 
     assert status == 200
     assert msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
     await site.bridges[1].stop()
-    await until("the bridge is down", lambda: site.hubs[1].get_bridge_state() == "down")
+    await wait_until("the bridge is down", lambda: site.hubs[1].get_bridge_state() == "down")
     assert await health() == (503, "down")
 
 

@@ -24,9 +24,10 @@ from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub
 from dashboard.live.origins import CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.dashboard.live.sockets import CSRF_SEED, ORIGIN, LiveSocket, get_operators_group, sign_in
-from tests.unit.dashboard.live.support import FakeBridge, until
+from tests.unit.dashboard.live.support import FakeBridge
 from zkbridge.protocol.calls import HEALTH_SECURITY, LAB_METHODS
 from zkbridge.protocol.frames import Delta, Snapshot
 from zkbridge.protocol.topics import MAX_PATH_BYTES, MAX_TOPIC_KEY_LENGTH, format_topic
@@ -36,7 +37,7 @@ pytestmark = pytest.mark.usefixtures("database")
 
 @pytest_asyncio.fixture
 async def live_socket(hub: Hub, bridge: FakeBridge) -> AsyncIterator[LiveSocket]:
-    await until("the bridge is up", lambda: hub._bridge.state == "up")
+    await wait_until("the bridge is up", lambda: hub._bridge.state == "up")
     socket = LiveSocket(hub, await sign_in())
     assert (await socket.connect())[0]
     yield socket
@@ -67,7 +68,7 @@ async def test_security_topic_is_delivered_only_while_the_user_has_permission(
     await live_socket.receive_frame("hello")
     await live_socket.send_text('{"op": "subscribe", "topic": "security"}')
     await live_socket.send_text('{"op": "subscribe", "topic": "status"}')
-    await until("the bridge receives the subscriptions", lambda: bridge.subscribed == ["security", "status"])
+    await wait_until("the bridge receives the subscriptions", lambda: bridge.subscribed == ["security", "status"])
     await bridge.send(Snapshot("security", 1, 1, {"a": 1}))
     assert (await live_socket.receive_frame("snapshot"))["topic"] == "security"
     await user.user_permissions.aremove(permission)
@@ -114,7 +115,7 @@ async def test_hello_reports_read_only_cluster(hub: Hub, bridge: FakeBridge, mon
 async def test_topic_frames_reach_browser(live_socket: LiveSocket, bridge: FakeBridge) -> None:
     await live_socket.receive_frame()
     await live_socket.send_text('{"op":"subscribe","topic":"status"}')
-    await until("the bridge receives the subscription", lambda: bridge.subscribed == ["status"])
+    await wait_until("the bridge receives the subscription", lambda: bridge.subscribed == ["status"])
     await bridge.send(Snapshot("status", 1, 1, {"a": 1}))
     await bridge.send(Delta("status", 1, 2, {"a": 2}))
     assert (await live_socket.receive_frame())["data"] == {"a": 1}
@@ -227,7 +228,7 @@ async def test_longest_allowed_path_can_be_subscribed_to(live_socket: LiveSocket
     topic = format_topic("children", path=path, offset=100_000, limit=500, order="newest", filter="é" * 100)
     await live_socket.receive_frame()
     await live_socket.send_text(f'{{"op":"subscribe","topic":"{topic}"}}')
-    await until("the bridge receives the subscription", lambda: bridge.subscribed == [topic])
+    await wait_until("the bridge receives the subscription", lambda: bridge.subscribed == [topic])
 
 
 async def test_error_for_overlong_topic_contains_full_key(live_socket: LiveSocket, bridge: FakeBridge) -> None:
@@ -340,7 +341,7 @@ async def test_role_change_sends_new_hello(hub: Hub, bridge: FakeBridge, monkeyp
     while (await socket.receive_frame("hello"))["role"] != "operator":
         pass
     await socket.disconnect()
-    await until("the browser is removed", lambda: not hub._browsers)
+    await wait_until("the browser is removed", lambda: not hub._browsers)
 
 
 async def test_database_failure_closes_socket_only_after_grace_period(
@@ -355,7 +356,7 @@ async def test_database_failure_closes_socket_only_after_grace_period(
     await live_socket.receive_frame()
     monkeypatch.setattr(consumer.permissions, "load_session_access", broken)
     monkeypatch.setattr(consumer, "REAUTHORIZE_INTERVAL_SECONDS", 0.01)
-    await until("several lookups fail", lambda: len(lookups) > 3)
+    await wait_until("several lookups fail", lambda: len(lookups) > 3)
     await live_socket.send_text('{"op":"subscribe","topic":"nonsense"}')
     assert (await live_socket.receive_frame())["problem"]["code"] == "unknown-topic"
     monkeypatch.setattr(consumer, "MAX_UNVERIFIED_SECONDS", 0)

@@ -16,8 +16,9 @@ from dashboard.asgi import create_application
 from dashboard.decoding.service import DecodingService
 from dashboard.live import hub as hub_module
 from dashboard.live.hub import Hub
+from tests.support.polling import wait_until
 from tests.unit.dashboard.live.sockets import ORIGIN, LiveSocket
-from tests.unit.dashboard.live.support import FakeBridge, until
+from tests.unit.dashboard.live.support import FakeBridge
 from tests.unit.dashboard.support import Browser, create_link
 from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.frames import Result, Snapshot
@@ -77,7 +78,7 @@ async def test_300_students_are_served_despite_greedy_user(
 ) -> None:
     monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgments.
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
-    await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
+    await wait_until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
     link = f"/invite/{await create_link(access_links.Role.VIEWER)}"
 
@@ -92,7 +93,7 @@ async def test_300_students_are_served_despite_greedy_user(
             for student, own_topic in zip(students, znode_topics, strict=True)
         )
     )
-    await until("all topics are subscribed", lambda: {*znode_topics} <= {*bridge.subscribed})
+    await wait_until("all topics are subscribed", lambda: {*znode_topics} <= {*bridge.subscribed})
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     for student, own_topic in zip(students, znode_topics, strict=True):
         await bridge.send(Snapshot(own_topic, 1, 1, {"exists": True}))

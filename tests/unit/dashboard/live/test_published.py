@@ -11,8 +11,9 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.hub import Hub
+from tests.support.polling import wait_until
 from tests.unit.dashboard.live.redis_server import RedisServer
-from tests.unit.dashboard.live.support import FakeBrowser, until
+from tests.unit.dashboard.live.support import FakeBrowser
 from tests.unit.zkbridge.runtime.support import FakeTopicSource
 from zkbridge.common.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
@@ -79,7 +80,7 @@ def redis() -> Iterator[RedisServer]:
 
 
 async def wait_for_redis_delivery(deployment: RedisDeployment) -> None:
-    await until("all hubs use Redis", lambda: deployment.redis_hub_count == len(deployment.hubs))
+    await wait_until("all hubs use Redis", lambda: deployment.redis_hub_count == len(deployment.hubs))
 
 
 @pytest_asyncio.fixture
@@ -100,7 +101,7 @@ async def test_each_change_is_published_once_for_all_web_processes(deployment: R
     delta_count = count_published_deltas(deployment)
     for number in range(1, 6):
         deployment.put(number)
-        await until("both have the value", lambda number=number: all_show(browsers, number))
+        await wait_until("both have the value", lambda number=number: all_show(browsers, number))
     assert delta_count == [5]
     texts = [[text for text in browser.texts if '"delta"' in text][-5:] for browser in browsers]
     assert len(texts[0]) == 5
@@ -112,7 +113,7 @@ async def test_lost_message_is_recovered_even_if_no_further_change_follows(deplo
     await wait_for_redis_delivery(deployment)
     dropped_count = count_published_deltas(deployment, drop=True)
     deployment.put(7)
-    await until("both recover the value", lambda: all_show(browsers, 7))
+    await wait_until("both recover the value", lambda: all_show(browsers, 7))
     assert dropped_count == [1]
     assert deployment.redis_hub_count == 2
 
@@ -122,12 +123,12 @@ async def test_hubs_fall_back_to_bridge_while_redis_is_down(deployment: RedisDep
     await wait_for_redis_delivery(deployment)
     redis.stop()
     deployment.put(8)
-    await until("both get the value from the bridge", lambda: all_show(browsers, 8))
+    await wait_until("both get the value from the bridge", lambda: all_show(browsers, 8))
     assert deployment.redis_hub_count == 0
     redis.start()
     await wait_for_redis_delivery(deployment)
     deployment.put(9)
-    await until("both have the value", lambda: all_show(browsers, 9))
+    await wait_until("both have the value", lambda: all_show(browsers, 9))
     heartbeats = [frame for browser in browsers for frame in browser.get_frames("heartbeat")]
     assert all(heartbeat.get("bridge", "up") == "up" for heartbeat in heartbeats)
 

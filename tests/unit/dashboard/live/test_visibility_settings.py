@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from dashboard.live.hub import Hub
-from tests.unit.dashboard.live.support import FakeBridge, FakeBrowser, until
+from tests.support.polling import wait_until
+from tests.unit.dashboard.live.support import FakeBridge, FakeBrowser
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol.frames import Binding, UnusedState
 
@@ -25,7 +26,7 @@ async def test_bridge_must_enforce_the_configured_paths(
     try:
         assert await hub.wait_for_bridge_state(5) == state
         hub.join(browser.connection)
-        await until("hello arrives", lambda: browser.get_frames("hello"))
+        await wait_until("hello arrives", lambda: browser.get_frames("hello"))
         assert not {"hidden", "redacted"} & browser.get_frames("hello")[0].keys()
     finally:
         browser.task.cancel()
@@ -42,8 +43,8 @@ async def test_first_hello_ends_outdated_invites_and_shows_unused_state_only_to_
     try:
         for browser in browsers:  # They join before the bridge has connected.
             hub.join(browser.connection)
-        await until("hello arrives", lambda: all(len(item.get_frames("hello")) == 2 for item in (invited, admin)))
-        await until("the outdated viewer is disconnected", lambda: outdated.close_code)
+        await wait_until("hello arrives", lambda: all(len(item.get_frames("hello")) == 2 for item in (invited, admin)))
+        await wait_until("the outdated viewer is disconnected", lambda: outdated.close_code)
         assert hub.browser_count == 2
         private = [{"binding", "unused_state"} & item.get_frames("hello")[-1].keys() for item in browsers]
         assert private == [set(), set(), {"unused_state"}]

@@ -6,7 +6,8 @@ import asyncio
 
 import pytest
 
-from tests.support.fake_session import FakeSession, wait_for_requests, wait_until
+from tests.support.fake_session import FakeSession, wait_for_requests
+from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
@@ -51,7 +52,7 @@ async def test_catch_up_waits_for_pending_reads_and_later_events() -> None:
     session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
     await wait_for_requests(session)
     task = asyncio.create_task(mirror.catch_up())
-    await wait_until(lambda: any(isinstance(request, Sync) for request, _ in session.sent))
+    await until(lambda: any(isinstance(request, Sync) for request, _ in session.sent))
     session.deliver(session.put("/b", Znode(czxid=3, mzxid=3)))
     session.reply()
     assert tree.get("/b") is None

@@ -10,7 +10,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.support.fake_session import FakeSession, wait_for_requests, wait_until
+from tests.support.fake_session import FakeSession, wait_for_requests
+from tests.support.polling import until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
 from zkbridge.mirror.reader import (
@@ -122,7 +123,7 @@ async def test_read_is_not_applied_until_stream_has_caught_up() -> None:
     session.reply()
     assert log.last_id == 0
     stream.deliver(mirror, Transaction(3, 1_000.0, 7, (Write("data", "/a", 1),)))
-    await wait_until(lambda: log.last_id)
+    await until(lambda: log.last_id)
     session.reply()
     assert [(change.kind, change.zxid) for change in log.latest()] == [("data", "0x3")]
 
@@ -156,7 +157,7 @@ async def test_change_that_stream_has_not_delivered_is_reported_as_catching_up()
     run_task = asyncio.create_task(mirror.run())
     await wait_for_requests(session)
     session.reply()
-    await wait_until(lambda: mirror.status.state == "live")
+    await until(lambda: mirror.status.state == "live")
     run_task.cancel()
     assert mirror.status.uses_transaction_stream
 
@@ -167,7 +168,7 @@ async def test_stream_backlog_is_measured_in_writes(transaction_count: int, is_s
     for zxid in range(2, 2 + transaction_count):
         writes = tuple(Write("created", f"/{zxid}-{index}", 0) for index in range(MAX_LOG_ENTRIES + 1))
         stream.deliver(mirror, Transaction(zxid, 1_000.0, 7, writes))
-    await wait_until(lambda: log.last_id or session.sent)
+    await until(lambda: log.last_id or session.sent)
     assert (log.last_id == 0, mirror.status.state) == (is_skipped, "catching-up" if is_skipped else "live")
 
 
@@ -180,7 +181,7 @@ async def test_mirror_stays_live_when_it_returns_to_stream_after_a_walk() -> Non
     stream.deliver(mirror, TransactionGap(1, 2))
     assert not mirror.status.uses_transaction_stream
     session.reply()
-    await wait_until(lambda: mirror.status.uses_transaction_stream)
+    await until(lambda: mirror.status.uses_transaction_stream)
     run_task.cancel()
     now += MAX_LIVE_LAG_MS + 1
     mirror.on_error_changed()
@@ -192,7 +193,7 @@ async def test_reconnect_in_stream_mode_leaves_no_gap() -> None:
     session.disconnect()
     session.put("/a", Znode(czxid=2, mzxid=2))
     stream.deliver(mirror, Transaction(2, 1_000.0, 7, (Write("created", "/a", 0),)))
-    await wait_until(lambda: log.last_id)
+    await until(lambda: log.last_id)
     session.connect()
     assert not mirror.is_live, "the mirror must not be live until it has compared the stream with the new server"
     session.reply()
@@ -212,7 +213,7 @@ async def test_gap_in_stream_falls_back_to_watches_and_releases_waiters() -> Non
     assert mirror.status.state == "stale"
     assert not waiter.done()
     session.reply()
-    await wait_until(waiter.done)
+    await until(waiter.done)
     assert mirror.is_live
     assert not mirror.status.uses_transaction_stream
     assert [(change.kind, change.overloaded) for change in log.latest()] == [("gap", False), ("created", False)]

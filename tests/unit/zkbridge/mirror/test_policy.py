@@ -6,7 +6,8 @@ import asyncio
 
 import pytest
 
-from tests.support.fake_session import FakeSession, wait_until
+from tests.support.fake_session import FakeSession
+from tests.support.polling import until
 from zkbridge.mirror import mirror as mirror_module
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.memory import MIN_ZNODE_BYTES
@@ -152,7 +153,7 @@ async def test_mirror_returns_a_minute_after_a_short_burst(monkeypatch: pytest.M
         nonlocal now_ms
         now_ms += after_seconds * 1000
         mirror.policy.on_server_znode_count(len(session.states), is_all_mirrored=True)
-        await wait_until(lambda: session.reply() or mirror.status.state == state)  # type: ignore[func-returns-value]
+        await until(lambda: session.reply() or mirror.status.state == state)  # type: ignore[func-returns-value]
 
     for index in range(2_250):
         session.put(f"/{index}", znode)

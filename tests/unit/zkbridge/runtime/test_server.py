@@ -19,8 +19,8 @@ import pytest_asyncio
 from websockets.asyncio.client import ClientConnection, unix_connect
 from websockets.exceptions import ConnectionClosed
 
+from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
-from tests.unit.dashboard.live.support import until
 from tests.unit.zkbridge.runtime.support import FakeTopicSource
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import MAX_DATA_BYTES
@@ -234,11 +234,11 @@ async def test_call_continues_after_its_hub_disconnects(harness: ServerHarness, 
     harness.gate.clear()
     async with await connect(path) as hub:
         await hub.send(msgspec.json.encode(Call(1, "node.add", {}, "ann")), text=True)
-        await until("the call has started", lambda: harness.calls)
-    await until("the hub left", lambda: not harness.server._hubs)
+        await wait_until("the call has started", lambda: harness.calls)
+    await wait_until("the hub left", lambda: not harness.server._hubs)
     assert harness.server._calls
     harness.gate.set()
-    await until("the call has finished", lambda: not harness.server._calls)
+    await wait_until("the call has finished", lambda: not harness.server._calls)
 
 
 async def test_slow_hub_gets_fewer_frames_and_does_not_block_other_hubs(harness: ServerHarness, path: Path) -> None:

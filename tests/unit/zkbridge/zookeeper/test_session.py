@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.fake_session import wait_until
 from tests.support.mirror_harness import clock, running_mirror
+from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.virtual_time import VirtualTime
 from tests.unit.zkbridge.zookeeper.fakes import (
@@ -268,7 +268,7 @@ async def test_dropped_sessions_cause_backoff() -> None:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         started_at = time.monotonic()
         task = asyncio.create_task(session.run())
-        await wait_until(lambda: peer.session_count >= 6)
+        await until(lambda: peer.session_count >= 6)
         assert not task.done()
         task.cancel()
     # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, and jitter shortens each by up to half.

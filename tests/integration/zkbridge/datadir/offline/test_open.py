@@ -18,7 +18,7 @@ import pytest
 
 from tests.support.api_client import ApiClient, file_sha256
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.post_mortem import (
     DELETED_VALUE,
     LARGE_VALUE,

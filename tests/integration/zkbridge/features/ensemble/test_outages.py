@@ -8,7 +8,7 @@ import fcntl
 import shutil
 import signal
 import tempfile
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Literal
 
@@ -16,6 +16,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.bridge import Bridge, BridgeConfig, read_system_clock
 from zkbridge.features.history.messages import ReadChanges
@@ -57,14 +58,9 @@ class Observer:
         page = await self.bridge.features.history.change_recorder.read(ReadChanges("/", recursive=True))
         return {row.name for row in page.rows}
 
-    async def until(self, condition: Callable[[], object]) -> None:
-        async with asyncio.timeout(TIMEOUT_SECONDS):
-            while not condition():  # noqa: ASYNC110
-                await asyncio.sleep(0.05)
-
     async def until_live(self) -> None:
         context = self.bridge.features.context
-        await self.until(lambda: context.session.state == "live" and self.state.leader.isdigit())
+        await until(lambda: context.session.state == "live" and self.state.leader.isdigit())
 
 
 @contextlib.asynccontextmanager
@@ -104,14 +100,14 @@ async def test_hung_leader_is_one_incident_and_its_successor_is_reported(make_en
     ensemble = await asyncio.to_thread(make_ensemble, 3, **DEFAULT_TIMEOUTS, **{"4lw.commands.whitelist": words})
     old_leader = ensemble.leader()
     async with observing(ensemble) as observer:
-        await observer.until(lambda: observer.state.evidence.working_at)
+        await until(lambda: observer.state.evidence.working_at)
         ensemble.signal(old_leader, signal.SIGSTOP)
         hung_at = read_system_clock()
-        await observer.until(lambda: observer.events("quorum-restored"))
+        await until(lambda: observer.events("quorum-restored"))
         restored_at = read_system_clock()
         assert observer.checks == ["ensemble-unavailable"]
         ensemble.signal(old_leader, signal.SIGCONT)
-        await observer.until(lambda: observer.events("server-serving") and not observer.problems)
+        await until(lambda: observer.events("server-serving") and not observer.problems)
 
         (unreachable,), (lost,) = observer.events("server-unreachable"), observer.events("quorum-lost")
         assert (unreachable.server, unreachable.role) == (old_leader, "leading")
@@ -153,20 +149,20 @@ async def test_restore_from_a_backup_is_critical_until_it_is_accepted(
         with ensemble.client() as client:
             for number in range(30):
                 client.create(f"/orders/{number}")
-        await observer.until(lambda: "/orders/29" in observer.bridge.features.context.tree)
+        await until(lambda: "/orders/29" in observer.bridge.features.context.tree)
         if is_watching:
             await asyncio.to_thread(restore)
-            await observer.until(lambda: "data-loss" in observer.checks)
+            await until(lambda: "data-loss" in observer.checks)
     if not is_watching:
         await asyncio.to_thread(restore)
 
     async with observing(ensemble, history) as observer:
-        await observer.until(lambda: observer.checks == ["data-loss"] and not observer.problems[0].unconfirmed_since)
+        await until(lambda: observer.checks == ["data-loss"] and not observer.problems[0].unconfirmed_since)
         assert observer.problems[0].severity == "critical"
         assert len(observer.events("data-lost")) == 1
         result = await observer.bridge.services.dispatcher.dispatch(Call(1, "ensemble.accept", {}, "ann"))
         assert result.problem is None
-        await observer.until(lambda: not observer.problems)
+        await until(lambda: not observer.problems)
 
     async with observing(ensemble, history) as observer:
         assert observer.bridge.features.ensemble.data_loss.current is None
@@ -193,12 +189,12 @@ async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_ac
 
     async with contextlib.AsyncExitStack() as bridge:
         observer = await bridge.enter_async_context(observing(ensemble, history, "plain"))
-        await observer.until(lambda: observer.is_streaming)
+        await until(lambda: observer.is_streaming)
         with ensemble.client() as client:
             for _ in range(50):  # Keeps the wiped ensemble from reaching the zxid of the next write.
                 client.set("/", b"")
             client.create("/lost")
-        await observer.until(lambda: "/lost" in observer.bridge.features.context.tree)
+        await until(lambda: "/lost" in observer.bridge.features.context.tree)
         await observer.bridge.features.history.change_recorder.reconciled.wait()
         assert "lost" in await observer.read_recorded_names()
         if not is_watching:
@@ -212,13 +208,13 @@ async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_ac
         )
         if is_watching:  # The problem is reported once, possibly before the last server is back.
             await asyncio.to_thread(wipe)
-        await observer.until(lambda: "data-loss" in observer.checks)
-        await observer.until(lambda: observer.is_streaming or "learner-moved-backwards" in codes)
+        await until(lambda: "data-loss" in observer.checks)
+        await until(lambda: observer.is_streaming or "learner-moved-backwards" in codes)
         assert "lost" in await observer.read_recorded_names()
         assert not observer.is_streaming
 
         await observer.bridge.services.dispatcher.dispatch(Call(1, "ensemble.accept", {}, "ann"))
-        await observer.until(lambda: observer.is_streaming)
+        await until(lambda: observer.is_streaming)
         with ensemble.client() as client:
             client.create("/new")
         async with asyncio.timeout(TIMEOUT_SECONDS):

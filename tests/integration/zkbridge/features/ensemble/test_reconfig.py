@@ -22,8 +22,9 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.integration.conftest import Factory
 from tests.support.dispatching import make_dispatcher
-from tests.support.ensemble import RunningEnsemble, connected, wait_for
+from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
+from tests.support.polling import wait_for
 from tests.support.results import numbers_in
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.common.clusters import Cluster

@@ -10,9 +10,10 @@ from kazoo.security import READ_ACL_UNSAFE, make_acl
 from tests.integration.conftest import Factory
 from tests.integration.zkbridge.features.znodes.support import commands_on, session_id
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
+from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, connected
 from tests.support.learner_harness import LearnerHarness
 from tests.support.mirror_harness import running_mirror
+from tests.support.polling import wait_for
 from tests.support.stack import LiveClient, Stack
 
 pytestmark = pytest.mark.ensemble

@@ -7,7 +7,8 @@ import contextlib
 import threading
 from typing import Any
 
-from tests.support.ensemble import ManagedService, wait_for
+from tests.support.ensemble import ManagedService
+from tests.support.polling import wait_for
 from zkbridge.bridge import Features, read_system_clock
 from zkbridge.common.alert_rules import Rule
 from zkbridge.model.connect_string import parse_connect_string

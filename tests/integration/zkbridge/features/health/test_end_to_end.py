@@ -11,7 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack

@@ -7,8 +7,9 @@ import shutil
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, connected, wait_for
+from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.on_call import OnCall, monitor
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from zkbridge.lab.servers import HOST, format_zoo_cfg
 

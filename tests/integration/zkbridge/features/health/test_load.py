@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.integration.zkbridge.features.health.observer import HealthObserver
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from zkbridge.common.alert_rules import Rule
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]

@@ -19,7 +19,8 @@ from kazoo.security import make_acl
 
 from tests.integration.conftest import Factory
 from tests.integration.zkbridge.features.health.divergence import diverge
-from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.zkbridge.features.health.test_acls import list_roots
 from zkbridge.bridge import Bridge, BridgeConfig

@@ -18,7 +18,8 @@ from kazoo.exceptions import ConnectionLoss, NodeExistsError, QuotaExceededError
 from tests.integration.conftest import Factory
 from tests.integration.zkbridge.features.znodes.support import session_id
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.snapshots import set_sequence_number
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

@@ -11,13 +11,14 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
 
+from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge import ipc
 from zkbridge.features.history import change_recorder
@@ -34,12 +35,6 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import StorageError
-
-
-async def wait_until(predicate: Callable[[], object]) -> None:
-    async with asyncio.timeout(TIMEOUT_SECONDS):
-        while not predicate():  # noqa: ASYNC110
-            await asyncio.sleep(0.02)
 
 
 class Harness:
@@ -105,7 +100,7 @@ class Harness:
 
 async def test_rows_are_withheld_while_others_can_be_inserted_before_them(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
 
     async def read_names() -> list[str]:
         return [row.name for row in (await harness.recorder.read(ReadChanges("/", True, after=(1, GAP_NUMBER)))).rows]
@@ -133,7 +128,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
     store.writer.append([Row(9, 0, int(time.time() * 1000), "created", "/", "lost")], 2)
     store.close()
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.errors or harness.is_complete())
+    await until(lambda: harness.errors or harness.is_complete())
     everything = ReadChanges("/", recursive=True, include_gaps=True)
     harness.create("/b", 2, b"")
     harness.tree.apply({}, 2)
@@ -143,7 +138,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
         harness.recorder.accept_data_loss()
     else:
         harness.tree.apply({}, 10)
-    await wait_until(lambda: harness.is_complete() and harness.errors[-1] is None)
+    await until(lambda: harness.is_complete() and harness.errors[-1] is None)
     harness.create("/c", harness.tree.zxid + 1, b"")
     rows = (await harness.recorder.read(everything)).rows
     assert [row.name or row.kind for row in rows if row.zxid > 1] == (
@@ -161,7 +156,7 @@ async def test_stream_that_starts_before_the_history_opens_erases_nothing(tmp_pa
     harness.is_streaming = True
     write = Transaction(2, 5.0, 7, (Write("data", "/a", 1, b"new"),))
     harness.recorder.on_transactions([TransactionGap(0, 1), write], "", lambda acl: True)
-    await wait_until(lambda: harness.errors)
+    await until(lambda: harness.errors)
     assert await harness.read_changes() == [("lost", None, "")]
     await harness.stop()
 
@@ -169,7 +164,7 @@ async def test_stream_that_starts_before_the_history_opens_erases_nothing(tmp_pa
 @pytest.mark.parametrize("first", ["stream", "mirror"])
 async def test_restore_into_a_later_epoch_is_recorded_whichever_reconnects_first(tmp_path: Path, first: str) -> None:
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     recorder = harness.recorder
     harness.is_streaming = True
     write = Transaction(2, 5.0, 7, (Write("data", "/a", 1, b"lost"),))
@@ -185,15 +180,15 @@ async def test_restore_into_a_later_epoch_is_recorded_whichever_reconnects_first
             harness.is_live = True
             harness.tree.apply({}, 0x11)
             recorder.on_changes([Change(9, harness.now, "gap", "/", "0x2", gap_end_zxid="0x11")])
-            await wait_until(harness.is_complete)
-    await wait_until(harness.is_complete)
+            await until(harness.is_complete)
+    await until(harness.is_complete)
     assert [data for name, data, _ in await harness.read_changes() if name == "a"] == [b"old", b"lost", b"old"]
     await harness.stop()
 
 
 async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     harness.create("/b", 2, b"new", "0x7")
     harness.create("/secret", 3, b"sesame")
     harness.recorder.attribute_to_user("ann", 2, 8)
@@ -234,12 +229,12 @@ async def test_recording_resumes_after_a_corrupt_file_is_removed(
     monkeypatch.setattr(change_recorder, "RETRY_DELAY_SECONDS", 0.1)
     (tmp_path / CHANGES_FILE).write_bytes(b"broken" * 5_000)
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.errors)
+    await until(lambda: harness.errors)
     assert harness.errors[0] is not None
     assert CHANGES_FILE in harness.errors[0].message
     harness.create("/b", 2, b"new")
     (tmp_path / CHANGES_FILE).unlink()
-    await wait_until(lambda: harness.errors[-1] is None and harness.is_complete())
+    await until(lambda: harness.errors[-1] is None and harness.is_complete())
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()
 
@@ -251,16 +246,16 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, original_limit[1]))
     try:
         harness = Harness(tmp_path)
-        await wait_until(harness.is_complete)
+        await until(harness.is_complete)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, original_limit)
     harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
-    await wait_until(lambda: harness.errors)
+    await until(lambda: harness.errors)
     assert harness.errors[0] is not None
     assert "values.sqlite" in harness.errors[0].message
     assert "disk I/O error" in harness.errors[0].message
     harness.create("/c", 3, b"new")
-    await wait_until(lambda: harness.errors[-1] is None and harness.is_complete())
+    await until(lambda: harness.errors[-1] is None and harness.is_complete())
     await harness.wait_for_backfill()
     assert [(name, len(data or b"")) for name, data, _ in await harness.read_changes()] == [
         ("", 0),
@@ -278,7 +273,7 @@ async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_writ
     This bound is often the zxid of the next write.
     """
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
     harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", is_zxid_exact=False, version=1)])
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x3", version=2)])
@@ -294,7 +289,7 @@ async def test_transaction_stream_replaces_rows_recorded_in_watch_mode(tmp_path:
         return Transaction(zxid, 5.0, 7, (Write("data", "/zoo/a", version, data),))
 
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     deliver = harness.recorder.on_transactions
     harness.create("/b", 2, b"b")
     harness.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")})
@@ -328,19 +323,19 @@ async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     harness.is_streaming = True
     harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     harness.now += 1_000
     write = Write("data", "/a", 1, b"new")
     harness.recorder.on_transactions([Transaction(2, 5.0, 7, (write,))], "", lambda acl: True)
     assert await count_gaps() == 1, "the history must contain only its initial gap"
     disconnect_stream()
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     assert await count_gaps() == 2
     harness.is_streaming = True
     harness.recorder.on_transactions([], "", lambda acl: True)
     assert await count_gaps() == 1
     disconnect_stream()
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     await harness.read_changes()
     await harness.stop()
 
@@ -358,7 +353,7 @@ async def test_leader_snapshot_fills_in_acls_and_ttls(tmp_path: Path) -> None:
     acl = (AclEntry("ip", "127.0.0.1", "r"),)
     gap = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     harness.recorder.on_transactions([gap], "/zoo", lambda acl: True)
-    await wait_until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
+    await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
     _, znode = (await harness.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
     assert (znode.kind, znode.ttl_ms, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
     await harness.stop()
@@ -380,7 +375,7 @@ async def test_overloaded_recorder_drops_values_but_keeps_rows_and_refetches_the
 ) -> None:
     monkeypatch.setattr(change_recorder, "MAX_PENDING_VALUE_BYTES", 1_500)
     harness = Harness(tmp_path)
-    await wait_until(harness.is_complete)
+    await until(harness.is_complete)
     for zxid in (2, 3, 4):
         harness.create("/b", zxid, bytes([zxid]) * 1_000)
     await harness.wait_for_backfill()
@@ -400,14 +395,14 @@ async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr(subprocess, "Popen", start_and_remember)
     monkeypatch.setattr(change_recorder, "STALL_SECONDS", 0.2)
     harness = Harness(tmp_path)
-    await wait_until(lambda: harness.is_complete() and not any(harness.errors[-1:]))
+    await until(lambda: harness.is_complete() and not any(harness.errors[-1:]))
     await harness.read_changes()
     processes[0].send_signal(signal.SIGSTOP)
     try:
         harness.create("/b", 2, b"new")
-        await wait_until(lambda: harness.recorder._is_stalled and any(harness.errors[-1:]))
+        await until(lambda: harness.recorder._is_stalled and any(harness.errors[-1:]))
     finally:
         processes[0].send_signal(signal.SIGCONT)
-    await wait_until(lambda: harness.errors[-1] is None)
+    await until(lambda: harness.errors[-1] is None)
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()

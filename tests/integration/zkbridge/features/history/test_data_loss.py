@@ -15,7 +15,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 from tests.integration.conftest import Factory
 from tests.integration.zkbridge.datadir.support import run_datadir
 from tests.support.cli import Client, Command, serving
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

@@ -9,7 +9,8 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.support.ensemble import RunningEnsemble, accepts_connections, wait_for
+from tests.support.ensemble import RunningEnsemble, accepts_connections
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.two_bridges import TwoBridges, run_stack
 from zkbridge.launcher.ports import free_ports

@@ -11,7 +11,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.ports import free_ports
 

@@ -21,7 +21,8 @@ from kazoo.security import ACL, Id, Permissions, make_digest_acl
 
 from tests.integration.zkbridge.features.history.support import has_frames_after, is_recorded
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_MS

@@ -10,7 +10,8 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.topics import format_topic

@@ -11,7 +11,8 @@ import pytest
 
 from tests.support.cli import Command
 from tests.support.cluster_viewer import Viewer
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.stored_state import copy_database
 from zkbridge.storage.database import DATABASE_FILE
 

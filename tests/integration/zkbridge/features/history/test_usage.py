@@ -13,8 +13,9 @@ from urllib.parse import urlencode
 import pytest
 
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.nodes import Nodes
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

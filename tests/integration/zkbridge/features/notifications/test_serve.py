@@ -12,7 +12,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support.cli import Client, Command, manage
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.unit.zkbridge.features.applications.test_solr import make_state

@@ -13,7 +13,8 @@ import pytest
 from kazoo.security import ACL, ANYONE_ID_UNSAFE, OPEN_ACL_UNSAFE, Permissions
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.stack import Stack
 from zkbridge.features.applications.zooscope import CANDIDATE_PREFIX

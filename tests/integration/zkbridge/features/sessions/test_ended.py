@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 

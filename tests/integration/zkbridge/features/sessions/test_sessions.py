@@ -14,7 +14,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import TIMEOUT_SECONDS

@@ -26,7 +26,8 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from tests.support import canary
-from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected, wait_for
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.calls import HISTORY_RESTRICTED, PERMISSIONS

@@ -18,7 +18,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 from tests.integration.zkbridge.doctor.test_doctor import parse_report, run_doctor
 from tests.integration.zkbridge.features.znodes.test_canary import FAILING_ENDPOINTS
 from tests.support import canary
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import signal
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from typing import Any
 from urllib.parse import quote
 from uuid import uuid4
@@ -14,7 +14,8 @@ import pytest
 import pytest_asyncio
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.proxy import Proxy, proxied
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
@@ -187,7 +188,7 @@ async def read_after_unknown_outcome(user: SignedInUser, response: tuple[int, di
     status, problem = response
     assert (status, problem["problem"]["code"]) == (504, "unknown"), response
     url = url_for("/a", allow_stale="false")
-    await until("the bridge is live", lambda: user.send("GET", url)[0] == 200)
+    await asyncio.to_thread(wait_for, "the bridge is live", lambda: user.send("GET", url)[0] == 200)
     _, znode = await asyncio.to_thread(user.send, "GET", url)
     return base64.b64decode(znode["data"]), znode["stat"]["version"]
 
@@ -197,10 +198,6 @@ def start_set_data(user: SignedInUser, value: str, version: int) -> asyncio.Task
     return asyncio.create_task(
         asyncio.to_thread(user.send, "PUT", url_for("/a"), {"data": text(value), "version": version})
     )
-
-
-async def until(description: str, condition: Callable[[], object]) -> None:
-    await asyncio.to_thread(wait_for, description, condition)
 
 
 @pytest.mark.thorough
@@ -217,7 +214,7 @@ async def test_lost_write_is_reported_as_unknown_and_never_sent_again(
 
         proxy.hold_replies_on = b"one"
         pending_write = start_set_data(user, "one", -1)  # With any version, a second attempt would succeed.
-        await until("the write is applied", lambda: has_data(b"one"))
+        await asyncio.to_thread(wait_for, "the write is applied", lambda: has_data(b"one"))
         proxy.reset()
         proxy.hold_replies_on = b""
         proxy.replies.set()
@@ -225,7 +222,7 @@ async def test_lost_write_is_reported_as_unknown_and_never_sent_again(
 
         proxy.hold_requests_on = b"two"
         pending_write = start_set_data(user, "two", -1)
-        await until("the request is held", lambda: not proxy.requests.is_set())
+        await asyncio.to_thread(wait_for, "the request is held", lambda: not proxy.requests.is_set())
         proxy.reset()
         proxy.hold_requests_on = b""
         proxy.requests.set()
@@ -234,7 +231,7 @@ async def test_lost_write_is_reported_as_unknown_and_never_sent_again(
         # The bridge is killed while it waits for the reply.
         proxy.hold_replies_on = b"three"
         pending_write = start_set_data(user, "three", -1)
-        await until("the write is applied", lambda: has_data(b"three"))
+        await asyncio.to_thread(wait_for, "the write is applied", lambda: has_data(b"three"))
         stack.process("bridge").kill()
         response = await pending_write
         proxy.hold_replies_on = b""
@@ -267,12 +264,12 @@ async def test_write_during_a_quorum_loss_is_unknown_or_rejected(make_ensemble: 
         assert (data, version) in ((b"1", 1), (b"0", 0))
 
         await asyncio.to_thread(ensemble.kill, other)
-        await until("there is no quorum", lambda: state() == "no-quorum")
+        await asyncio.to_thread(wait_for, "there is no quorum", lambda: state() == "no-quorum")
         status, rejection = await start_set_data(user, "2", -1)
         assert (status, rejection["problem"]["code"]) == (503, "no-quorum")
         assert "nothing was done" in rejection["problem"]["message"]
         ensemble.launch(other)
-        await until("the bridge is live", lambda: state() == "live")
+        await asyncio.to_thread(wait_for, "the bridge is live", lambda: state() == "live")
         assert (await start_set_data(user, "2", version))[0] == 200
     finally:
         ensemble.signal(other, signal.SIGCONT)

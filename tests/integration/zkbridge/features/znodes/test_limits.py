@@ -8,8 +8,9 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
-from tests.support.ensemble import RunningEnsemble, wait_for
+from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
+from tests.support.polling import wait_for
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.protocol.base import CommandError

@@ -17,9 +17,9 @@ from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
 from tests.support.canary import find_markers
 from tests.support.embedded_bridge import EmbeddedBridge, running_bridge
-from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble, wait_for
-from tests.support.learner_harness import wait_until
+from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble
 from tests.support.mirror_harness import read_all_znodes
+from tests.support.polling import wait_for, wait_until
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.trees import create_znodes, delete_subtree, generate_large_znodes, generate_wide_parent

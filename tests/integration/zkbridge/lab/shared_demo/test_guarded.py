@@ -16,7 +16,8 @@ from kazoo.exceptions import NoAuthError, NoNodeError
 from kazoo.security import make_acl
 
 from tests.support.cli import Command
-from tests.support.ensemble import connected, list_children, wait_for
+from tests.support.ensemble import connected, list_children
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab import description

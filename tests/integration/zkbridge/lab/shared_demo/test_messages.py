@@ -18,7 +18,8 @@ from kazoo.exceptions import ConnectionLoss
 from kazoo.security import make_digest_acl
 
 from tests.support.cli import Command
-from tests.support.ensemble import connected, wait_for
+from tests.support.ensemble import connected
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from zkbridge import ipc
 from zkbridge.datadir.files import locate

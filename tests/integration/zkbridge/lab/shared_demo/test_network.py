@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
+from tests.support.polling import wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.node_names import is_node

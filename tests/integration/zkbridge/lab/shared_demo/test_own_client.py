@@ -10,8 +10,8 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from tests.support.cli import Command
-from tests.support.ensemble import wait_for
 from tests.support.lesson import MISTAKES, SOLUTION, with_check
+from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from zkbridge.lab.scenario_cli import ScenarioClient
 from zkbridge.launcher.run_dir import get_socket_dir

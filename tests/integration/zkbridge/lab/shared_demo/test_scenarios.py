@@ -19,7 +19,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support.cli import Command
-from tests.support.ensemble import connected, wait_for
+from tests.support.ensemble import connected
+from tests.support.polling import wait_for
 from tests.support.recorded import assert_recorded
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient

@@ -52,7 +52,8 @@ def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStor
     assert (heartbeat.writes, heartbeat.created, heartbeat.writers) == (200, 0, [SessionWrites(7, "gaia", 200)])
     assert (jobs_stats.created, jobs_stats.deleted) == (100, 0)
     assert (queue_stats.created, queue_stats.deleted) == (50, 50)
-    assert result.total.writes == 400 and result.total.writers[0].session == 7
+    assert result.total.writes == 400
+    assert result.total.writers[0].session == 7
     later = store.reader.read_write_stats(ReadWriteStats(first_ms=NOW + 350))
     assert {subtree.path: subtree.writes for subtree in later.subtrees} == {"/jobs": 50, "/queue": 100}
 

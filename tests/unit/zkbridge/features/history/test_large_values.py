@@ -73,10 +73,12 @@ def test_every_query_loads_a_bounded_amount_of_data(store: ChangeStore, count: i
     assert len(store.reader.read_log(ReadLog("/", end_ms, 1_000)).log) == 2 * count + 1
 
     subtree = store.reader.read_subtree(ReadSubtree("/a", (last_zxid + 1, 0)))
-    assert subtree.has_more and len(subtree.znodes) == page_length
+    assert subtree.has_more
+    assert len(subtree.znodes) == page_length
     assert all(znode.data == make_value(znode.zxid) for znode in subtree.znodes)
     diff = store.reader.read_differences(ReadDifferences("/", NOW + 2, end_ms))
-    assert diff.has_more and len(diff.pairs) == page_length - 1
+    assert diff.has_more
+    assert len(diff.pairs) == page_length - 1
     assert [znode and znode.data for znode in diff.pairs[0]] == [make_value(2), make_value(last_zxid)]
 
     directory = store.reader.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, include_data=True))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from tests.unit.dashboard.live.support import until
+from tests.support.polling import wait_until
 from tests.unit.zkbridge.features.notifications.fake_receiver import Receiver
 from zkbridge.features.notifications.heartbeat import INTERVAL_MS, RETRY_INTERVAL_MS, Heartbeat
 
@@ -17,7 +17,7 @@ async def test_heartbeat_follows_evaluations_and_is_retried_sooner_after_a_failu
     try:
         for count, (state, interval_ms) in enumerate([("failing", RETRY_INTERVAL_MS), *[("ok", INTERVAL_MS)] * 2], 1):
             heartbeat.note_evaluation(now_ms)
-            await until("the URL has answered", lambda: heartbeat.changed.count == count)  # noqa: B023
+            await wait_until("the URL has answered", lambda: heartbeat.changed.count == count)  # noqa: B023
             assert (heartbeat.delivery.state, len(receiver.paths)) == (state, count)
             now_ms += interval_ms
             heartbeat.note_evaluation(now_ms - 1)

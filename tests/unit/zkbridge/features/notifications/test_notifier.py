@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from tests.unit.dashboard.live.support import until
+from tests.support.polling import wait_until
 from tests.unit.zkbridge.features.notifications.fake_receiver import SECRET, Receiver
 from zkbridge.common.alert_rules import Rule
 from zkbridge.features.health.check import Check
@@ -53,7 +53,7 @@ class Run:
 
     async def drain(self) -> None:
         outboxes = self.notifier.outboxes.values()
-        await until("the queues are empty", lambda: not any(outbox.delivery.queued for outbox in outboxes))
+        await wait_until("the queues are empty", lambda: not any(outbox.delivery.queued for outbox in outboxes))
 
     async def evaluate(self, *problems: Problem) -> list[tuple[str, str, str]]:
         """Return the receiver, check and state of each notification that an evaluation causes."""
@@ -178,7 +178,7 @@ async def test_undelivered_resolution_survives_a_restart(receiver: Receiver, tmp
         await run.evaluate(problem)
         receiver.responses = [503]
         run.update(resolve(problem))
-        await until("the delivery fails", lambda: run.chat.state == "failing")
+        await wait_until("the delivery fails", lambda: run.chat.state == "failing")
     async with start(receiver, directory=tmp_path) as run:
         await run.drain()
     assert [body["state"] for body in receiver.received] == ["firing", "resolved"]
@@ -240,7 +240,7 @@ async def test_critical_problem_does_not_wait_for_the_retry_of_a_warning(receive
     receiver.responses = [429]
     async with start(receiver) as run:
         run.update(make_problem("disk"))
-        await until("the delivery fails", lambda: run.chat.state == "failing")
+        await wait_until("the delivery fails", lambda: run.chat.state == "failing")
         run.update(make_problem("disk"), make_problem("outage", "critical"))
         await run.drain()
     assert [body["alert"] for body in receiver.received] == ["outage", "disk"]
@@ -262,7 +262,7 @@ async def test_rejected_resolution_is_given_up_after_a_day(receiver: Receiver) -
         await run.evaluate(make_problem("a"))
         receiver.responses = [400]
         run.update(resolve(make_problem("a")))
-        await until("the delivery fails", lambda: run.chat.state == "failing")
+        await wait_until("the delivery fails", lambda: run.chat.state == "failing")
         run.now += REJECTED_RETENTION_MS + 1
         run.update()
         assert (run.chat.queued, run.chat.dropped) == (0, 1)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.learner_harness import wait_until
+from tests.support.polling import wait_until
 from zkbridge.features.tracing.feed import FLUSH_INTERVAL_SECONDS, ClientFeed, ProxyCommand, follow_feed, send_command
 from zkbridge.model.seen_clients import ClientTrace
 

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from io import BytesIO
 from typing import IO, Any
 
-from tests.support.fake_session import wait_until
+from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.node_names import get_node_name
@@ -181,7 +181,7 @@ class EngineHarness:
 
     async def show(self, number: int) -> Step:
         await self.engine.show_step(ShowStep(number))
-        await wait_until(lambda: self.current.step and self.current.step.number == number)
+        await until(lambda: self.current.step and self.current.step.number == number)
         assert self.current.step is not None
         return self.current.step
 

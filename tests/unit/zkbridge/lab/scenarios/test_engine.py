@@ -10,8 +10,8 @@ import pytest
 
 from tests import ROOT
 from tests.support.dispatching import make_dispatcher
-from tests.support.fake_session import wait_until
 from tests.support.lesson import PAGE
+from tests.support.polling import until
 from tests.support.results import numbers_in
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, FakeLab, abandon, break_lab, wait_forever
 from zkbridge.lab.faults import EXPIRING_KINDS
@@ -115,7 +115,7 @@ async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -
 async def test_cancel_resets_the_lab() -> None:
     harness = EngineHarness(wait_forever)
     await harness.run()
-    await wait_until(lambda: harness.lab.nodes == 2)
+    await until(lambda: harness.lab.nodes == 2)
     await harness.engine.reset(ScenarioTarget("one"))
     run = await harness.wait_for_end()
     assert run.state == "canceled"
@@ -128,7 +128,7 @@ async def test_cancel_resets_the_lab() -> None:
 async def test_second_cancel_does_not_interrupt_the_reset() -> None:
     harness = EngineHarness(wait_forever)
     await harness.run()
-    await wait_until(lambda: harness.lab.nodes == 2)
+    await until(lambda: harness.lab.nodes == 2)
     for _ in range(2):
         await harness.engine.reset(ScenarioTarget())
     assert (await harness.wait_for_end()).state == "canceled"
@@ -298,7 +298,7 @@ async def test_next_bridge_resets_an_interrupted_run() -> None:
     first = EngineHarness(wait_forever)
     first.lab.non_members = {"4"}
     await first.run()
-    await wait_until(lambda: first.lab.down == {"2"} and first.lab.nodes == 2)
+    await until(lambda: first.lab.down == {"2"} and first.lab.nodes == 2)
     successor = EngineHarness(break_lab, first.lab, first.records)
     assert not successor.engine.is_running, "recovery must not start until the log has been replayed"
     assert "has not been reset yet" in successor.published[-1].available["one"].blocked_reason
@@ -341,7 +341,7 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.gate = asyncio.Event()
     await harness.run()
-    await wait_until(lambda: harness.lab.calls)
+    await until(lambda: harness.lab.calls)
     for _ in range(2):
         await harness.engine.reset(ScenarioTarget("one"))
         await asyncio.sleep(0.02)

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from tests.support.fake_session import wait_until
+from tests.support.polling import until
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, break_lab
 from zkbridge.lab.scenarios.engine import ABANDONED_AFTER_MS
 from zkbridge.lab.scenarios.script import Question, Script
@@ -37,7 +37,7 @@ async def harness() -> AsyncIterator[EngineHarness]:
     await harness.run()
     await harness.show(1)
     await harness.show(2)
-    await wait_until(lambda: harness.lab.poll.question)
+    await until(lambda: harness.lab.poll.question)
     yield harness
     await harness.engine.close()
 
@@ -54,7 +54,7 @@ async def test_question_waits_for_next_without_any_phones(harness: EngineHarness
 
 async def test_part_without_a_pause_is_shown_from_its_recorded_pictures(harness: EngineHarness) -> None:
     await harness.show(3)
-    await wait_until(lambda: harness.lab.nodes == 1)
+    await until(lambda: harness.lab.nodes == 1)
     assert count_nodes(harness.current.step) == 2
     assert count_nodes(await harness.show(4)) == 1
     assert (await harness.show(5)).kind == "conclusion"
@@ -78,10 +78,10 @@ async def test_answer_has_the_votes_and_reaches_the_phones(harness: EngineHarnes
     for voter, letter in enumerate("acc"):
         poll.answer(AnswerQuestion(poll.question.id, letter, str(voter)))
     assert (await harness.show(3)).question.votes == [1, 0, 2]
-    await wait_until(lambda: poll.question.correct)
+    await until(lambda: poll.question.correct)
     assert poll.question.options[poll.question.correct] == "2"
     await harness.show(4)
-    await wait_until(lambda: poll.question is None)
+    await until(lambda: poll.question is None)
     assert (await harness.show(3)).question.votes == [1, 0, 2]
 
 
@@ -97,19 +97,19 @@ async def test_vote_stays_open_until_the_answer_is_shown(harness: EngineHarness)
     poll = harness.lab.poll
     harness.lab.gate = asyncio.Event()
     await harness.engine.show_step(ShowStep(3))
-    await wait_until(lambda: harness.lab.calls)
+    await until(lambda: harness.lab.calls)
     await harness.show(2)
     poll.answer(AnswerQuestion(poll.question.id, "b", "late"))
     harness.lab.gate.set()
     assert (await harness.show(3)).question.votes == [0, 1, 0]
-    await wait_until(lambda: not poll.question.open)
+    await until(lambda: not poll.question.open)
 
 
 async def test_failed_check_replaces_its_step_and_ends_the_run(harness: EngineHarness) -> None:
     harness.lab.nodes = 4
     step = await harness.show(3)
     assert (step.kind, step.question, step.picture.table.rows) == ("failure", None, [["Nodes", "2", "3"]])
-    await wait_until(lambda: harness.lab.poll.question is None)
+    await until(lambda: harness.lab.poll.question is None)
     assert harness.lab.calls == ["node.kill ceres"]
     await harness.engine.reset(ScenarioTarget())
     assert (await harness.wait_for_end()).state == "failed"
