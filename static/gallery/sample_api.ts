@@ -144,7 +144,7 @@ const handlers: RequestHandler[] = [
 /** If `refusalCode` is set, every write fails with that problem code. */
 export function createSampleApi(refusalCode: string | null): FakeApi {
   const api = new FakeApi();
-  const problem = {
+  const error = {
     code: refusalCode,
     message: "The ACL of /config does not grant Zooscope the 'create' permission.",
     hint:
@@ -154,7 +154,7 @@ export function createSampleApi(refusalCode: string | null): FakeApi {
   if (refusalCode)
     // The code "unknown" means that the outcome of the write is unknown, which the backend reports as a timeout (504).
     api.handlers.push(({ method }) =>
-      method === "GET" ? undefined : [refusalCode === "unknown" ? 504 : 409, { problem }],
+      method === "GET" ? undefined : [refusalCode === "unknown" ? 504 : 409, { problem: error }],
     );
   api.handlers.push(...handlers);
   return api;

@@ -12,10 +12,10 @@ export function lostData(): SampleParts {
     "The ensemble was restored from a backup, was reinstalled, or lost its disks. Zooscope still shows the last " +
     "known state. To restore what was lost, or to continue without it, click Recover in the dashboard, or run " +
     "'zooscope accept --export lost.ndjson'.";
-  const problem = { code: "moved-backwards", message, hint };
+  const error = { code: "moved-backwards", message, hint };
   return {
     ...failover(),
-    status: status({ state: "stale", since, problem }),
+    status: status({ state: "stale", since, problem: error }),
     connection: { state: "STALE", since, reason: `${message} ${hint}`, stale: false },
   };
 }

@@ -51,15 +51,15 @@ type ResponseOf<Method extends HttpMethod, Path extends ApiPath<Method>> = Endpo
 
 export type Outcome<Value = unknown> = Success<Value> | Failure;
 
-type Success<Value> = { ok: true; problem: null; value: Value };
+type Success<Value> = { ok: true; error: null; value: Value };
 
 export interface Failure {
   ok: false;
   /**
-   * The code "unknown" means that the change may or may not have been applied. The API client always sets a problem.
+   * The code "unknown" means that the change may or may not have been applied. The API client always sets an error.
    * A dialog replaces it with null if it presents the failure in its own way, such as a conflict with another client.
    */
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
   /** The other fields of the error response. */
   value: Omit<ErrorResponse, "problem">;
 }
@@ -222,17 +222,17 @@ export class ApiClient {
   ): Promise<Outcome<Value>> {
     const { file: expectsFile, onProgress } = options;
     // A write that gets no response may still have been applied.
-    const noResponseProblem = method === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
+    const noResponseError = method === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
     let response: Response;
     try {
       response = await this.fetcher(clusterUrl(url), createRequestInit(method, body, options));
     } catch {
-      return failure(noResponseProblem);
+      return failure(noResponseError);
     }
-    if (!expectsFile || !response.ok) return readJsonOutcome<Value>(response, noResponseProblem);
+    if (!expectsFile || !response.ok) return readJsonOutcome<Value>(response, noResponseError);
     const download = onProgress ? withProgress(response, onProgress) : response;
     const blob = await download.blob().catch(() => null);
-    return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseProblem);
+    return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseError);
   }
 }
 
@@ -255,15 +255,15 @@ function createRequestInit(method: HttpMethod, body: object | undefined, options
   };
 }
 
-async function readJsonOutcome<Value>(response: Response, noResponseProblem: ErrorInfo): Promise<Outcome<Value>> {
+async function readJsonOutcome<Value>(response: Response, noResponseError: ErrorInfo): Promise<Outcome<Value>> {
   const json: unknown = await response.json().catch(() => null);
   if (!response.ok) {
     const errorBody = typeof json === "object" && json !== null ? (json as Record<string, unknown>) : {};
-    return failure(parseProblem(errorBody) ?? problemForStatus(response.status, noResponseProblem), errorBody);
+    return failure(parseError(errorBody) ?? errorForStatus(response.status, noResponseError), errorBody);
   }
   // Only "204 No Content" has no body. Any other body that cannot be parsed was cut off, and counts as no response.
   const isTruncated = json === null && response.status !== 204;
-  return isTruncated ? failure(noResponseProblem) : success(json as Value);
+  return isTruncated ? failure(noResponseError) : success(json as Value);
 }
 
 /** Wraps a response so that reading it reports the number of bytes received. */
@@ -279,23 +279,23 @@ function withProgress({ body }: Response, onProgress: (bytes: number) => void): 
 }
 
 function success<Value>(value: Value): Outcome<Value> {
-  return { ok: true, problem: null, value };
+  return { ok: true, error: null, value };
 }
 
 /** Builds a failed outcome. Its `value` is the body of the error response, without the field "problem". */
-function failure(problem: ErrorInfo, errorBody: Record<string, unknown> = {}): Failure {
+function failure(error: ErrorInfo, errorBody: Record<string, unknown> = {}): Failure {
   const value = { ...errorBody };
   delete value["problem"];
-  return { ok: false, problem, value };
+  return { ok: false, error, value };
 }
 
-function parseProblem(value: Record<string, unknown>): ErrorInfo | null {
-  const problem = value["problem"] as Partial<ErrorInfo> | undefined;
-  if (typeof problem?.code !== "string" || typeof problem.message !== "string") return null;
-  return { code: problem.code, message: problem.message, hint: typeof problem.hint === "string" ? problem.hint : "" };
+function parseError(value: Record<string, unknown>): ErrorInfo | null {
+  const error = value["problem"] as Partial<ErrorInfo> | undefined;
+  if (typeof error?.code !== "string" || typeof error.message !== "string") return null;
+  return { code: error.code, message: error.message, hint: typeof error.hint === "string" ? error.hint : "" };
 }
 
-function problemForStatus(status: number, noResponseProblem: ErrorInfo): ErrorInfo {
+function errorForStatus(status: number, noResponseError: ErrorInfo): ErrorInfo {
   if (status === 401 || status === 403)
     return {
       code: "not-permitted",
@@ -304,7 +304,7 @@ function problemForStatus(status: number, noResponseProblem: ErrorInfo): ErrorIn
     };
   if (status === 413) return { code: "too-large", message: "The request is too large.", hint: "" };
   // A gateway error comes from a proxy, and means that Zooscope did not respond to the proxy.
-  if (status >= 502 && status <= 504) return noResponseProblem;
+  if (status >= 502 && status <= 504) return noResponseError;
   return { code: "failed", message: `Zooscope returned HTTP ${status}.`, hint: "" };
 }
 

@@ -13,10 +13,10 @@ export const UNAVAILABLE_CODES: ReadonlySet<string> = new Set([
  * Shows a toast if an action failed or its outcome is unknown. It first dismisses earlier toasts about the same
  * action, so call it after a success too.
  */
-export function reportOutcome(toasts: ToastQueue, actionLabel: string, { ok, problem }: Outcome): void {
+export function reportOutcome(toasts: ToastQueue, actionLabel: string, { ok, error }: Outcome): void {
   toasts.dismissFor(actionLabel);
   if (ok) return;
-  const { code = "failed", message: text = "", hint = "" } = problem ?? {};
+  const { code = "failed", message: text = "", hint = "" } = error ?? {};
   const message = `${text} ${hint}`.trim();
   if (code === "unknown") {
     toasts.add("unknown", `${actionLabel}: outcome unknown.`, message, { action: actionLabel });

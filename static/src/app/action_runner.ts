@@ -57,8 +57,8 @@ export class ActionRunner {
     const outcome = await api.run(method, id, body);
     if (!outcome) return; // The same action is already running.
     // The backend can detect a loss of the quorum that the page did not foresee. Let the user force the action.
-    if (outcome.problem?.code === "would-lose-quorum" && canForce(request))
-      return this.confirm({ ...request, warning: outcome.problem.message });
+    if (outcome.error?.code === "would-lose-quorum" && canForce(request))
+      return this.confirm({ ...request, warning: outcome.error.message });
     reportOutcome(toasts, describeAction(method, id), outcome);
     if (outcome.ok) this.handleSuccess(request, outcome.value);
   }

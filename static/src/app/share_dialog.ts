@@ -7,7 +7,7 @@ import { escapeInvisible, renderMessage } from "../format/names";
 import { pluralize } from "../format/numbers";
 import { copyToClipboard } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
-import { closeButton, note, problemNote } from "../ui/form";
+import { closeButton, note, errorNote } from "../ui/form";
 import { localUrlWarning, participantUrl, qr } from "../ui/invite";
 import { renderSnippet } from "../ui/snippet";
 import "./share_dialog.css";
@@ -44,7 +44,7 @@ export class ShareDialog extends Dialog {
     const isClassOpen = classroom?.admission === "open";
     const url = isClassOpen ? participantUrl(inviteUrl) : inviteUrl;
     const cluster = status?.cluster ? html`<b>${escapeInvisible(status.cluster)}</b>` : "the cluster";
-    const placeholder = latest ? problemNote(latest.problem) : html`<p>Loading…</p>`;
+    const placeholder = latest ? errorNote(latest.error) : html`<p>Loading…</p>`;
     const linkExplanation = html`Anyone with the invite link can view ${cluster} without an account. It opens no other
     cluster.`;
     const usersLink = html`<a class="btn-quiet" href=${clusterUrl("/users")}>Manage users</a>`;

@@ -22,14 +22,14 @@ interface TopicEntry {
    * While the store is frozen, which includes time travel, this is displayed instead of `latest`.
    * It is undefined in the live view, and in a frozen store until the topic has something to display.
    */
-  pinned: { value: JsonObject | null; problem: ErrorInfo | null } | undefined;
+  pinned: { value: JsonObject | null; error: ErrorInfo | null } | undefined;
   /** The version of `latest`. A delta applies only if it has the same `epoch` and the sequence number `seq + 1`. */
   epoch: number;
   seq: number;
   /** While a snapshot is pending, the value is outdated and deltas are ignored. */
   awaitingSnapshot: boolean;
   /** The error that the server has reported since the last snapshot, if any. */
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
   /** Listeners that receive the displayed value. */
   listeners: Set<Listener>;
   /** Listeners that receive the latest value even while the store is frozen. */
@@ -142,9 +142,9 @@ export class TopicStore {
   }
 
   /** Returns the error that explains a missing value. */
-  problem(topic: string): ErrorInfo | null {
+  error(topic: string): ErrorInfo | null {
     const entry = this.entries.get(topic);
-    return (entry?.pinned ? entry.pinned.problem : entry?.problem) ?? null;
+    return (entry?.pinned ? entry.pinned.error : entry?.error) ?? null;
   }
 
   /** The topics that have listeners for their displayed value. */
@@ -161,7 +161,7 @@ export class TopicStore {
   /** Whether any value predates the current connection or the last restart of the backend. */
   get outdated(): boolean {
     return [...this.entries.values()].some(
-      (entry) => entry.latest !== null && entry.awaitingSnapshot && entry.problem === null,
+      (entry) => entry.latest !== null && entry.awaitingSnapshot && entry.error === null,
     );
   }
 
@@ -200,7 +200,7 @@ export class TopicStore {
     entry.epoch = epoch;
     entry.seq = seq;
     entry.awaitingSnapshot = false;
-    entry.problem = null;
+    entry.error = null;
     notifyOfLatestValue(entry, this);
   }
 
@@ -220,10 +220,10 @@ export class TopicStore {
     if (!changesOnlyGauges(patch)) notifyOfLatestValue(entry, this);
   }
 
-  private applyError(topic: string, entry: TopicEntry, problem: ErrorInfo): void {
-    entry.problem = problem;
+  private applyError(topic: string, entry: TopicEntry, error: ErrorInfo): void {
+    entry.error = error;
     // The subscription continues after an error with the code "failed". Every other error ends it.
-    if (problem.code !== "failed") this.handleUnsubscribed(topic, entry);
+    if (error.code !== "failed") this.handleUnsubscribed(topic, entry);
     notifyOfLatestValue(entry, this);
   }
 
@@ -231,10 +231,10 @@ export class TopicStore {
   private handleUnsubscribed(topic: string, entry: TopicEntry): void {
     entry.latest = null;
     entry.awaitingSnapshot = true;
-    if (entry.problem?.code !== "too-many") return;
+    if (entry.error?.code !== "too-many") return;
     setTimeout(() => {
       const isStillWanted = this.entries.get(topic) === entry;
-      if (this.isConnected && entry.problem && isStillWanted) this.sendRequest("subscribe", topic);
+      if (this.isConnected && entry.error && isStillWanted) this.sendRequest("subscribe", topic);
     }, RESUBSCRIBE_DELAY_MS);
   }
 
@@ -253,13 +253,13 @@ export class TopicStore {
     }
   }
 
-  /** Sets the value that a topic displays while the store is frozen, or the `problem` that explains why it has none. */
-  pin(topic: string, value: JsonObject | null, problem: ErrorInfo | null, { isJump }: TimeChange): void {
+  /** Sets the value that a topic displays while the store is frozen, or the `error` that explains why it has none. */
+  pin(topic: string, value: JsonObject | null, error: ErrorInfo | null, { isJump }: TimeChange): void {
     const entry = this.entries.get(topic);
     if (!this.frozen || !entry) return;
-    const isUnchanged = entry.pinned?.value === value && entry.pinned.problem === problem;
+    const isUnchanged = entry.pinned?.value === value && entry.pinned.error === error;
     if (isUnchanged) return;
-    entry.pinned = { value, problem };
+    entry.pinned = { value, error };
     callListeners(entry.listeners, value, isJump);
   }
 
@@ -269,7 +269,7 @@ export class TopicStore {
     this.pinRecordedValue = null;
     for (const entry of this.entries.values()) {
       entry.pinned = undefined;
-      const hasLoaded = entry.latest || entry.problem;
+      const hasLoaded = entry.latest || entry.error;
       // After a jump, even a topic that is still loading must be notified, to clear its value from the other time.
       if (isJump || hasLoaded) callListeners(entry.listeners, entry.latest, isJump);
     }
@@ -290,7 +290,7 @@ function createEntry(): TopicEntry {
     epoch: 0,
     seq: 0,
     awaitingSnapshot: true,
-    problem: null,
+    error: null,
     listeners: new Set(),
     liveListeners: new Set(),
   };
@@ -301,7 +301,7 @@ function displayedValue(entry: TopicEntry): JsonObject | null {
 }
 
 function pinLatestValue(entry: TopicEntry): void {
-  entry.pinned = { value: entry.latest, problem: entry.problem };
+  entry.pinned = { value: entry.latest, error: entry.error };
 }
 
 /** Notifies the listeners that the server has sent a new value or an error. */

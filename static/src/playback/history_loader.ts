@@ -18,7 +18,7 @@ export class SegmentCache {
 
   constructor(
     private readonly recording: Recording,
-    private readonly onError: (problem: ErrorInfo) => void,
+    private readonly onError: (error: ErrorInfo) => void,
   ) {}
 
   /** Returns the cached segment that covers a time. */
@@ -28,9 +28,9 @@ export class SegmentCache {
 
   /** Requests the segment for a time, even if it is cached. If that fails, calls `onError` and returns null. */
   async load(at: number): Promise<Segment | null> {
-    const { value: segment, problem } = await this.recording.segment(at);
+    const { value: segment, error } = await this.recording.segment(at);
     if (!segment) {
-      this.onError(problem);
+      this.onError(error);
       return null;
     }
     const otherSegments = this.segments.filter(({ data }) => data.begin !== segment.data.begin);
@@ -69,7 +69,7 @@ const HISTORY_TOPICS = /^(children|znode|changes)\?/;
 /** The result for a topic that is available only in the live view. */
 const LIVE_ONLY_RESULT = {
   value: null,
-  problem: {
+  error: {
     code: "live-only",
     message: "Not available during time travel.",
     hint: "End time travel to see it.",
@@ -130,7 +130,7 @@ export class HistoryLoader {
       if (topic === undefined) break;
       const requestedAt = player.at;
       const validity = this.currentValidity;
-      const { value, problem } = HISTORY_TOPICS.test(topic)
+      const { value, error } = HISTORY_TOPICS.test(topic)
         ? await this.recording.topic(topic, requestedAt)
         : LIVE_ONLY_RESULT;
       // During playback, the time always advances while a topic loads, so a slightly late value must be accepted.
@@ -139,8 +139,8 @@ export class HistoryLoader {
         // Deleting first moves the topic to the end of the map's order.
         this.validityByTopic.delete(topic);
         this.validityByTopic.set(topic, validity);
-        this.store.pin(topic, value, problem, { isJump: !player.playing });
-        if (problem && TRANSIENT_ERROR_CODES.has(problem.code)) setTimeout(this.retryTopic, RETRY_DELAY_MS, topic);
+        this.store.pin(topic, value, error, { isJump: !player.playing });
+        if (error && TRANSIENT_ERROR_CODES.has(error.code)) setTimeout(this.retryTopic, RETRY_DELAY_MS, topic);
       }
       if (player.playing) await sleep(PLAYBACK_LOAD_INTERVAL_MS);
     }

@@ -20,7 +20,7 @@ const FRAME_INTERVAL_MS = 50;
 /** The next segment is loaded this long, in real time, before playback reaches it. */
 const PREFETCH_WINDOW_MS = 5_000;
 
-/** The store keeps an error ("problem") next to each value. Recorded values have none. */
+/** The store keeps an error next to each value. Recorded values have none. */
 const NO_PROBLEM = null;
 
 interface SeekTarget {
@@ -39,7 +39,7 @@ export interface PlayerOptions {
   isRecordingFile?: boolean;
   onReachedLive: () => void;
   /** Called when a point in time cannot be loaded. */
-  onError: (problem: ErrorInfo) => void;
+  onError: (error: ErrorInfo) => void;
 }
 
 /**

@@ -8,7 +8,7 @@ import { Segment } from "./segment";
 /** A recorded change without its data. A "gap" means that changes between `from` and `at` were missed. */
 export type PastChange = Omit<RecordedChange, "data" | "missing_reason" | "acl" | "client">;
 
-export type Result<T> = { value: T; problem: null } | { value: null; problem: ErrorInfo };
+export type Result<T> = { value: T; error: null } | { value: null; error: ErrorInfo };
 
 /** Loads recorded data from the REST API, so that the page can show the cluster as it was at an earlier time. */
 export class Recording {
@@ -16,8 +16,8 @@ export class Recording {
 
   /** Loads the segment of the recording that contains a time, or the nearest segment. */
   async segment(at: number): Promise<Result<Segment>> {
-    const { value, problem } = toResult(await this.api.request("GET", "/api/recording", { query: { at } }));
-    return value ? { value: new Segment(value), problem: null } : { value, problem };
+    const { value, error } = toResult(await this.api.request("GET", "/api/recording", { query: { at } }));
+    return value ? { value: new Segment(value), error: null } : { value, error };
   }
 
   /** Loads the events of a time range, and a histogram of its changes with the given number of `buckets`. */
@@ -27,10 +27,8 @@ export class Recording {
 
   /** Loads the past value of a topic that is too large to record. The backend rebuilds it from the change history. */
   async topic(topic: string, at: number): Promise<Result<JsonObject>> {
-    const { value, problem } = toResult(
-      await this.api.request("GET", "/api/recording/topic", { query: { topic, at } }),
-    );
-    return value ? { value: value.value as JsonObject, problem: null } : { value, problem };
+    const { value, error } = toResult(await this.api.request("GET", "/api/recording/topic", { query: { topic, at } }));
+    return value ? { value: value.value as JsonObject, error: null } : { value, error };
   }
 
   /**
@@ -51,6 +49,6 @@ export class Recording {
   }
 }
 
-function toResult<T>({ ok, value, problem }: Outcome<T>): Result<T> {
-  return ok ? { value, problem: null } : { value: null, problem: problem! };
+function toResult<T>({ ok, value, error }: Outcome<T>): Result<T> {
+  return ok ? { value, error: null } : { value: null, error: error! };
 }

@@ -23,19 +23,19 @@ export function pathHeading(verb: string, path: string, suffix = ""): TemplateRe
 }
 
 /** Renders an error as an alert. `onAppear` is Lit's `ref` callback, so it receives the element once that exists. */
-export function problemNote(
-  problem: ErrorInfo | null,
+export function errorNote(
+  error: ErrorInfo | null,
   onAppear?: (note?: Element) => void,
 ): TemplateResult | typeof nothing {
-  if (!problem) return nothing;
+  if (!error) return nothing;
   // The code "unknown" means that the request may or may not have taken effect.
   return html`<p
     ${ref(onAppear)}
     class="note"
     role="alert"
-    data-tone=${problem.code === "unknown" ? "unknown" : "problem"}
+    data-tone=${error.code === "unknown" ? "unknown" : "problem"}
   >
-    ${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span>
+    ${icon("i-warn")}<span><b>${error.message}</b> ${error.hint ?? ""}</span>
   </p>`;
 }
 
@@ -141,7 +141,7 @@ interface FormOptions<Result> {
  */
 export class FormController<Result = unknown> {
   isSubmitting = false;
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
 
   constructor(
     private readonly host: AppComponent,
@@ -149,13 +149,13 @@ export class FormController<Result = unknown> {
   ) {
     // An edit clears the error, but only once the field has stored its value: on "change" for choices, and on "input"
     // for text. Clearing it earlier would render the form with the old value, which would undo the edit.
-    const clearProblem = ({ type, target }: Event): void => {
+    const clearError = ({ type, target }: Event): void => {
       const isChoice = (target as Element).matches("select, [type=checkbox], [type=radio], [type=file]");
       const isValueStored = isChoice ? type === "change" : type === "input";
-      if (this.problem && isValueStored) this.setProblem(null);
+      if (this.error && isValueStored) this.setError(null);
     };
-    host.addEventListener("input", clearProblem);
-    host.addEventListener("change", clearProblem);
+    host.addEventListener("input", clearError);
+    host.addEventListener("change", clearError);
   }
 
   /** Renders the form: the fields, the error and the buttons. */
@@ -166,7 +166,7 @@ export class FormController<Result = unknown> {
       busy: this.isSubmitting,
       onCancel: this.host.services.dialogs.requestClose,
     });
-    return form(html`${fields} ${problemNote(this.problem, scrollIntoView)} ${buttons}`, () => void this.submit());
+    return form(html`${fields} ${errorNote(this.error, scrollIntoView)} ${buttons}`, () => void this.submit());
   }
 
   /** Submits the form. Pass `send` to make a different request than the form's usual one. */
@@ -175,16 +175,16 @@ export class FormController<Result = unknown> {
     const { toasts } = this.host.services;
     const description = this.options.describe();
     this.isSubmitting = true;
-    this.setProblem(null);
+    this.setError(null);
     const outcome = await send();
     this.isSubmitting = false;
-    this.setProblem(outcome.problem);
+    this.setError(outcome.error);
     if (outcome.ok) this.options.onSuccess(outcome.value);
-    else if (outcome.problem?.code === "unknown") reportOutcome(toasts, description, outcome);
+    else if (outcome.error?.code === "unknown") reportOutcome(toasts, description, outcome);
   }
 
-  setProblem(problem: ErrorInfo | null): void {
-    this.problem = problem;
+  setError(error: ErrorInfo | null): void {
+    this.error = error;
     this.host.requestUpdate();
   }
 }

@@ -8,7 +8,7 @@ import { isOnDemand } from "../live/on_demand";
 import type { ErrorInfo } from "../live/protocol";
 import type { ViewState } from "../live/view";
 import type { AppComponent } from "./app_component";
-import { note, problemNote } from "./form";
+import { note, errorNote } from "./form";
 import "./subtree.css";
 
 export type SubtreeSize = Required<
@@ -61,7 +61,7 @@ const REFRESH_DELAY_FACTOR = 20;
 /** Counts the znodes in one or more subtrees while the host is connected. */
 export class SubtreeCounter implements ReactiveController {
   private readonly sizes = new Map<string, SubtreeSize>();
-  private readonly problems = new Map<string, ErrorInfo>();
+  private readonly errors = new Map<string, ErrorInfo>();
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
@@ -94,8 +94,8 @@ export class SubtreeCounter implements ReactiveController {
     return all && sumSizes([...all.values()]);
   }
 
-  get problem(): ErrorInfo | null {
-    return this.problems.values().next().value ?? null;
+  get error(): ErrorInfo | null {
+    return this.errors.values().next().value ?? null;
   }
 
   hostConnected(): void {
@@ -109,8 +109,8 @@ export class SubtreeCounter implements ReactiveController {
 
   /** Renders the total, the error or a placeholder. */
   render(): TemplateResult {
-    const { total, problem } = this;
-    if (problem) return html`${problemNote(problem)}`;
+    const { total, error } = this;
+    if (error) return html`${errorNote(error)}`;
     if (!total) return html`<p class="subtree-size" aria-busy="true">Counting…</p>`;
     if (!total.exists && this.sizes.size === 1) return html`<p class="subtree-size">This znode no longer exists.</p>`;
     return subtreeSummary(total, this.host.view);
@@ -146,8 +146,8 @@ export class SubtreeCounter implements ReactiveController {
     const outcome = await this.host.services.api.request("GET", "/api/subtree", { query, timeoutMs: COUNT_TIMEOUT_MS });
     if (outcome.ok) this.sizes.set(path, toSize(outcome.value));
     else this.sizes.delete(path);
-    if (outcome.problem) this.problems.set(path, outcome.problem);
-    else this.problems.delete(path);
+    if (outcome.error) this.errors.set(path, outcome.error);
+    else this.errors.delete(path);
     this.host.requestUpdate();
   }
 }

@@ -50,9 +50,9 @@ export class TopicController<Key extends TopicKey> implements ReactiveController
   }
 
   /** The error that explains a missing value. */
-  get problem(): ErrorInfo | null {
+  get error(): ErrorInfo | null {
     const topic = this.getTopic();
-    return topic === null ? null : this.host.services.store.problem(topic);
+    return topic === null ? null : this.host.services.store.error(topic);
   }
 
   hostConnected(): void {
@@ -106,11 +106,11 @@ export class ZnodeSubscription implements ReactiveController {
 
   /** Null until the state of the current path is known. */
   get value(): Znode | null {
-    return this.problem ? null : this.topic.value;
+    return this.error ? null : this.topic.value;
   }
 
   /** Why the znode could not be read on demand. */
-  get problem(): ErrorInfo | null {
+  get error(): ErrorInfo | null {
     return getUnreadReason(this.topic.value);
   }
 

@@ -1,6 +1,6 @@
 // Tests the REST client. `client.run(method, id)` runs a named action, and `client.request` sends any request.
 //
-// A failed request has a `problem`. The problem code "unknown" means that a write may or may not have been applied.
+// A failed request has an `error`. The error code "unknown" means that a write may or may not have been applied.
 import { describe, expect, it } from "vitest";
 import { actionUrl, withQuery } from "../../src/api/client";
 import { saveCsrfToken } from "../../src/api/csrf";
@@ -20,7 +20,7 @@ describe("ApiClient", () => {
     saveCsrfToken("the-token");
     const { client, sentRequests } = createClient(() => jsonResponse(200, { result: "ok" }));
     const outcome = await client.run("node.kill", "ceres");
-    expect(outcome).toEqual({ ok: true, problem: null, value: { result: "ok" } });
+    expect(outcome).toEqual({ ok: true, error: null, value: { result: "ok" } });
     expect(sentRequests[0]).toMatchObject({
       url: "/api/nodes/ceres/kill",
       method: "POST",
@@ -55,18 +55,18 @@ describe("ApiClient", () => {
   });
 
   it("returns the server's problem", async () => {
-    const problem = {
+    const error = {
       code: "would-lose-quorum",
       message: "Without server 1, only 1 of 3 servers would be up.",
       hint: "Start another server first.",
     };
-    const { client } = createClient(() => jsonResponse(409, { problem }));
-    expect(await client.run("server.kill", "1")).toMatchObject({ ok: false, problem });
+    const { client } = createClient(() => jsonResponse(409, { problem: error }));
+    expect(await client.run("server.kill", "1")).toMatchObject({ ok: false, error });
   });
 
   it("reports an unknown outcome without retrying when there is no response", async () => {
     const { client, sentRequests } = createClient(() => Promise.reject(new TypeError("network")));
-    expect((await client.run("node.kill", "ceres"))?.problem?.code).toBe("unknown");
+    expect((await client.run("node.kill", "ceres"))?.error?.code).toBe("unknown");
     expect(sentRequests).toHaveLength(1);
   });
 
@@ -76,7 +76,7 @@ describe("ApiClient", () => {
     [500, "failed"],
   ])("maps status %i to the code %s if the response is not JSON", async (status, code) => {
     const { client } = createClient(() => Promise.resolve(new Response("<h1>no</h1>", { status })));
-    expect((await client.run("node.kill", "ceres"))?.problem?.code).toBe(code);
+    expect((await client.run("node.kill", "ceres"))?.error?.code).toBe(code);
   });
 
   it("supports PUT, POST and GET, sends a Blob unchanged, and omits the CSRF token from a GET", async () => {
@@ -91,18 +91,18 @@ describe("ApiClient", () => {
   });
 
   it("keeps the other fields of an error response", async () => {
-    const problem = { code: "wrong-version", message: "It was changed.", hint: "" };
-    const { client } = createClient(() => jsonResponse(409, { problem, current: { version: 8 } }));
+    const error = { code: "wrong-version", message: "It was changed.", hint: "" };
+    const { client } = createClient(() => jsonResponse(409, { problem: error, current: { version: 8 } }));
     expect(await client.request("PUT", "/api/znodes")).toMatchObject({
       ok: false,
-      problem,
+      error,
       value: { current: { version: 8 } },
     });
   });
 
   it("treats a truncated response as unknown for a write and as failed for a read", async () => {
     const { client } = createClient(() => Promise.resolve(new Response('{"result": "o', { status: 200 })));
-    expect((await client.request("POST", "/api/znodes")).problem?.code).toBe("unknown");
-    expect((await client.request("GET", "/api/me")).problem?.code).toBe("failed");
+    expect((await client.request("POST", "/api/znodes")).error?.code).toBe("unknown");
+    expect((await client.request("GET", "/api/me")).error?.code).toBe("failed");
   });
 });

@@ -77,23 +77,23 @@ describe("getConnectionStatus", () => {
   });
 
   it("gives the bridge's message as the reason for a lost quorum", () => {
-    const problem = { code: "no-quorum", message: "The ensemble has no quorum: it needs 2 of 3, has 1.", hint: "" };
-    const { reason } = getConnectionStatus(healthyInputs({ status: createStatus("no-quorum", { problem }) }));
-    expect(reason).toBe(problem.message);
+    const error = { code: "no-quorum", message: "The ensemble has no quorum: it needs 2 of 3, has 1.", hint: "" };
+    const { reason } = getConnectionStatus(healthyInputs({ status: createStatus("no-quorum", { problem: error }) }));
+    expect(reason).toBe(error.message);
   });
 
   it("shows a problem as a warning only while the cluster is live", () => {
-    const problem = { code: "restored", message: "The ensemble has lost changes.", hint: "It was restored." };
-    const result = getConnectionStatus(healthyInputs({ status: createStatus("live", { problem }) }));
+    const error = { code: "restored", message: "The ensemble has lost changes.", hint: "It was restored." };
+    const result = getConnectionStatus(healthyInputs({ status: createStatus("live", { problem: error }) }));
     expect(result).toMatchObject({
       state: "LIVE",
       hasWarning: true,
       reason: "The ensemble has lost changes. It was restored.",
     });
     expect(getConnectionStatus(healthyInputs())).not.toHaveProperty("hasWarning");
-    expect(getConnectionStatus(healthyInputs({ status: createStatus("stale", { problem }) }))).not.toHaveProperty(
-      "hasWarning",
-    );
+    expect(
+      getConnectionStatus(healthyInputs({ status: createStatus("stale", { problem: error }) })),
+    ).not.toHaveProperty("hasWarning");
   });
 
   it("is stale after 3 s without a heartbeat", () => {

@@ -94,9 +94,9 @@ describe("TopicStore", () => {
   it("keeps a topic's error until a snapshot arrives", () => {
     store.subscribe("diagram", listener);
     store.handleFrame({ type: "error", topic: "diagram", problem: { code: "bad-topic", message: "No." } });
-    expect(store.problem("diagram")?.message).toBe("No.");
+    expect(store.error("diagram")?.message).toBe("No.");
     store.handleFrame(snapshot({}));
-    expect(store.problem("diagram")).toBeNull();
+    expect(store.error("diagram")).toBeNull();
   });
 
   it("clears a topic that the server ends because of its subscription limit, and resubscribes later", () => {

@@ -40,7 +40,7 @@ async function mountTimeBar(recording = sampleRecording(NOW)) {
 
 function recordingWithOverview(overview: object) {
   const recording = sampleRecording(NOW);
-  vi.spyOn(recording, "overview").mockResolvedValue({ value: { ...EMPTY_OVERVIEW, ...overview }, problem: null });
+  vi.spyOn(recording, "overview").mockResolvedValue({ value: { ...EMPTY_OVERVIEW, ...overview }, error: null });
   return recording;
 }
 

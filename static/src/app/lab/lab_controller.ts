@@ -147,7 +147,7 @@ export class LabController {
   }
 
   private async answerQuestion(question: string, option: string): Promise<void> {
-    const { ok, problem } = await this.participation.submitAnswer(question, option);
-    if (!ok && problem) this.options.services.toasts.add("problem", problem.message, problem.hint ?? "");
+    const { ok, error } = await this.participation.submitAnswer(question, option);
+    if (!ok && error) this.options.services.toasts.add("problem", error.message, error.hint ?? "");
   }
 }

@@ -68,7 +68,7 @@ export class ApplicationList extends AppComponent {
       isTreeLoaded,
       isOnDemand(this.view),
       this.hasLeaderHistory,
-      this.view.store.problem("groups"),
+      this.view.store.error("groups"),
     ];
     const hasChanged = inputs.some((input, index) => input !== this.renderedInputs[index]);
     this.renderedInputs = inputs;
@@ -116,8 +116,8 @@ export class ApplicationList extends AppComponent {
 
   private renderEmptyState(): TemplateResult {
     const { groups, status, store } = this.view;
-    const problem = store.problem("groups");
-    const reason = problem?.message ?? "The tree has not been loaded yet.";
+    const error = store.error("groups");
+    const reason = error?.message ?? "The tree has not been loaded yet.";
     // `status.znodes` is the number of znodes, which is known once the tree has been loaded.
     const isLoaded = groups && status?.znodes;
     const message = isLoaded

@@ -13,7 +13,7 @@ import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import "../../ui/filter_field";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/links";
 import { formatLayout, getApplicationName, renderStateIcon, renderStatusMessage } from "./application";
@@ -80,7 +80,7 @@ export class ApplicationTables extends AppComponent {
     const openDefault = () => this.params.openTable(DEFAULT_TABLE_ID);
     // The URL may name a table or a column that does not exist, which causes a "bad-request" error.
     const resetButton = html`<button class="btn-quiet" @click=${openDefault}>Show the default table</button>`;
-    const error = html`${problemNote(requestError)} ${requestError?.code === "bad-request" ? resetButton : nothing}`;
+    const error = html`${errorNote(requestError)} ${requestError?.code === "bad-request" ? resetButton : nothing}`;
     if (!result) return requestError ? error : html`<p class="table-note">Loading…</p>`;
     const { response, loadedAt } = result;
     // The rows are out of date if the backend says so, or if the last refresh failed.

@@ -172,7 +172,7 @@ export class TableLoader {
       signal,
     });
     if (signal.aborted) return;
-    this.requestError = outcome.problem;
+    this.requestError = outcome.error;
     if (!outcome.ok) return;
 
     const response = outcome.value;

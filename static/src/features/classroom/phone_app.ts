@@ -98,7 +98,7 @@ export class PhoneApp extends Component {
       classroom,
       name: session.name,
       offlineReason: describeConnectionLoss(socket.state, socket.lastFrameAt, Date.now(), this.bridge),
-      problem: session.problem,
+      error: session.error,
       isBusy: session.isBusy,
       wantsSession: session.wantsSession,
       answer: session.getAnswer(questionId),

@@ -22,7 +22,7 @@ export interface PhoneView {
   /** Why the page has no current data, or "" while it is online. */
   offlineReason: string;
   /** Why the last action failed. */
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
   isBusy: boolean;
   /** Whether the phone should have a session. It is false after the student has deliberately left the election. */
   wantsSession: boolean;
@@ -42,7 +42,7 @@ export interface PhoneView {
  * Renders the page that a student sees on a phone: the position in the election, the actions, and any open question.
  */
 export function renderPhonePage(view: PhoneView): TemplateResult {
-  const { classroom, name, offlineReason, problem } = view;
+  const { classroom, name, offlineReason, error } = view;
   const position = classroom && getQueuePosition(classroom, name);
   const { isLeading, status } = getPageFrame(view, position);
   const followUrl = clusterUrl("/classroom?follow");
@@ -51,7 +51,7 @@ export function renderPhonePage(view: PhoneView): TemplateResult {
     <header><a href=${clusterUrl("/")} aria-description="Open the dashboard">Zooscope</a><span>${status}</span></header>
     <main>${offlineReason ? renderOffline(offlineReason) : renderContent(view, position)}</main>
     ${classroom?.follow_url ? followLink : nothing}
-    ${problem ? html`<p class="phone-note" role="alert">${problem.message} ${problem.hint ?? ""}</p>` : nothing}
+    ${error ? html`<p class="phone-note" role="alert">${error.message} ${error.hint ?? ""}</p>` : nothing}
   </div>`;
 }
 

@@ -25,7 +25,7 @@ export class PhoneSession {
   /** The nickname that the backend has assigned to this phone, or "" before the first join. */
   name = "";
   /** Why the last request failed. */
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
   isBusy = false;
   /** Whether the phone should have a ZooKeeper session. It is false after leaving or crashing on purpose. */
   wantsSession = false;
@@ -42,12 +42,12 @@ export class PhoneSession {
     if (this.isBusy) return;
     this.isBusy = true;
     this.options.onChange();
-    const { ok, value, problem } = await this.options.post(action === "join" ? "/api/phones" : `/api/phones/${action}`);
+    const { ok, value, error } = await this.options.post(action === "join" ? "/api/phones" : `/api/phones/${action}`);
     if (ok) {
       this.name = value.name ?? "";
       this.vote = { question: value.question ?? "", option: value.answer ?? "" };
     }
-    this.problem = ok ? null : problem;
+    this.error = ok ? null : error;
     if (action === "join" && ok) this.wantsSession = true;
     if (action === "leave" || action === "crash") this.wantsSession = false;
     this.isBusy = false;
@@ -65,8 +65,8 @@ export class PhoneSession {
   async submitAnswer(question: string, option: string): Promise<void> {
     this.vote = { question, option };
     this.options.onChange();
-    const { ok, problem } = await this.options.post("/api/phones/answer", { question, option });
-    this.problem = ok ? null : problem;
+    const { ok, error } = await this.options.post("/api/phones/answer", { question, option });
+    this.error = ok ? null : error;
     if (!ok && this.getAnswer(question) === option) this.vote.option = "";
     this.options.onChange();
   }
@@ -76,7 +76,7 @@ export class PhoneSession {
     // `admission` is "open" or "closed" to new phones while the classroom is running, and empty otherwise.
     const isClassroomRunning = Boolean(classroom.admission);
     // A request fails with "no-lab" while the classroom is unavailable. That error is now obsolete.
-    if (isClassroomRunning && this.problem?.code === "no-lab") this.problem = null;
+    if (isClassroomRunning && this.error?.code === "no-lab") this.error = null;
     const phone = classroom.participants?.[this.name];
     if (phone) {
       this.reportFiredWatch(phone);
@@ -95,7 +95,7 @@ export class PhoneSession {
 
   /** Whether to join now, given that the classroom does not list this phone. */
   private get shouldJoin(): boolean {
-    if (this.isBusy || this.isJoinThrottled || this.problem) return false;
+    if (this.isBusy || this.isJoinThrottled || this.error) return false;
     const hasNeverJoined = !this.name;
     return hasNeverJoined || this.wantsSession;
   }

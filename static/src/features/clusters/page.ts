@@ -10,7 +10,7 @@ import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { type Column, renderTable } from "../../ui/table";
 import { PROBLEM_PARAM, renderStatusLabel } from "../health";
 import { describeQuorum } from "../overview";
@@ -72,10 +72,10 @@ export class ClustersPage extends AppComponent {
   }
 
   /** Loads the clusters. After an error the list is empty, because an old list could show a failed one as healthy. */
-  private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; problem: ErrorInfo | null }> {
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/clusters", { signal });
+  private async load(signal: AbortSignal): Promise<{ clusters: readonly ClusterStatus[]; error: ErrorInfo | null }> {
+    const { ok, value, error } = await this.services.api.request("GET", "/api/clusters", { signal });
     const rank = ({ health }: ClusterStatus) => HEALTH_ORDER.indexOf(health);
-    return { clusters: ok ? value.clusters.toSorted((a, b) => rank(a) - rank(b)) : [], problem };
+    return { clusters: ok ? value.clusters.toSorted((a, b) => rank(a) - rank(b)) : [], error };
   }
 
   protected override render(): TemplateResult {
@@ -87,8 +87,8 @@ export class ClustersPage extends AppComponent {
 
   private renderResult(): unknown {
     if (!this.task.value) return html`<p class="explanation">Loading…</p>`;
-    const { clusters, problem } = this.task.value;
-    if (problem) return problemNote(problem);
+    const { clusters, error } = this.task.value;
+    if (error) return errorNote(error);
     const table = renderTable({
       label: "Clusters",
       columns: COLUMNS,

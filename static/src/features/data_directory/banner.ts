@@ -11,7 +11,7 @@ import { icon } from "../../ui/icons";
 import "./data_directory.css";
 
 /** Returns the error that stopped the loading, if any, followed by the damage and the gaps found in the files. */
-function listProblems({ status }: ViewState): ErrorInfo[] {
+function listErrors({ status }: ViewState): ErrorInfo[] {
   return [...(status?.problem ? [status.problem] : []), ...(status?.data_directory?.problems ?? [])];
 }
 
@@ -21,7 +21,7 @@ export function renderDataDirectorySummary(
   { path = "a data directory" }: DataDirectory,
 ): TemplateResult {
   const znodeCount = view.status?.znodes;
-  const problems = listProblems(view).map(
+  const problems = listErrors(view).map(
     ({ message, hint }) =>
       html`<li>
         ${icon("i-warn")}
@@ -54,7 +54,7 @@ export class DataDirectoryBanner extends AppComponent {
     const { view } = this;
     const directory = view.status?.data_directory;
     if (!directory) return nothing;
-    const problemCount = listProblems(view).length;
+    const problemCount = listErrors(view).length;
     const showProblems = (): void => view.dispatch({ type: "navigate", page: "overview" });
     const problemButton = html`<button type="button" @click=${showProblems}>
       ${pluralize(problemCount, "problem")}

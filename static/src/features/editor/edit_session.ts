@@ -13,7 +13,7 @@ import {
   writeData,
 } from "./requests";
 
-/** The result of reading the znode. If it is "unreadable", `EditSession.problem` has the reason. */
+/** The result of reading the znode. If it is "unreadable", `EditSession.error` has the reason. */
 type FetchResult = VersionedData | "deleted" | "unreadable";
 
 const NOT_FOUND: ErrorInfo = {
@@ -44,7 +44,7 @@ export class EditSession {
   remoteChange: { version: number; noticedAtMs: number; isRecreated: boolean } | null = null;
   isDeleted = false;
   /** Why the last read or save failed. Conflicts, deletions and lost responses have their own fields. */
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
   /** Why the outcome of the last save is unknown. If the save was applied, it shows up as a `remoteChange`. */
   unknownSave: string | null = null;
   /** The data that a successful save replaced, for undoing it. */
@@ -65,14 +65,14 @@ export class EditSession {
     return this.conflict ?? this.base;
   }
 
-  /** Loads the znode. Returns false and sets `problem` if it cannot be edited. */
+  /** Loads the znode. Returns false and sets `error` if it cannot be edited. */
   async open(): Promise<boolean> {
     this.phase = "opening";
     this.remoteChange = null;
     const current = await this.fetchCurrent();
     if (current === "unreadable") return false;
     if (current === "deleted") {
-      this.problem = NOT_FOUND;
+      this.error = NOT_FOUND;
       return false;
     }
     this.resume(current);
@@ -82,7 +82,7 @@ export class EditSession {
   /** Starts editing from a known version, such as the one on which a saved draft is based. */
   resume(base: VersionedData): void {
     this.base = base;
-    this.problem = null;
+    this.error = null;
     this.phase = "editing";
     this.isDeleted = false;
     this.remoteChange = null;
@@ -141,7 +141,7 @@ export class EditSession {
     this.base = this.newestLoaded;
     this.conflict = null;
     this.remoteChange = null;
-    this.problem = null;
+    this.error = null;
     this.onChange();
     return conflict;
   }
@@ -151,7 +151,7 @@ export class EditSession {
     if (this.phase !== "editing") return;
     this.startRequest();
     const outcome = await recreateZnode(this.api, this.path, data, { kind: this.kind, acl: this.acl });
-    if (outcome.problem?.code !== "exists") return this.handleSaveOutcome(outcome, data);
+    if (outcome.error?.code !== "exists") return this.handleSaveOutcome(outcome, data);
     this.isDeleted = false;
     this.phase = "editing";
     return this.loadConflict();
@@ -188,7 +188,7 @@ export class EditSession {
 
   private startRequest(): void {
     this.phase = "saving";
-    this.problem = null;
+    this.error = null;
     this.unknownSave = null;
     this.onChange();
   }
@@ -212,7 +212,7 @@ export class EditSession {
         this.unknownSave = result.message;
         break;
       case "failed":
-        this.problem = result.problem;
+        this.error = result.error;
         break;
     }
     this.onChange();
@@ -223,7 +223,7 @@ export class EditSession {
     const result = await readForEditing(this.api, this.path);
     if (result.status === "deleted") return "deleted";
     if (result.status === "unreadable") {
-      this.problem = result.problem;
+      this.error = result.error;
       return "unreadable";
     }
     if (result.kind) this.kind = result.kind;

@@ -171,9 +171,9 @@ async function decode(api: ApiClient, path: string, data: Uint8Array): Promise<D
 
 /** Converts text to bytes on the server, because browsers can encode only UTF-8. `decoder` identifies the charset. */
 async function encodeCharset(api: ApiClient, text: string, decoder: string): Promise<Uint8Array> {
-  const { ok, value, problem } = await api.request("POST", "/api/encode", {
+  const { ok, value, error } = await api.request("POST", "/api/encode", {
     body: { text, as: decoder as EncodeRequest["as"] },
   });
-  if (!ok) throw new EncodeError(problem ? `${problem.message} ${problem.hint}` : "Zooscope did not respond.");
+  if (!ok) throw new EncodeError(error ? `${error.message} ${error.hint}` : "Zooscope did not respond.");
   return fromBase64(value.data);
 }

@@ -84,7 +84,7 @@ export class EditorDialog extends Dialog {
   protected override render(): TemplateResult {
     const { editor } = this;
     const { review } = editor.saveWorkflow;
-    const isLoading = !editor.metadata && !editor.session.problem;
+    const isLoading = !editor.metadata && !editor.session.error;
     // The first pane holds the code editor, and the second holds the diff. At most one of them is visible.
     return html`${renderEditorHeader(editor)} ${renderEditorNotices(editor, this.view)}
       <div class="edit-body">
@@ -252,12 +252,12 @@ function renderCheckbox(label: string, { isChecked, isDisabled, onChange }: Chec
 /** Renders the notes above the text: the restored draft, concurrent changes and errors. */
 function renderEditorNotices(editor: EditorController, view: ViewState): TemplateResult {
   const { session, changes, metadata } = editor;
-  const { problem } = session;
+  const { error } = session;
   return html`<div class="edit-notes">
     ${renderWriteWarning(view, editor.path)} ${renderRestoredDraft(editor)}
     ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
     ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
-    ${problem ? renderNotice("problem", html`<b>${problem.message}</b> ${problem.hint ?? ""}`) : nothing}
+    ${error ? renderNotice("problem", html`<b>${error.message}</b> ${error.hint ?? ""}`) : nothing}
     ${renderUnknownSave(session)}
     ${changes.isDraftStorageFull && changes.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
     ${renderSizeLimit(editor)}

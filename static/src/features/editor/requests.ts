@@ -42,7 +42,7 @@ export function isLaterZxid(zxid: string, other: string): boolean {
 
 type ReadResult =
   | { status: "deleted" }
-  | { status: "unreadable"; problem: ErrorInfo | null }
+  | { status: "unreadable"; error: ErrorInfo | null }
   | {
       status: "found";
       current: VersionedData;
@@ -54,15 +54,14 @@ type ReadResult =
 
 /** Reads a znode's current data. It does not accept the last known state, which the backend offers in an outage. */
 export async function readForEditing(api: ApiClient, path: string): Promise<ReadResult> {
-  const { ok, value, problem } = await api.request("GET", "/api/znodes", { query: { path, allow_stale: false } });
-  if (!ok) return { status: "unreadable", problem };
+  const { ok, value, error } = await api.request("GET", "/api/znodes", { query: { path, allow_stale: false } });
+  if (!ok) return { status: "unreadable", error };
   const { exists, redacted, unreadable, data, kind, acl } = value;
   if (!exists) return { status: "deleted" };
-  if (redacted)
-    return { status: "unreadable", problem: { code: "not-permitted", message: REDACTED_MESSAGE, hint: "" } };
+  if (redacted) return { status: "unreadable", error: { code: "not-permitted", message: REDACTED_MESSAGE, hint: "" } };
   if (unreadable || typeof data !== "string") {
     const message = "The ACL does not allow Zooscope to read this znode.";
-    return { status: "unreadable", problem: { code: "acl-denied", message, hint: "" } };
+    return { status: "unreadable", error: { code: "acl-denied", message, hint: "" } };
   }
   return {
     status: "found",
@@ -111,23 +110,23 @@ type SaveResult =
   | { status: "deleted" }
   /** The write may or may not have been applied. */
   | { status: "response-lost"; message: string }
-  | { status: "failed"; problem: ErrorInfo | null };
+  | { status: "failed"; error: ErrorInfo | null };
 
 /** Interprets the outcome of a request to write `data`. */
 export function parseWriteResult(outcome: Outcome<WriteResult>, data: Uint8Array): SaveResult {
   if (outcome.ok) return { status: "saved", saved: toVersionedData(outcome.value, data) };
-  const { problem, value } = outcome;
-  switch (problem?.code) {
+  const { error, value } = outcome;
+  switch (error?.code) {
     case "wrong-version": {
       // The error response normally includes the znode's current data.
       const current = parseConflict(value);
-      return current ? { status: "conflict", current } : { status: "failed", problem };
+      return current ? { status: "conflict", current } : { status: "failed", error };
     }
     case "no-znode":
       return { status: "deleted" };
     case "unknown":
-      return { status: "response-lost", message: `${problem.message} ${problem.hint ?? ""}`.trim() };
+      return { status: "response-lost", message: `${error.message} ${error.hint ?? ""}`.trim() };
     default:
-      return { status: "failed", problem };
+      return { status: "failed", error };
   }
 }

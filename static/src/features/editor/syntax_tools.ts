@@ -121,10 +121,10 @@ function formatJsonText(text: string): FormatResult {
 
 /** Formats XML with the backend's XML decoder, which pretty-prints its input. */
 async function formatXml(text: string, api: ApiClient): Promise<FormatResult> {
-  const { ok, value, problem } = await api.request("POST", "/api/decode", {
+  const { ok, value, error } = await api.request("POST", "/api/decode", {
     body: { data: { encoding: "text", value: text }, as: "xml" },
   });
-  if (!ok) return { error: problem?.message ?? "Zooscope did not respond." };
+  if (!ok) return { error: error?.message ?? "Zooscope did not respond." };
   const decoded = parseDecodedData(value);
   if (decoded?.decoder !== "xml" || decoded.text === null || decoded.warning)
     return { error: decoded?.warning || "The formatter returned no result." };

@@ -28,7 +28,7 @@ export class ServersPage extends AppComponent {
 
   protected override render(): TemplateResult {
     const { view } = this;
-    const { value: servers, problem } = this.servers;
+    const { value: servers, error } = this.servers;
     const details = servers?.details ?? {};
     const charts = html`<zs-metric-charts .details=${details}></zs-metric-charts>`;
 
@@ -46,9 +46,9 @@ export class ServersPage extends AppComponent {
     const leaderHistory = hidesExplanations ? nothing : renderLeaderHistory(view, servers);
 
     return html`<div class="status-page">
-      ${renderQuorumSummary(view, servers, problem, serverCards)} ${chartsAboveTable}
-      ${renderServerTable(view, details)} ${renderRollingRestart(view, servers?.restart)} ${maintenanceActions}
-      ${chartsBelowTable} ${renderConfiguration(view, servers)} ${leaderHistory}
+      ${renderQuorumSummary(view, servers, error, serverCards)} ${chartsAboveTable} ${renderServerTable(view, details)}
+      ${renderRollingRestart(view, servers?.restart)} ${maintenanceActions} ${chartsBelowTable}
+      ${renderConfiguration(view, servers)} ${leaderHistory}
     </div>`;
   }
 

@@ -21,25 +21,25 @@ const NO_RESPONSE_MESSAGE = "No server has responded yet";
 
 /**
  * Shows whether there is a quorum, how many servers it can lose, and which server is the leader. `servers` is null
- * until the servers' details have loaded, and `problem` is the error if loading failed. `serverCards` goes below the rest.
+ * until the servers' details have loaded, and `error` says why loading failed. `serverCards` goes below the rest.
  */
 export function renderQuorumSummary(
   view: ViewState,
   servers: Servers | null,
-  problem: ErrorInfo | null,
+  error: ErrorInfo | null,
   serverCards: unknown,
 ): TemplateResult {
   const { ensemble } = view;
   const content =
     ensemble && servers
       ? [renderContent(view, ensemble, servers), serverCards]
-      : html`<h1 class="status-headline" id="quorum-title">${getPlaceholder(ensemble, problem)}</h1>`;
+      : html`<h1 class="status-headline" id="quorum-title">${getPlaceholder(ensemble, error)}</h1>`;
   return html`<section class="quorum-summary" aria-labelledby="quorum-title">${content}</section>`;
 }
 
-function getPlaceholder(ensemble: ViewState["ensemble"], problem: ErrorInfo | null): string {
+function getPlaceholder(ensemble: ViewState["ensemble"], error: ErrorInfo | null): string {
   if (ensemble && !hasAnyServerResponded(ensemble)) return NO_RESPONSE_MESSAGE;
-  return problem?.message ?? "Polling the servers…";
+  return error?.message ?? "Polling the servers…";
 }
 
 function hasAnyServerResponded(ensemble: Ensemble): boolean {

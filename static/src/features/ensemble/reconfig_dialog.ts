@@ -11,7 +11,7 @@ import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
-import { FormController, messageDialog, note, problemNote } from "../../ui/form";
+import { FormController, messageDialog, note, errorNote } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import {
@@ -41,7 +41,7 @@ export class ReconfigDialog extends Dialog {
   /** The last successful preview. It can belong to an earlier draft. */
   @state() private preview: ReconfigPreview | null = null;
   /** Why the last request for a preview failed. */
-  @state() private previewProblem: ErrorInfo | null = null;
+  @state() private previewError: ErrorInfo | null = null;
   /** True from an edit until the preview of that edit has arrived. */
   @state() private isPreviewStale = false;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
@@ -50,9 +50,9 @@ export class ReconfigDialog extends Dialog {
   private readonly loadConfiguration = new Task(this, {
     args: () => [],
     task: () => this.requestPreview({}),
-    onComplete: ({ ok, value, problem }) => {
-      this.previewProblem = problem;
-      this.form.setProblem(null);
+    onComplete: ({ ok, value, error }) => {
+      this.previewError = error;
+      this.form.setError(null);
       if (!ok) return;
       this.draft = new ReconfigDraft(value.version, value.before);
       this.preview = value;
@@ -67,7 +67,7 @@ export class ReconfigDialog extends Dialog {
       // Ignore the response if the user has edited the draft since the request.
       if (draft !== this.draft) return;
       if (outcome.ok) this.preview = outcome.value;
-      this.previewProblem = outcome.problem;
+      this.previewError = outcome.error;
       this.isPreviewStale = false;
     },
   });
@@ -105,13 +105,13 @@ export class ReconfigDialog extends Dialog {
 
   /** Why the draft cannot be submitted: its preview failed to load, or says that the change would be refused. */
   private get rejection(): ErrorInfo | null {
-    return this.previewProblem ?? this.preview?.refusal ?? null;
+    return this.previewError ?? this.preview?.refusal ?? null;
   }
 
   private edit(draft: ReconfigDraft): void {
     this.draft = draft;
     this.isPreviewStale = true;
-    this.form.setProblem(null);
+    this.form.setError(null);
     clearTimeout(this.debounceTimer);
     this.debounceTimer = setTimeout(() => this.refreshPreview(), PREVIEW_DEBOUNCE_MS);
   }
@@ -125,14 +125,14 @@ export class ReconfigDialog extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { draft, preview, previewProblem } = this;
+    const { draft, preview, previewError } = this;
     if (!draft || !preview) {
-      const content = previewProblem ? problemNote(previewProblem) : html`<p>Loading the configuration…</p>`;
+      const content = previewError ? errorNote(previewError) : html`<p>Loading the configuration…</p>`;
       return messageDialog(TITLE, content, this.close);
     }
     const onEdit = (editedDraft: ReconfigDraft) => this.edit(editedDraft);
     // The form shows the error of a failed submission itself, and one error is enough.
-    const rejectionNote = this.form.problem ? nothing : problemNote(this.rejection);
+    const rejectionNote = this.form.error ? nothing : errorNote(this.rejection);
     // This form needs a server that is already running. The lab has its own button, which also starts one.
     const newServer = this.view.status?.lab ? nothing : renderNewServer(draft, preview, onEdit);
     const fields = html`<h2 id="dialog-title">${TITLE}</h2>
@@ -163,7 +163,7 @@ export class ReconfigDialog extends Dialog {
 
   /** Offers to reload after a concurrent change to the configuration, or to add an unresponsive server anyway. */
   private renderRecoveryOptions(draft: ReconfigDraft): TemplateResult {
-    const errorCode = (this.form.problem ?? this.rejection)?.code;
+    const errorCode = (this.form.error ?? this.rejection)?.code;
     const { newServer, force } = draft.edits;
     const reload = () => void this.loadConfiguration.run();
     const reloadButton = html`<button type="button" class="btn-text" @click=${reload}>

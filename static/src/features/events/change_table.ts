@@ -193,14 +193,14 @@ export class ChangeBuffer {
     this.isLoading = true;
     // Changes can share a zxid, so without an ID the page overlaps the list. An empty cursor requests the newest page.
     const cursor = this.oldestId || (oldest?.zxid ? `0x${(BigInt(oldest.zxid) + 1n).toString(16)}` : "");
-    const { value, problem } = await recording.changes(cursor, PAGE_SIZE);
+    const { value, error } = await recording.changes(cursor, PAGE_SIZE);
     const page = value ?? [];
     this.isLoading = false;
     // If the end of the list has changed during the request, the page no longer continues it.
     const isPageStale = oldest !== this.changes.at(-1);
     if (isPageStale) return;
     // Another bridge rejects the ID. The next request then uses the zxid.
-    this.isHistoryExhausted = problem ? !this.oldestId : page.length < PAGE_SIZE;
+    this.isHistoryExhausted = error ? !this.oldestId : page.length < PAGE_SIZE;
     // The page is sorted oldest first.
     this.oldestId = page[0]?.id ?? "";
     const listed = new Set(this.changes.map(formatKey));
@@ -303,9 +303,9 @@ export class ChangeTable extends AppComponent {
 
   protected override render(): TemplateResult {
     if (isOnDemand(this.view)) return html`<p class="log-empty">${explainNeedsMirror("The change log")}</p>`;
-    const { value, problem } = this.topic;
+    const { value, error } = this.topic;
     if (!value) {
-      return html`<p class="log-empty">${problem ? escapeInvisible(problem.message) : "Loading changes."}</p>`;
+      return html`<p class="log-empty">${error ? escapeInvisible(error.message) : "Loading changes."}</p>`;
     }
     // Without a recorded history, the only older changes are those inferred from the znodes' modification times.
     const inferredChanges = value.earlier ?? [];
@@ -328,14 +328,13 @@ export class ChangeTable extends AppComponent {
     </div>`;
   }
 
-  /** Explains how Zooscope observes changes. If it cannot stream transactions, `problem` says why. */
-  private renderSourceNotes({ problem }: Changes): TemplateResult {
+  /** Explains how Zooscope observes changes. If it cannot stream transactions, `error` says why. */
+  private renderSourceNotes({ problem: error }: Changes): TemplateResult {
     const source = this.view.status && describeChangeSource(this.view.status);
-    const problemNote =
-      problem &&
-      html`<p class="log-source" role="status"><b>${escapeInvisible(problem.message)}</b> ${problem.hint}</p>`;
+    const errorNote =
+      error && html`<p class="log-source" role="status"><b>${escapeInvisible(error.message)}</b> ${error.hint}</p>`;
     const sourceNote = source && html`<p class="log-source"><b>${source.name}.</b> ${source.detail}</p>`;
-    return html`${problemNote} ${sourceNote}`;
+    return html`${errorNote} ${sourceNote}`;
   }
 
   private renderTable(changes: readonly Change[]): TemplateResult {

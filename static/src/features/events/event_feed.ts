@@ -8,7 +8,7 @@ import type { ErrorInfo, Event, Events } from "../../live/protocol";
 import { encode } from "../../live/topics";
 import { formatExactTime, timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { renderLink } from "../../ui/links";
 import { TopicController } from "../../ui/topic_controller";
 import "./event_feed.css";
@@ -63,14 +63,14 @@ export class EventFeed extends AppComponent {
       const latest = recent.find((event) => !isBurst(event));
       return latest ? html`<div class="latest-event">${renderEvents(this, [latest])}</div>` : nothing;
     }
-    if (!this.feed.value) return html`<p class="events-note">${this.feed.problem?.message ?? "No data."}</p>`;
+    if (!this.feed.value) return html`<p class="events-note">${this.feed.error?.message ?? "No data."}</p>`;
     const eventsById = new Map([...(this.log?.events ?? []), ...recent].map((event) => [event.id, event]));
     const events = this.log ? [...eventsById.values()].sort((a, b) => getRowTime(b) - getRowTime(a)) : recent;
     const hasMore = !this.view.playback && (this.log?.has_more ?? feedHasMore);
     const moreButton = html`<button class="text-link" @click=${this.loadMore}>Show more events</button>`;
     return html`<div class="event-feed">
       ${events.length ? renderEvents(this, events) : html`<p class="events-note">No events yet.</p>`}
-      ${problemNote(this.loadError)} ${hasMore ? moreButton : nothing}
+      ${errorNote(this.loadError)} ${hasMore ? moreButton : nothing}
     </div>`;
   }
 
@@ -80,8 +80,8 @@ export class EventFeed extends AppComponent {
     const loaded = this.log?.events ?? [];
     const oldest = loaded.at(-1);
     const query = { path: path || undefined, to: oldest && Math.ceil(oldest.at) };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/events", { query });
-    this.loadError = problem;
+    const { ok, value, error } = await this.services.api.request("GET", "/api/events", { query });
+    this.loadError = error;
     if (ok) this.log = { path, events: [...loaded, ...(value.events ?? [])], has_more: value.has_more ?? false };
   };
 }

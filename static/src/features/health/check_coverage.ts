@@ -102,7 +102,7 @@ export class ScanControl extends AppComponent {
   }
 
   private renderStatus(scan: Scan): unknown {
-    const { znodes_read: readCount = 0, znodes_expected: expectedCount = 0, problem } = scan;
+    const { znodes_read: readCount = 0, znodes_expected: expectedCount = 0, problem: error } = scan;
     const endedAt = formatPointInTime(scan.finished_at ?? scan.started_at, this.view.now);
     switch (scan.state) {
       case "running":
@@ -112,7 +112,7 @@ export class ScanControl extends AppComponent {
       case "canceled":
         return `Canceled at ${endedAt}.`;
       case "failed":
-        return html`<b class="scan-failure">Failed at ${endedAt}.</b> ${problem?.message} ${problem?.hint}`;
+        return html`<b class="scan-failure">Failed at ${endedAt}.</b> ${error?.message} ${error?.hint}`;
     }
   }
 

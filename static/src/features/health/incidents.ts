@@ -11,7 +11,7 @@ import { formatAge, formatDuration, formatPointInTime, formatTimestamp } from ".
 import type { Event, Incident, Problem } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { renderLink } from "../../ui/links";
 import { renderEvents } from "../events";
@@ -62,7 +62,7 @@ export class IncidentPage extends AppComponent {
   protected override render(): TemplateResult {
     const outcome = this.task.value;
     const placeholder = html`<h1 class="status-headline">Incident</h1>
-      ${outcome ? problemNote(outcome.problem) : html`<p class="health-note">Loading…</p>`}`;
+      ${outcome ? errorNote(outcome.error) : html`<p class="health-note">Loading…</p>`}`;
     return html`<div class="status-page health-page incident-page">
       <header>
         ${renderLink(this, { page: "health" }, html`${icon("i-left")}Health`, "incident-back")}

@@ -136,7 +136,7 @@ export class Notifications extends AppComponent {
     const title = `Test notification to ${receiver}`;
     const toastId = toasts.add("note", title, "Sending…");
     const outcome = await api.request("POST", "/api/alerts/notify", { body: { receiver }, timeoutMs: TEST_TIMEOUT_MS });
-    const error = outcome.ok ? outcome.value.error : outcome.problem?.message;
+    const error = outcome.ok ? outcome.value.error : outcome.error?.message;
     toasts.replace(toastId, error ? "problem" : "done", title, error ? `Failed: ${error}` : "Delivered.");
   }
 }

@@ -50,8 +50,7 @@ export class HealthPage extends AppComponent {
     const incidentId = this.incidentId.value;
     if (incidentId) return keyed(incidentId, html`<zs-incident-page .incidentId=${incidentId}></zs-incident-page>`);
     const health = view.store.value("health");
-    if (!health)
-      return renderPage(renderStatusLabel("unknown"), view.store.problem("health")?.message ?? "No data yet.");
+    if (!health) return renderPage(renderStatusLabel("unknown"), view.store.error("health")?.message ?? "No data yet.");
 
     const reports = getReports(view);
     const count = countProblems(health);

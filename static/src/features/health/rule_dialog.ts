@@ -200,21 +200,21 @@ export class RuleDialog extends Dialog {
 
   private async deleteRule(): Promise<void> {
     const otherRules = Object.entries(this.ruleSet.rules).filter(([name]) => name !== this.originalName);
-    const { ok, problem } = await this.saveRules(Object.fromEntries(otherRules));
+    const { ok, error } = await this.saveRules(Object.fromEntries(otherRules));
     if (ok) this.close();
-    else this.form.setProblem(problem);
+    else this.form.setError(error);
   }
 
   private async testRule({ sendsNotification }: { sendsNotification: boolean }): Promise<void> {
     if (this.isTesting) return;
     this.isTesting = true;
-    const { ok, value, problem } = await this.services.api.request("POST", "/api/alerts/test", {
+    const { ok, value, error } = await this.services.api.request("POST", "/api/alerts/test", {
       body: { name: this.name.trim(), rule: this.buildRule(), send: sendsNotification },
       timeoutMs: TEST_TIMEOUT_MS,
     });
     this.isTesting = false;
     this.testResult = ok ? value : null;
-    this.form.setProblem(problem);
+    this.form.setError(error);
   }
 
   protected override render(): TemplateResult {

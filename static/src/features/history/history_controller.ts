@@ -19,7 +19,7 @@ export interface HistoryQuery {
   range: TimeRange | null;
 }
 
-type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: ErrorInfo | null };
+type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { error: ErrorInfo | null };
 
 /**
  * Loads the recorded changes of a znode or subtree, and reloads them when there may be new ones.
@@ -30,7 +30,7 @@ type LoadResult = { changes: RecordedChange[]; hasOlder: boolean } | { problem: 
 export class HistoryController implements ReactiveController {
   /** The loaded changes, newest first. Null until the first response. */
   entries: readonly HistoryEntry[] | null = null;
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
   hasOlder = false;
   private pageCount = 1;
   /** The current query as JSON, to detect when it changes. */
@@ -63,7 +63,7 @@ export class HistoryController implements ReactiveController {
   private reset(queryKey: string): void {
     this.queryKey = queryKey;
     this.entries = null;
-    this.problem = null;
+    this.error = null;
     this.pageCount = 1;
     this.loadedKey = "";
     this.currentLoad = null;
@@ -90,7 +90,7 @@ export class HistoryController implements ReactiveController {
 
   /** Stores the result of a load. After an error, the previous entries stay visible. */
   private applyResult(result: LoadResult): void {
-    this.problem = "problem" in result ? result.problem : null;
+    this.error = "error" in result ? result.error : null;
     if ("changes" in result) {
       this.entries = buildEntries(result.changes, this.entries ?? []);
       this.hasOlder = result.hasOlder;
@@ -103,7 +103,7 @@ export class HistoryController implements ReactiveController {
     let hasOlder = true;
     for (let pageIndex = 0; hasOlder && pageIndex < pageCount; pageIndex += 1) {
       const before = changes.at(-1)?.id;
-      const { ok, value, problem } = await this.host.services.api.request("GET", "/api/history", {
+      const { ok, value, error } = await this.host.services.api.request("GET", "/api/history", {
         query: {
           path,
           recursive: recursive || undefined,
@@ -114,7 +114,7 @@ export class HistoryController implements ReactiveController {
           ...range,
         },
       });
-      if (!ok) return { problem };
+      if (!ok) return { error };
       // `latest` selects the newest changes before `before`, but the response lists them oldest first.
       changes.push(...value.toReversed());
       hasOlder = mayBeTruncated(value);

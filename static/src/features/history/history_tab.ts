@@ -6,7 +6,7 @@ import type { Znode } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
 import { HistoryController } from "./history_controller";
@@ -66,15 +66,15 @@ export class HistoryTab extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const { entries, problem } = this.history;
-    const placeholder = problem ? nothing : html`<p class="znode-empty">Loading…</p>`;
+    const { entries, error } = this.history;
+    const placeholder = error ? nothing : html`<p class="znode-empty">Loading…</p>`;
     return html`<div class="history-filters">
         <div class="segments" role="group" aria-label="History scope">
           ${this.renderScopeButton("znode", "This znode")}${this.renderScopeButton("subtree", "Include descendants")}
         </div>
         ${this.renderRange()}
       </div>
-      ${problemNote(problem)} ${entries ? this.list.render(entries) : placeholder}`;
+      ${errorNote(error)} ${entries ? this.list.render(entries) : placeholder}`;
   }
 
   private renderScopeButton(scope: HistoryScope, label: string): TemplateResult {

@@ -4,7 +4,7 @@ import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
 import { saveFile } from "../../ui/download";
-import { note, problemNote } from "../../ui/form";
+import { note, errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import "./jobs.css";
 
@@ -21,7 +21,7 @@ const INCOMPLETE_EXPORT: ErrorInfo = {
 };
 
 type BackupState =
-  | { phase: "idle"; problem: ErrorInfo | null }
+  | { phase: "idle"; error: ErrorInfo | null }
   | { phase: "running"; receivedBytes: number }
   | { phase: "saved"; files: readonly File[]; trailers: readonly ExportTrailer[] };
 
@@ -36,7 +36,7 @@ const SOURCES = {
  * instead of linking to them, so that it can check that each file is complete.
  */
 export class BackupController implements ReactiveController {
-  private state: BackupState = { phase: "idle", problem: null };
+  private state: BackupState = { phase: "idle", error: null };
   private abortController: AbortController | undefined;
 
   constructor(
@@ -84,7 +84,7 @@ export class BackupController implements ReactiveController {
       <button type="button" class="btn-quiet" aria-busy=${isRunning} @click=${() => void this.download()}>
         ${icon("i-export")}${isRunning ? `Exporting, ${formatBytes(state.receivedBytes)}` : SOURCES[this.source].label}
       </button>
-      ${isRunning ? nothing : problemNote(state.problem)}
+      ${isRunning ? nothing : errorNote(state.error)}
     </div>`;
   }
 
@@ -95,7 +95,7 @@ export class BackupController implements ReactiveController {
     const files: File[] = [];
     const trailers: ExportTrailer[] = [];
     for (const path of this.getPaths()) {
-      const { ok, value, problem } = await this.host.services.api.request("GET", "/api/export", {
+      const { ok, value, error } = await this.host.services.api.request("GET", "/api/export", {
         query: { path, ...SOURCES[this.source].query },
         file: true,
         timeoutMs: EXPORT_TIMEOUT_MS,
@@ -103,7 +103,7 @@ export class BackupController implements ReactiveController {
         signal: this.abortController.signal,
       });
       const trailer = ok ? await readTrailer(value.file) : null;
-      if (!ok || !trailer) return this.setState({ phase: "idle", problem: problem ?? INCOMPLETE_EXPORT });
+      if (!ok || !trailer) return this.setState({ phase: "idle", error: error ?? INCOMPLETE_EXPORT });
       files.push(new File([value.file], saveFile(value.file, value.headers)));
       trailers.push(trailer);
     }

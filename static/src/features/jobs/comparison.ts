@@ -101,15 +101,15 @@ export function resolvePath(root: string, relativePath: string): string {
 }
 
 async function loadLiveSide(api: ApiClient, path: string): Promise<DiffSide> {
-  const { ok, value, problem } = await api.request("GET", "/api/znodes", { query: { path } });
-  return createSide("live", path, ok ? value : {}, problem?.message);
+  const { ok, value, error } = await api.request("GET", "/api/znodes", { query: { path } });
+  return createSide("live", path, ok ? value : {}, error?.message);
 }
 
 async function loadHistorySide(api: ApiClient, path: string, atMs: number): Promise<DiffSide> {
   const query = { topic: znodeTopic(path), at: atMs };
-  const { ok, value, problem } = await api.request("GET", "/api/recording/topic", { query });
+  const { ok, value, error } = await api.request("GET", "/api/recording/topic", { query });
   const znode = (ok ? value.value : {}) as Partial<Znode>;
-  const side = createSide("history", path, znode, problem?.message ?? explainIncompleteRecording(znode));
+  const side = createSide("history", path, znode, error?.message ?? explainIncompleteRecording(znode));
   return { ...side, caption: `${formatPointInTime(atMs, Date.now())}: ${side.caption}` };
 }
 

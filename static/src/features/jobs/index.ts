@@ -7,7 +7,7 @@ export { ExportDialog } from "./export_dialog";
 export { ImportDialog } from "./import_dialog";
 export { type FollowUp, JobDialog } from "./job_dialog";
 export { JobService } from "./job_service";
-export { getJobProblem, renderJobProgress, renderJobStatus, renderWriteWarnings } from "./job_summary";
+export { getJobError, renderJobProgress, renderJobStatus, renderWriteWarnings } from "./job_summary";
 export { RestoreDialog } from "./restore_dialog";
 export { TransferDialog } from "./transfer_dialog";
 

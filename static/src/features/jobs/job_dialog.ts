@@ -8,7 +8,7 @@ import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { truncateName } from "../../format/truncated_names";
 import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
-import { closeButton, messageDialog, pathHeading, problemNote } from "../../ui/form";
+import { closeButton, messageDialog, pathHeading, errorNote } from "../../ui/form";
 import "./job_report";
 import {
   isRename,
@@ -90,7 +90,7 @@ export class JobDialog extends Dialog {
     }
     return html`<div class="dialog-form">
       ${renderHeading(job)} ${renderJobProgress(job)} ${renderJobStatus(job, { announce: true })}
-      ${problemNote(job.problem ?? null)} ${renderWriteWarnings([job])}
+      ${errorNote(job.problem ?? null)} ${renderWriteWarnings([job])}
       ${renderCounterWarning(job.report, { headline: false })}
       <zs-job-report
         .job=${job}

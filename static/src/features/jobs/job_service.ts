@@ -5,7 +5,7 @@ import type { DialogManager } from "../../ui/dialog_manager";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
-import { getJobProblem, jobTitle } from "./job_summary";
+import { getJobError, jobTitle } from "./job_summary";
 
 declare module "../../ui/services" {
   interface Services {
@@ -99,11 +99,11 @@ export class JobService extends Observable {
   async run<Path extends JobPath>(
     path: Path,
     request: RequestOf<"POST", Path>,
-  ): Promise<{ job: Job | null; problem: ErrorInfo | null }> {
-    const { ok, value, problem } = await this.start(path, request);
-    if (!ok) return { job: null, problem };
+  ): Promise<{ job: Job | null; error: ErrorInfo | null }> {
+    const { ok, value, error } = await this.start(path, request);
+    if (!ok) return { job: null, error };
     const job = await this.waitFor(value.job.id);
-    return { job: job.state === "done" ? job : null, problem: getJobProblem(job) };
+    return { job: job.state === "done" ? job : null, error: getJobError(job) };
   }
 
   /** Resolves when the job has ended. The caller reports the result, so there is no toast. */

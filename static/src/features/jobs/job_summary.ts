@@ -62,8 +62,8 @@ export function isZipUpload(job: Job): boolean {
 }
 
 /** Returns why a job that has ended did not succeed, or null. */
-export function getJobProblem({ state, problem, message }: Job): ErrorInfo | null {
-  return state === "done" ? null : (problem ?? { code: state, message, hint: "" });
+export function getJobError({ state, problem: error, message }: Job): ErrorInfo | null {
+  return state === "done" ? null : (error ?? { code: state, message, hint: "" });
 }
 
 /** Renders what the applications that own the jobs' znodes say about changing them. */

@@ -48,12 +48,12 @@ export class RestoreDialog extends Dialog {
   private readonly preview = new Task(this, {
     args: () => [this.parent.exists, this.writeOptions.values] as const,
     task: ([parentExists]) => (parentExists ? this.runDryRun() : initialState),
-    onComplete: ({ job, problem }) => {
+    onComplete: ({ job, error }) => {
       const report = job?.report;
       // "no-acl" counts the znodes whose ACL is not in the history. ACLs are restored for all znodes or for none, so
       // turn the option off if any is missing. Changing the option starts another dry run.
       if (this.writeOptions.values.acl && report?.counts["no-acl"]) return this.writeOptions.set({ acl: false });
-      this.form.setProblem(problem);
+      this.form.setError(error);
       // The user resolves a conflict by choosing, in the options, how to handle existing znodes.
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
     },
@@ -139,16 +139,16 @@ export class RestoreDialog extends Dialog {
     );
   }
 
-  private async runDryRun(): Promise<{ job: Job | null; problem: ErrorInfo | null }> {
+  private async runDryRun(): Promise<{ job: Job | null; error: ErrorInfo | null }> {
     if (!this.changeId) {
       // Look up the latest deletion. Later dry runs and the restore itself reuse its ID.
-      const { ok, value, problem } = await this.services.api.request("GET", "/api/history", {
+      const { ok, value, error } = await this.services.api.request("GET", "/api/history", {
         query: { path: this.path, kind: "deleted", latest: true, limit: 1 },
       });
-      if (!ok) return { job: null, problem };
+      if (!ok) return { job: null, error };
       this.changeId = value[0]?.id ?? "";
     }
-    if (!this.changeId) return { job: null, problem: NOT_RECORDED };
+    if (!this.changeId) return { job: null, error: NOT_RECORDED };
     return this.services.jobs.run("/api/jobs/restore", this.buildRequest({ dry_run: true }));
   }
 

@@ -11,7 +11,7 @@ import { truncateName } from "../../format/truncated_names";
 import type { ErrorInfo } from "../../live/protocol";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import type { Services } from "../../ui/services";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type Comparison, type DiffSide, haveSameAcl, loadComparison } from "./comparison";
@@ -58,7 +58,7 @@ export class ValueDiff extends AppComponent {
   /** Called when a write has made both sides equal. The buttons stay disabled until the returned promise resolves. */
   @property({ attribute: false }) onResolved: () => Promise<void> = async () => {};
 
-  @state() private problem: ErrorInfo | null = null;
+  @state() private error: ErrorInfo | null = null;
   @state() private isWriting = false;
   /** The dry run of a recursive copy, which waits for the user to apply it. */
   @state() private dryRun: Job | null = null;
@@ -101,7 +101,7 @@ export class ValueDiff extends AppComponent {
               ${renderWriteWarnings([this.dryRun])}`
           : renderWriteWarning(this.view, ...targets)
       }
-      ${problemNote(this.problem)}
+      ${errorNote(this.error)}
     </div>`;
   }
 
@@ -175,11 +175,11 @@ export class ValueDiff extends AppComponent {
   private async write(from: DiffSide, to: DiffSide): Promise<void> {
     const { services, difference } = this;
     this.isWriting = true;
-    const problem = to.exists
+    const error = to.exists
       ? await overwriteZnode({ services, difference, from, to, onWrite: (notice) => this.onWrite(notice) })
       : await this.copy(from, to);
     await this.comparison.run();
-    this.problem = problem;
+    this.error = error;
     if (this.isResolved) await this.onResolved();
     this.isWriting = false;
   }
@@ -188,9 +188,9 @@ export class ValueDiff extends AppComponent {
   private async copy(from: DiffSide, to: DiffSide): Promise<ErrorInfo | null> {
     const phase = this.dryRun ? { dry_run_id: this.dryRun.id } : { dry_run: true };
     const body = { path: from.path, to: to.path, ...phase };
-    const { job, problem } = await this.services.jobs.run("/api/jobs/copy", { body });
+    const { job, error } = await this.services.jobs.run("/api/jobs/copy", { body });
     this.dryRun = this.dryRun ? null : job;
-    return problem;
+    return error;
   }
 
   /** Whether both sides are now equal. A difference in kind, such as ephemeral or persistent, cannot be resolved. */
@@ -202,21 +202,21 @@ export class ValueDiff extends AppComponent {
   }
 }
 
-/** Gives one side of a diff the data and the ACL of the other. Stops at the first problem, and returns it. */
+/** Gives one side of a diff the data and the ACL of the other. Stops at the first error, and returns it. */
 async function overwriteZnode(options: OverwriteOptions): Promise<ErrorInfo | null> {
-  const dataProblem = await writeData(options);
-  return dataProblem ?? writeAcl(options);
+  const dataError = await writeData(options);
+  return dataError ?? writeAcl(options);
 }
 
 async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
   const { path, data: oldData, stat } = to;
   if (bytesEqual(from.data, oldData)) return null;
   // The version and the mzxid make the write fail if the znode has changed since it was loaded.
-  const { problem } = await services.api.request("PUT", "/api/znodes", {
+  const { error } = await services.api.request("PUT", "/api/znodes", {
     query: { path },
     body: { data: { encoding: "base64", value: toBase64(from.data) }, version: stat.version, mzxid: stat.mzxid },
   });
-  if (problem) return problem;
+  if (error) return error;
   const openEditorWith = services.editor.open;
   const undo = openEditorWith ? () => openEditorWith(path, oldData) : undefined;
   onWrite({ message: `Saved ${truncateName(path)}.`, undo });
@@ -231,7 +231,7 @@ async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOp
     return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
   const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
   const body = { acl, aversion: stat.aversion };
-  const { problem } = await services.api.request("PUT", "/api/acl", { query: { path }, body });
-  if (!problem) onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
-  return problem;
+  const { error } = await services.api.request("PUT", "/api/acl", { query: { path }, body });
+  if (!error) onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
+  return error;
 }

@@ -9,7 +9,7 @@ import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { liveOnlyNotice } from "../../playback/point_in_time";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import "./message_diagram";
 import "./recent_messages.css";
@@ -20,7 +20,7 @@ interface Recent {
   activities?: Activity[];
   shown?: { activity: Activity; diagram: MessageDiagram } | undefined;
   notice?: string | undefined;
-  problem?: ErrorInfo | null;
+  error?: ErrorInfo | null;
 }
 
 /** The diagram of the lab's latest write or election, or of an earlier one that the user selects. */
@@ -43,11 +43,11 @@ export class RecentMessagesPanel extends AppComponent {
 
   /** The previous diagram stays on screen if the request fails, or if newer activities have displaced it. */
   private async load(id: string, signal: AbortSignal): Promise<Recent> {
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/lab/messages", {
+    const { ok, value, error } = await this.services.api.request("GET", "/api/lab/messages", {
       query: { id },
       signal,
     });
-    if (!ok) return { ...this.task.value, problem };
+    if (!ok) return { ...this.task.value, error };
     const { activities, selected, diagram } = value;
     const activity = activities.find((other) => other.id === selected);
     if (activity) return { activities, shown: { activity, diagram } };
@@ -61,10 +61,10 @@ export class RecentMessagesPanel extends AppComponent {
 
   protected override render(): unknown {
     if (this.view.playback) return liveOnlyNotice(this.view);
-    const { activities = [], shown, notice, problem = null }: Recent = this.task.value ?? { notice: "Loading…" };
+    const { activities = [], shown, notice, error = null }: Recent = this.task.value ?? { notice: "Loading…" };
     return html`<section class="lab-section recent-messages" aria-label="Messages">
       <h2>${shown ? html`Messages at ${renderActivity(shown.activity, ":")}` : "Messages"}</h2>
-      ${problemNote(problem)} ${notice ? html`<p class="lab-hint">${notice}</p>` : nothing}
+      ${errorNote(error)} ${notice ? html`<p class="lab-hint">${notice}</p>` : nothing}
       ${shown ? html`<zs-message-diagram .diagram=${shown.diagram} .isSlide=${false}></zs-message-diagram>` : nothing}
       <h3>Recent activity</h3>
       <div class="recent-activities" role="group" aria-label="Recent activity">

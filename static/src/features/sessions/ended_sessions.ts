@@ -11,7 +11,7 @@ import { formatDuration, formatPointInTime } from "../../format/times";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { renderLink } from "../../ui/links";
 import { QueryParam } from "../../ui/query_param";
 import { renderTable } from "../../ui/table";
@@ -40,7 +40,7 @@ export class EndedSessions extends AppComponent {
 
   protected override render(): unknown {
     const outcome = this.task.value;
-    if (!outcome?.ok) return outcome ? problemNote(outcome.problem) : renderMutedNote("Loading…");
+    if (!outcome?.ok) return outcome ? errorNote(outcome.error) : renderMutedNote("Loading…");
     const { sessions, has_more: hasOlder } = outcome.value;
     if (!sessions.length) return html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
     return html`<p class="sessions-tools sessions-note">

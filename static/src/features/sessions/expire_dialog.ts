@@ -93,7 +93,7 @@ export class ExpireDialog extends Dialog {
     });
     // The dialog stays open after a failure, so catch up with the updates that were ignored during the request.
     if (!outcome.ok) this.preview = this.subscription.value ?? this.preview;
-    const isPreviewStale = outcome.problem?.code === "wrong-version";
+    const isPreviewStale = outcome.error?.code === "wrong-version";
     if (isPreviewStale) this.wasPreviewStale = true;
     return outcome;
   }

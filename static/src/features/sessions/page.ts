@@ -89,9 +89,9 @@ export class SessionsPage extends AppComponent {
   }
 
   private renderSummary(): TemplateResult {
-    const { problem, sessions } = this.list;
+    const { error, sessions } = this.list;
     if (!sessions)
-      return html`<p class="explanation">${problem ? `${problem.message} ${problem.hint ?? ""}` : "Loading…"}</p>`;
+      return html`<p class="explanation">${error ? `${error.message} ${error.hint ?? ""}` : "Loading…"}</p>`;
     const totals = html`<p class="explanation">
       ${formatSessionTotals(sessions)} ${isOnDemand(this.view) ? ON_DEMAND_NOTE : ""}
     </p>`;

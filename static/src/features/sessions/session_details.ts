@@ -39,8 +39,8 @@ export class SessionDetails extends AppComponent {
 
   protected override render(): TemplateResult {
     if (isOnDemand(this.view)) return this.renderWithoutTree();
-    const { value: preview, problem } = this.preview;
-    if (!preview) return renderMutedNote(problem?.message ?? "Loading…");
+    const { value: preview, error } = this.preview;
+    if (!preview) return renderMutedNote(error?.message ?? "Loading…");
     if (!preview.exists) return renderMutedNote("This session has ended.");
     // A group is a detected election, lock or registry. `impacts` may list only some of the affected groups.
     const { impacts = [], group_count: groupCount = 0 } = preview;

@@ -91,7 +91,7 @@ const EMPTY_MESSAGES: Record<SessionSubset, string> = {
 export class SessionList {
   /** The last result, which stays on screen while another query loads. */
   private result: { topic: string; sessions: Sessions; rows: SessionRow[] } | null = null;
-  private readonly subscription: { readonly problem: ErrorInfo | null };
+  private readonly subscription: { readonly error: ErrorInfo | null };
 
   constructor(
     private readonly host: AppComponent,
@@ -107,8 +107,8 @@ export class SessionList {
     return this.result?.sessions;
   }
 
-  get problem(): ErrorInfo | null {
-    return this.subscription.problem;
+  get error(): ErrorInfo | null {
+    return this.subscription.error;
   }
 
   private handleSessions(sessions: Sessions): void {

@@ -12,7 +12,7 @@ import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import "../../ui/filter_field";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import type { QueryParams } from "../../ui/services";
 import { renderTable } from "../../ui/table";
@@ -38,7 +38,7 @@ const EXPANDED_ID_PARAM = "writer";
 
 interface WritersResult {
   writers: SessionActivityList | null;
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
 }
 
 /** Sets the URL so that `TopWriters` shows only one session, expanded, over the whole history. */
@@ -71,13 +71,13 @@ export class TopWriters extends AppComponent {
   private async load(hours: number, filter: string, signal: AbortSignal): Promise<WritersResult> {
     const from = hours > 0 ? Math.floor(this.view.serverNow - hours * HOUR_MS) : 0;
     const options = { query: { from, q: filter }, timeoutMs: ACTIVITY_TIMEOUT_MS, signal };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/history/sessions", options);
-    return { writers: ok ? value : (this.task.value?.writers ?? null), problem };
+    const { ok, value, error } = await this.services.api.request("GET", "/api/history/sessions", options);
+    return { writers: ok ? value : (this.task.value?.writers ?? null), error };
   }
 
   protected override render(): TemplateResult {
-    const { writers, problem = null } = this.task.value ?? {};
-    const placeholder = problem ? nothing : renderMutedNote("Loading…");
+    const { writers, error = null } = this.task.value ?? {};
+    const placeholder = error ? nothing : renderMutedNote("Loading…");
     const content = writers ? [renderUnattributedWrites(writers), this.renderTable(writers)] : placeholder;
     return html`<div class="sessions-tools">
         <zs-filter-field
@@ -91,7 +91,7 @@ export class TopWriters extends AppComponent {
         </div>
         <button type="button" class="btn-quiet" @click=${() => void this.task.run()}>Refresh</button>
       </div>
-      ${problemNote(problem)} ${content}`;
+      ${errorNote(error)} ${content}`;
   }
 
   private renderTable({ sessions, since }: SessionActivityList): TemplateResult {
@@ -210,7 +210,7 @@ export class WriterDetails extends AppComponent {
   protected override render(): unknown {
     if (!this.task.value) return renderMutedNote("Loading…");
     const [activity, changes] = this.task.value;
-    if (!activity.ok) return problemNote(activity.problem);
+    if (!activity.ok) return errorNote(activity.error);
     const { session, subtrees } = activity.value;
     const topPaths = subtrees.map(
       ({ path, writes = 0 }) => html`${this.renderLink(path)} <small>${pluralize(writes, "write")}</small>`,

@@ -119,13 +119,13 @@ export class ChildList implements ChildSource {
   }
 
   /** In on-demand mode, why the children could not be read. */
-  get problem(): ErrorInfo | null {
+  get error(): ErrorInfo | null {
     return this.usablePages[0]?.problem ?? null;
   }
 
   /** The number of children, if there are so many that they are listed only on request. Otherwise 0. */
   get withheldCount(): number {
-    return this.problem?.code === "many-children" ? (this.usablePages[0]?.unlisted ?? 0) : 0;
+    return this.error?.code === "many-children" ? (this.usablePages[0]?.unlisted ?? 0) : 0;
   }
 
   /** The toolbar appears if the children exceed one page or are listed on request, or while a filter is set. */
@@ -211,7 +211,7 @@ export class ChildList implements ChildSource {
   }
 
   private getNote({ unlisted }: Children): string {
-    if (this.problem && this.total === 0) return this.withheldCount ? "" : "The children could not be listed.";
+    if (this.error && this.total === 0) return this.withheldCount ? "" : "The children could not be listed.";
     // `unlisted` counts the children that exist but that Zooscope is not allowed to list.
     if (unlisted) {
       const children = pluralize(unlisted, "child", "children");

@@ -7,7 +7,7 @@ import { isConnected } from "../../live/staleness";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
-import { closeButton, note, pathHeading, problemNote } from "../../ui/form";
+import { closeButton, note, pathHeading, errorNote } from "../../ui/form";
 
 /** Lists are normally reread every 3 s. */
 const OUTDATED_AFTER_MS = 15_000;
@@ -28,13 +28,13 @@ export class OnDemandNotice extends AppComponent {
     const readTimes = lists.flatMap(({ requestedAt, readAt }) => (readAt && !requestedAt ? [readAt] : []));
     const ageMs = this.view.serverNow - Math.min(...readTimes);
     const age = readTimes.length ? `Read ${formatAge(ageMs)} ago.` : "Not read yet.";
-    const failedList = lists.find((list) => list.problem && !list.withheldCount);
+    const failedList = lists.find((list) => list.error && !list.withheldCount);
     // The page's banner explains a lost connection.
-    const problem = failedList && isConnected(this.view) ? failedList.problem : null;
+    const error = failedList && isConnected(this.view) ? failedList.error : null;
     const text = html`<b>On-demand mode.</b> <span class="read-age">${age}</span> ${reason.message} History, time
       travel, data previews and application warnings are not available.`;
     return html`<div class="on-demand-notice">
-      ${note(ageMs > OUTDATED_AFTER_MS ? "unknown" : "plain", text)} ${problemNote(problem)}
+      ${note(ageMs > OUTDATED_AFTER_MS ? "unknown" : "plain", text)} ${errorNote(error)}
     </div>`;
   }
 }

@@ -45,12 +45,12 @@ export class TreePanel extends AppComponent {
   }
 
   /** While the page shows an earlier time, the reason why the tree is unavailable for that time. Otherwise null. */
-  private get playbackProblem(): ErrorInfo | null {
+  private get playbackError(): ErrorInfo | null {
     if (!this.view.playback) return null;
     const { store } = this.services;
     // The tree has a subscription ("topic") for each list of children. Find one that has failed.
-    const topic = store.topics.find((key) => key.startsWith("children") && store.problem(key));
-    return topic ? store.problem(topic) : null;
+    const topic = store.topics.find((key) => key.startsWith("children") && store.error(key));
+    return topic ? store.error(topic) : null;
   }
 
   /**
@@ -77,7 +77,7 @@ export class TreePanel extends AppComponent {
       services.store.frozen,
       services.permissions.paths,
       services.znodeSelection.paths.join("\0"),
-      this.playbackProblem,
+      this.playbackError,
       isOnDemand(view),
       this.hasUnknownKinds,
     ];
@@ -93,12 +93,12 @@ export class TreePanel extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const problem = this.playbackProblem;
+    const error = this.playbackError;
     return html`<section class="tree" aria-label="Znode tree">
       ${isOnDemand(this.view) ? html`<zs-on-demand-notice></zs-on-demand-notice>` : nothing}
       <zs-tree-search></zs-tree-search>
       ${this.view.page === "znodes" ? this.renderTableTop() : rootBar(this.view, this.services.znodeActions)}
-      ${problem ? html`<p class="tree-unavailable" role="status">${problem.message} ${problem.hint}</p>` : nothing}
+      ${error ? html`<p class="tree-unavailable" role="status">${error.message} ${error.hint}</p>` : nothing}
       ${this.renderScroller()} ${this.renderBulkActions()} ${this.renderLegend()}
     </section>`;
   }

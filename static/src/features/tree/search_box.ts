@@ -201,7 +201,7 @@ export class TreeSearchBox extends AppComponent {
   }
 
   private renderField(hits: readonly SearchHit[]): TemplateResult {
-    const { text, problem, activeIndex } = this.search;
+    const { text, error, activeIndex } = this.search;
     const clearButton = html`<button type="button" class="search-field-clear" aria-label="Clear" @click=${this.close}>
       ${icon("i-x")}
     </button>`;
@@ -213,7 +213,7 @@ export class TreeSearchBox extends AppComponent {
         placeholder="Search znodes"
         aria-label="Search znodes"
         aria-describedby="goto-status"
-        aria-invalid=${this.finder.hasFailed || problem ? "true" : nothing}
+        aria-invalid=${this.finder.hasFailed || error ? "true" : nothing}
         aria-expanded=${hits.length > 0}
         aria-controls="hits"
         aria-autocomplete="list"

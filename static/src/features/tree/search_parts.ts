@@ -19,7 +19,7 @@ export const FIELD_LABELS: Record<SearchField, string> = { name: "paths", data: 
 
 /** Renders the number of hits, the progress, and the ways to continue the search. */
 export function searchStatus(search: ZnodeSearch): TemplateResult {
-  if (search.problem) return renderProblem(search.problem);
+  if (search.error) return renderError(search.error);
   if (search.awaitsUser) {
     return html`<span>A search reads the whole tree from the ensemble.</span>
       ${renderAction(search.isPath ? "Search data" : "Search (Enter)", () => search.run())}`;
@@ -46,7 +46,7 @@ function renderEnded(search: ZnodeSearch): TemplateResult {
   const interruption = search.results.name?.problem ?? search.results.data?.problem;
   const canShowMore = search.isTruncated && search.hits.length < MAX_HIT_LIMIT;
   return html`<span>${capitalize(formatHitCounts(search))}${cancellation}${interruption ? " so far" : ""}.</span>
-    ${interruption ? renderProblem(interruption) : nothing}
+    ${interruption ? renderError(interruption) : nothing}
     ${canShowMore ? renderAction(`Show ${formatCount(MAX_HIT_LIMIT)}`, () => search.showMore()) : nothing}
     ${search.isCanceled || search.isOnDemand ? renderAction("Search again", () => search.run()) : nothing}
     ${renderFullDataStatus(search)} ${renderOmissions(search)}`;
@@ -70,7 +70,7 @@ function getSlowestResult({ fields, results }: ZnodeSearch): Search | undefined 
 function formatHitCounts(search: ZnodeSearch): string {
   const { fields, results, fullData } = search;
   const previewBytes = results.data?.preview_bytes;
-  const hasFullData = fullData && !fullData.isLoading && !fullData.problem;
+  const hasFullData = fullData && !fullData.isLoading && !fullData.error;
   const describeField = (field: SearchField): string =>
     field === "data" && previewBytes && !hasFullData
       ? `the first ${formatCount(previewBytes)} bytes of data`
@@ -94,7 +94,7 @@ function renderFullDataStatus(search: ZnodeSearch): unknown {
   if (fullData.isLoading)
     return html`<span>Searching all data…</span
       ><progress aria-label="Searching all data"></progress> ${renderAction("Cancel", () => search.cancelFullData())}`;
-  if (fullData.problem) return renderProblem(fullData.problem);
+  if (fullData.error) return renderError(fullData.error);
   // `partialCount` is the number of znodes whose data could not be read in full.
   if (fullData.partialCount === 0) return html`<span>Searched all data.</span>`;
   const znodes = pluralize(fullData.partialCount, "znode");
@@ -118,7 +118,7 @@ function renderUnreadableNote(field: SearchField, count = 0): unknown {
     : html`<span>Zooscope cannot list the children of ${znodes} (no read access).</span>`;
 }
 
-function renderProblem({ message, hint }: ErrorInfo): TemplateResult {
+function renderError({ message, hint }: ErrorInfo): TemplateResult {
   return html`<span class="failed">${escapeInvisible(message)} ${hint ?? ""}</span>`;
 }
 

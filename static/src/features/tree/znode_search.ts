@@ -28,7 +28,7 @@ interface FullDataSearch {
   partialCount: number;
   /** Whether the hits come from the last known state, because ZooKeeper is unreachable. */
   isStale?: boolean;
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
 }
 
 declare module "../../ui/services" {
@@ -73,7 +73,7 @@ export class ZnodeSearch extends Observable {
   isOnDemand = false;
   /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
-  private problemsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
+  private errorsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
   private fullDataRequest: AbortController | undefined;
@@ -102,8 +102,8 @@ export class ZnodeSearch extends Observable {
   }
 
   /** Why the query is invalid, or why the search of either field has failed. */
-  get problem(): ErrorInfo | null {
-    return getQueryProblem(this.submittedText) ?? this.problemsByField.name ?? this.problemsByField.data ?? null;
+  get error(): ErrorInfo | null {
+    return getQueryError(this.submittedText) ?? this.errorsByField.name ?? this.errorsByField.data ?? null;
   }
 
   get isCanceled(): boolean {
@@ -115,7 +115,7 @@ export class ZnodeSearch extends Observable {
   }
 
   get isRunning(): boolean {
-    if (!this.text || this.problem || this.isCanceled || this.awaitsUser) return false;
+    if (!this.text || this.error || this.isCanceled || this.awaitsUser) return false;
     return this.fields.some((field) => !this.results[field]?.done);
   }
 
@@ -173,7 +173,7 @@ export class ZnodeSearch extends Observable {
   async searchFullData(): Promise<void> {
     this.fullDataRequest = new AbortController();
     const { signal } = this.fullDataRequest;
-    this.fullData = { isLoading: true, hits: [], partialCount: 0, problem: null };
+    this.fullData = { isLoading: true, hits: [], partialCount: 0, error: null };
     this.notify();
     const result = await fetchFullDataSearch(this.services.api, this.text, this.mode, this.limit, signal);
     if (signal.aborted) return;
@@ -222,7 +222,7 @@ export class ZnodeSearch extends Observable {
   run(): void {
     this.reset();
     this.phase = "started";
-    if (this.text && !this.problem) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
+    if (this.text && !this.error) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
   }
 
   private reset(): void {
@@ -231,7 +231,7 @@ export class ZnodeSearch extends Observable {
     this.runCount += 1;
     this.results = {};
     this.fullData = null;
-    this.problemsByField = {};
+    this.errorsByField = {};
     this.phase = "waiting";
     this.activeIndex = NO_ACTIVE_HIT;
     this.saveToUrl();
@@ -240,7 +240,7 @@ export class ZnodeSearch extends Observable {
 
   private saveToUrl(): void {
     const urlParams = this.services.query;
-    const hasQuery = this.submittedText !== "" && !getQueryProblem(this.submittedText);
+    const hasQuery = this.submittedText !== "" && !getQueryError(this.submittedText);
     urlParams.setParam("search", hasQuery ? this.submittedText : null);
     urlParams.setParam("search-mode", hasQuery && this.mode !== "substring" ? this.mode : null);
     urlParams.setParam("search-in", hasQuery ? this.fieldFilter : null);
@@ -253,10 +253,10 @@ export class ZnodeSearch extends Observable {
     const topic: TopicKey<"search"> = searchTopic(this.text, bridgeField, this.mode, this.limit);
     return store.live.subscribe(topic, (result) => {
       const activeHit = this.hits[this.activeIndex];
-      const problem = store.problem(topic);
-      this.problemsByField[field] = problem;
+      const error = store.error(topic);
+      this.errorsByField[field] = error;
       // `result` is null if the bridge has ended the subscription, for example because the query is invalid.
-      this.results = { ...this.results, [field]: result && !problem ? result : undefined };
+      this.results = { ...this.results, [field]: result && !error ? result : undefined };
       // Hits are inserted and removed, so follow the active one to its new index.
       if (activeHit)
         this.activeIndex = this.hits.findIndex(
@@ -269,7 +269,7 @@ export class ZnodeSearch extends Observable {
   }
 }
 
-function getQueryProblem(text: string): ErrorInfo | null {
+function getQueryError(text: string): ErrorInfo | null {
   const { length } = Array.from(text); // Counts code points, not UTF-16 units.
   if (length <= MAX_QUERY_LENGTH) return null;
   const message = `The query has ${formatCount(length)} characters. The limit is ${formatCount(MAX_QUERY_LENGTH)}.`;
@@ -281,7 +281,7 @@ const MAX_LISTED_DELETIONS = 5;
 
 interface DeletionResult {
   deletions: RecordedChange[];
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
 }
 
 interface DeletedZnodeSearchOptions {
@@ -312,8 +312,8 @@ export class DeletedZnodeSearch {
 
   /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
   private async load(text: string, signal: AbortSignal): Promise<DeletionResult> {
-    if (!text) return { deletions: [], problem: null };
-    const { ok, value, problem } = await this.options.getApi().request("GET", "/api/history", {
+    if (!text) return { deletions: [], error: null };
+    const { ok, value, error } = await this.options.getApi().request("GET", "/api/history", {
       query: {
         path: ROOT,
         recursive: true,
@@ -331,17 +331,17 @@ export class DeletedZnodeSearch {
       const isCovered = deletions.some(({ path }) => path === change.path || isUnder(change.path, path));
       if (!isCovered) deletions.push(change);
     }
-    return { deletions, problem };
+    return { deletions, error };
   }
 
   /** Omits the paths in `liveHits`, which have been created again and are already listed. */
   render(view: ViewState, liveHits: readonly SearchHit[]): unknown {
     if (!this.options.getQuery()) return nothing;
     if (this.task.status === TaskStatus.PENDING) return html`<p class="search-history">Searching deleted znodes…</p>`;
-    const { deletions = [], problem } = this.task.value ?? {};
+    const { deletions = [], error } = this.task.value ?? {};
     // "no-recording" means that the history is disabled, which is not an error.
-    if (problem && problem.code !== "no-recording") {
-      const message = `Could not search deleted znodes. ${escapeInvisible(problem.message)}`;
+    if (error && error.code !== "no-recording") {
+      const message = `Could not search deleted znodes. ${escapeInvisible(error.message)}`;
       return html`<p class="search-history failed">${message}</p>`;
     }
     const listed = deletions
@@ -378,13 +378,13 @@ async function fetchFullDataSearch(
   signal: AbortSignal,
 ): Promise<FullDataSearch> {
   const query = { q: text, mode, limit, full_data: true };
-  const { ok, value, problem } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS, signal });
-  if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, problem };
+  const { ok, value, error } = await api.request("GET", "/api/search", { query, timeoutMs: TIMEOUT_MS, signal });
+  if (!ok) return { isLoading: false, hits: [], partialCount: 0, isStale: false, error };
   return {
     isLoading: false,
     hits: value.hits.filter((hit) => hit.matched_in === "data"),
     partialCount: value.partial_count,
     isStale: typeof value.stale_since === "number",
-    problem: value.problem ?? null,
+    error: value.problem ?? null,
   };
 }

@@ -14,7 +14,7 @@ import type { ErrorInfo } from "../../live/protocol";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import { renderTable } from "../../ui/table";
 import { timeRangeButtons } from "../../ui/time_range_buttons";
@@ -154,11 +154,11 @@ export class UsagePage extends AppComponent {
     return SORTABLE_COLUMNS.find(({ id }) => id === this.sort.value) ?? SORTABLE_COLUMNS[0]!;
   }
 
-  /** Loads the usage. If the request fails, `problem` says why, and the previous result stays on screen. */
-  private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; problem: ErrorInfo | null }> {
+  /** Loads the usage. If the request fails, `error` says why, and the previous result stays on screen. */
+  private async load(hours: string, signal: AbortSignal): Promise<{ usage: Usage | null; error: ErrorInfo | null }> {
     const options = { query: { hours: Number(hours) }, timeoutMs: REQUEST_TIMEOUT_MS, signal };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/usage", options);
-    return { usage: ok ? value : (this.task.value?.usage ?? null), problem };
+    const { ok, value, error } = await this.services.api.request("GET", "/api/usage", options);
+    return { usage: ok ? value : (this.task.value?.usage ?? null), error };
   }
 
   protected override render(): TemplateResult {
@@ -170,12 +170,12 @@ export class UsagePage extends AppComponent {
 
   private renderResult(): TemplateResult {
     if (isOnDemand(this.view)) return html`<zs-usage-scan></zs-usage-scan>`;
-    const { usage, problem = null } = this.task.value ?? {};
+    const { usage, error = null } = this.task.value ?? {};
     if (!usage)
-      return html`<p class="explanation">${problem ? nothing : "Calculating…"}</p>
-        ${problemNote(problem)}`;
+      return html`<p class="explanation">${error ? nothing : "Calculating…"}</p>
+        ${errorNote(error)}`;
     return html`<p class="explanation">${formatSummary(usage)}</p>
-      ${problemNote(problem)} ${this.renderToolbar(usage)} ${this.renderHistoryNote(usage)} ${this.renderTable(usage)}`;
+      ${errorNote(error)} ${this.renderToolbar(usage)} ${this.renderHistoryNote(usage)} ${this.renderTable(usage)}`;
   }
 
   private renderToolbar(usage: Usage): TemplateResult {
@@ -195,9 +195,9 @@ export class UsagePage extends AppComponent {
   }
 
   /** Warns if the sorted column needs the change history, and that history is unavailable or too short. */
-  private renderHistoryNote({ problem: historyProblem, since, at }: Usage): unknown {
+  private renderHistoryNote({ problem: historyError, since, at }: Usage): unknown {
     if (!this.sortColumn.needsHistory) return nothing;
-    if (historyProblem) return problemNote(historyProblem);
+    if (historyError) return errorNote(historyError);
     if (since === undefined) return nothing;
     // The history covers the period from `since` to `at`, which is when the usage was calculated.
     const historyMs = at - since;

@@ -8,7 +8,7 @@ import { truncateName } from "../../format/truncated_names";
 import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
-import { note, problemNote } from "../../ui/form";
+import { note, errorNote } from "../../ui/form";
 import { renderTable } from "../../ui/table";
 import { renderSubtreeLink } from "./subtree_link";
 
@@ -18,7 +18,7 @@ const REQUEST_TIMEOUT_MS = 70_000;
 @customElement("zs-usage-scan")
 export class UsageScan extends AppComponent {
   @state() private request: AbortController | null = null;
-  @state() private problem: ErrorInfo | null = null;
+  @state() private error: ErrorInfo | null = null;
   /** The last result is kept while the user looks at a subtree, so that coming back costs no second scan. */
   private readonly usage = new Draft<Usage | null>(this, "usage-scan", null);
 
@@ -29,13 +29,13 @@ export class UsageScan extends AppComponent {
 
   private async scan(path: string): Promise<void> {
     this.request = new AbortController();
-    this.problem = null;
+    this.error = null;
     const { signal } = this.request;
     const options = { query: { scan: true, path }, timeoutMs: REQUEST_TIMEOUT_MS, signal };
-    const { ok, value, problem } = await this.services.api.request("GET", "/api/usage", options);
+    const { ok, value, error } = await this.services.api.request("GET", "/api/usage", options);
     this.request = null;
     if (ok) this.usage.value = value;
-    else if (!signal.aborted) this.problem = problem;
+    else if (!signal.aborted) this.error = error;
   }
 
   protected override render(): TemplateResult {
@@ -50,7 +50,7 @@ export class UsageScan extends AppComponent {
         </button>
         <span role="status">${request ? html`<progress aria-label="Counting"></progress> Counting…` : nothing}</span>
       </div>
-      ${problemNote(this.problem)} ${this.usage.value ? this.renderResult(this.usage.value) : nothing}`;
+      ${errorNote(this.error)} ${this.usage.value ? this.renderResult(this.usage.value) : nothing}`;
   }
 
   private renderResult({ root, subtrees, scan, at }: Usage): TemplateResult {

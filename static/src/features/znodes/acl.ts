@@ -136,16 +136,16 @@ export interface ZnodeAcl {
   entries: readonly AclEntry[];
   aversion: number;
   /** Why Zooscope cannot change the ACL, if that is known. */
-  aclProblem: ErrorInfo | null;
+  aclError: ErrorInfo | null;
   /** Why Zooscope cannot change the data, if that is known. */
-  dataProblem: ErrorInfo | null;
+  dataError: ErrorInfo | null;
   /** The identities of Zooscope's own session, or null if the servers do not report them. */
   identities: ZooscopeIdentities;
 }
 
 interface AclResult {
   acl: ZnodeAcl | null;
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
 }
 
 const MALFORMED_RESPONSE: ErrorInfo = { code: "failed", message: "Could not parse the server’s response.", hint: "" };
@@ -156,9 +156,9 @@ const MALFORMED_RESPONSE: ErrorInfo = { code: "failed", message: "Could not pars
  */
 export async function fetchAcl(api: ApiClient, path: string, { allowStale = false } = {}): Promise<AclResult> {
   const outcome = await api.request("GET", "/api/acl", { query: { path, allow_stale: allowStale } });
-  if (!outcome.ok) return { acl: null, problem: outcome.problem };
+  if (!outcome.ok) return { acl: null, error: outcome.error };
   const acl = parseAcl(outcome.value);
-  return { acl, problem: acl ? null : MALFORMED_RESPONSE };
+  return { acl, error: acl ? null : MALFORMED_RESPONSE };
 }
 
 /** Parses the ACL in a response, or the current ACL in a version conflict. */
@@ -168,8 +168,8 @@ export function parseAcl(response: Partial<Acl>): ZnodeAcl | null {
   return {
     entries: acl,
     aversion,
-    aclProblem: response.acl_problem ?? null,
-    dataProblem: response.data_problem ?? null,
+    aclError: response.acl_problem ?? null,
+    dataError: response.data_problem ?? null,
     identities: response.identities?.map(([scheme, name]) => [String(scheme), String(name)]) ?? null,
   };
 }
@@ -179,7 +179,7 @@ export function parseAcl(response: Partial<Acl>): ZnodeAcl | null {
  * has no watches for ACLs.
  */
 export class InspectedAcl extends Observable {
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
   isLoading = false;
   loadedAtMs = 0;
   private acl: ZnodeAcl | null = null;
@@ -197,7 +197,7 @@ export class InspectedAcl extends Observable {
 
   /** Returns why Zooscope cannot change the znode's data, or "" if no reason is known. */
   getReadOnlyReason(path: string): string {
-    return this.get(path)?.dataProblem?.message ?? "";
+    return this.get(path)?.dataError?.message ?? "";
   }
 
   ensureLoaded(path: string, nowMs: number): void {
@@ -215,20 +215,20 @@ export class InspectedAcl extends Observable {
     if (path !== this.path) {
       this.path = path;
       this.acl = null;
-      this.problem = null;
+      this.error = null;
     }
     this.isStale = false;
     this.isLoading = true;
     this.notify();
     // With `allowStale`, the last known ACL is accepted while ZooKeeper is unreachable.
-    const { acl, problem } = await fetchAcl(this.api, path, { allowStale: true });
+    const { acl, error } = await fetchAcl(this.api, path, { allowStale: true });
     if (requestId !== this.latestRequestId) return;
     // If a reload fails, the previous ACL stays visible with its timestamp.
     if (acl) {
       this.acl = acl;
       this.loadedAtMs = nowMs;
     }
-    this.problem = problem;
+    this.error = error;
     this.isLoading = false;
     this.notify();
   }

@@ -8,7 +8,7 @@ import { pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
 import { aclList } from "../../ui/acl_list";
 import { Dialog } from "../../ui/dialog";
-import { closeButton, FormController, note, pathHeading, problemNote } from "../../ui/form";
+import { closeButton, FormController, note, pathHeading, errorNote } from "../../ui/form";
 import { checkbox, confirmPathField, radioGroup } from "../../ui/form_fields";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type JobPhase, showDryRun } from "../jobs";
@@ -99,7 +99,7 @@ export class AclDialog extends Dialog {
   protected override render(): TemplateResult {
     const { path, original, draft, replacesAcl, conflicting, isRecursive, causesLockout } = this;
     // `aclProblem` is the reason why Zooscope cannot change this ACL, if there is one.
-    if (!original || original.aclProblem) return this.renderReadOnly();
+    if (!original || original.aclError) return this.renderReadOnly();
     const onChange = (edited: AclDraft): void => {
       this.draft = edited;
     };
@@ -123,16 +123,16 @@ export class AclDialog extends Dialog {
   /** Renders the dialog while the ACL is loading, after loading has failed, or if the ACL cannot be changed. */
   private renderReadOnly(): TemplateResult {
     const { original } = this;
-    const problem = original?.aclProblem ?? this.form.problem;
+    const error = original?.aclError ?? this.form.error;
     const status = this.getReadOnlyStatus();
     return html`${pathHeading("ACL of", this.path)} ${status ? html`<p>${status}</p>` : nothing}
-      ${original ? aclList(original.entries) : nothing} ${problemNote(problem)}
+      ${original ? aclList(original.entries) : nothing} ${errorNote(error)}
       <div class="button-row">${closeButton(this.close)}</div>`;
   }
 
   private getReadOnlyStatus(): string | null {
     if (this.original) return "Zooscope cannot change this ACL.";
-    const hasLoadFailed = Boolean(this.form.problem);
+    const hasLoadFailed = Boolean(this.form.error);
     return hasLoadFailed ? null : "Loading…";
   }
 
@@ -170,9 +170,9 @@ export class AclDialog extends Dialog {
   }
 
   private async load(): Promise<void> {
-    const { acl, problem } = await fetchAcl(this.services.api, this.path);
+    const { acl, error } = await fetchAcl(this.services.api, this.path);
     if (acl) this.resetTo(acl);
-    else this.form.setProblem(problem);
+    else this.form.setError(error);
   }
 
   private resetTo(acl: ZnodeAcl): void {
@@ -182,7 +182,7 @@ export class AclDialog extends Dialog {
     this.draft = this.initialDraft;
     this.isLockoutConfirmed = false;
     this.allowRemovingAdmin = false;
-    this.form.setProblem(null);
+    this.form.setError(null);
   }
 
   private startJob(phase: JobPhase): Promise<Outcome<JobResponse>> {
@@ -201,11 +201,11 @@ export class AclDialog extends Dialog {
     const aversion = (this.conflicting ?? this.original)?.aversion ?? 0;
     const body = { acl: this.draft.map(toRequestEntry), aversion };
     const outcome = await api.request("PUT", "/api/acl", { query: { path }, body });
-    if (outcome.ok || outcome.problem?.code !== "wrong-version") return outcome;
+    if (outcome.ok || outcome.error?.code !== "wrong-version") return outcome;
     // Another client has changed the ACL. Take the current one from the error response, or else fetch it.
     this.conflicting = parseAcl(outcome.value.current ?? {}) ?? (await fetchAcl(api, path)).acl;
     // The dialog now shows the conflict by displaying both ACLs, so the error message is not needed.
-    return this.conflicting ? { ...outcome, problem: null } : outcome;
+    return this.conflicting ? { ...outcome, error: null } : outcome;
   }
 
   private handleSuccess(result: WriteResult | JobResponse): void {
@@ -275,8 +275,8 @@ export class BulkAclDialog extends Dialog {
   /** Replaces one znode's ACL. The current ACL is fetched first, because the request needs its version. */
   private async replaceAcl(path: string) {
     const { api } = this.services;
-    const { acl, problem } = await fetchAcl(api, path);
-    if (!acl) return { ok: false, problem };
+    const { acl, error } = await fetchAcl(api, path);
+    if (!acl) return { ok: false, error };
     const body = { acl: this.draft.map(toRequestEntry), aversion: acl.aversion };
     return api.request("PUT", "/api/acl", { query: { path }, body });
   }

@@ -4,7 +4,7 @@ import { formatTimeOfDay } from "../../format/times";
 import type { ZnodeActionId } from "../../live/view";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
-import { note, problemNote } from "../../ui/form";
+import { note, errorNote } from "../../ui/form";
 import type { ZnodeAcl } from "./acl";
 import type { ActionTarget } from "./actions";
 import "./acl.css";
@@ -36,17 +36,17 @@ export class AclTab extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    // `problem` says why the ACL could not be loaded. `acl.aclProblem` says why Zooscope cannot change it.
-    const { problem } = this.inspectedAcl;
+    // `error` says why the ACL could not be loaded. `acl.aclError` says why Zooscope cannot change it.
+    const { error } = this.inspectedAcl;
     const acl = this.inspectedAcl.get(this.path);
     // "acl" is the ID of the action that edits an ACL.
     const isAllowedToEdit = this.isAvailable("acl");
-    return html`${problemNote(problem)} ${acl ? this.renderAcl(acl) : nothing}
-      ${acl || problem ? nothing : html`<p class="znode-empty">Loading…</p>`}
-      ${isAllowedToEdit && acl?.aclProblem ? note("plain", acl.aclProblem.message) : nothing}
+    return html`${errorNote(error)} ${acl ? this.renderAcl(acl) : nothing}
+      ${acl || error ? nothing : html`<p class="znode-empty">Loading…</p>`}
+      ${isAllowedToEdit && acl?.aclError ? note("plain", acl.aclError.message) : nothing}
       ${isAllowedToEdit && acl && this.exposesRestrictedData(acl) ? note("plain", VISIBILITY_WARNING) : nothing}
       <div class="acl-actions">
-        ${isAllowedToEdit && !acl?.aclProblem ? this.renderActionButton("acl", "Edit ACL…") : nothing}
+        ${isAllowedToEdit && !acl?.aclError ? this.renderActionButton("acl", "Edit ACL…") : nothing}
         ${this.isAvailable("identity") ? this.renderActionButton("identity", "View as another identity…") : nothing}
       </div>`;
   }

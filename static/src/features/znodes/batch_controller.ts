@@ -20,14 +20,14 @@ type StepState = (typeof STEP_STATES)[number];
 interface BatchStep {
   path: string;
   state: StepState;
-  problem: ErrorInfo | null;
+  error: ErrorInfo | null;
 }
 
 interface BatchOptions {
   getPaths(): readonly string[];
   /** Names the operation, such as "Delete 3 znodes". */
   describe(): string;
-  runStep(path: string): Promise<Pick<Outcome, "ok" | "problem">>;
+  runStep(path: string): Promise<Pick<Outcome, "ok" | "error">>;
 }
 
 const STEP_ICONS: Partial<Record<StepState, string>> = {
@@ -58,7 +58,7 @@ export class BatchController implements ReactiveController {
   }
 
   private get steps(): BatchStep[] {
-    return this.startedSteps ?? this.options.getPaths().map((path) => ({ path, state: "waiting", problem: null }));
+    return this.startedSteps ?? this.options.getPaths().map((path) => ({ path, state: "waiting", error: null }));
   }
 
   /** Summarizes the progress, such as "3 of 5 done; 1 failed, 1 pending." */
@@ -86,15 +86,15 @@ export class BatchController implements ReactiveController {
       if (this.phase === "stopping") break;
       step.state = "running";
       this.host.requestUpdate();
-      const { ok, problem } = await this.options.runStep(step.path);
-      const failureState = problem?.code === "unknown" ? "unknown" : "failed";
+      const { ok, error } = await this.options.runStep(step.path);
+      const failureState = error?.code === "unknown" ? "unknown" : "failed";
       step.state = ok ? "done" : failureState;
-      step.problem = problem;
-      if (problem && FATAL_CODES.has(problem.code)) break;
+      step.error = error;
+      if (error && FATAL_CODES.has(error.code)) break;
     }
     this.setPhase("finished");
     if (this.toastId !== null) this.reportInToast(this.toastId);
-    return { ok: true, problem: null, value: null };
+    return { ok: true, error: null, value: null };
   }
 
   /** Lists the znodes. `describePath` provides a detail line for a step without an error. */
@@ -128,9 +128,9 @@ export class BatchController implements ReactiveController {
     </div>`;
   }
 
-  private renderStep({ path, state, problem }: BatchStep, description: string): TemplateResult {
+  private renderStep({ path, state, error }: BatchStep, description: string): TemplateResult {
     const iconName = STEP_ICONS[state];
-    const detail = problem ? `${problem.message} ${problem.hint ?? ""}`.trim() : description;
+    const detail = error ? `${error.message} ${error.hint ?? ""}`.trim() : description;
     return html`<li data-state=${state}>
       ${iconName ? icon(iconName) : html`<span class="icon"></span>`}
       <div>${renderZnodePath(path)}${detail ? html`<small>${detail}</small>` : nothing}</div>

@@ -9,7 +9,7 @@ import { FormController, note } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
 import { HiddenAclCheck, SubtreeCounter, type SubtreeSize } from "../../ui/subtree";
 import { renderWriteWarning } from "../../ui/write_warning";
-import { BackupController, getJobProblem } from "../jobs";
+import { BackupController, getJobError } from "../jobs";
 import { BatchController } from "./batch_controller";
 import { DeletePlans } from "./delete_plans";
 import type { SelectedZnode } from "./selection";
@@ -105,8 +105,8 @@ export class BulkDeleteDialog extends Dialog {
 
   protected override render(): TemplateResult {
     if (this.batch.phase !== "ready") return this.batch.renderProgress();
-    const { total, problem } = this.counter;
-    const isCounting = (!total && !problem) || this.plans.isRunning || this.hiddenAcls.isRunning;
+    const { total, error } = this.counter;
+    const isCounting = (!total && !error) || this.plans.isRunning || this.hiddenAcls.isRunning;
     const subtreeCount = this.subtreePaths.length;
     // The dry runs of the subtrees have their own warnings.
     const subtrees = new Set(this.subtreePaths);
@@ -151,18 +151,18 @@ export class BulkDeleteDialog extends Dialog {
   private async deletePath(path: string) {
     const size = this.counter.get(path);
     const znode = this.znodes.find((candidate) => candidate.path === path);
-    if (!size?.exists || !znode) return { ok: false, problem: ALREADY_DELETED };
+    if (!size?.exists || !znode) return { ok: false, error: ALREADY_DELETED };
     if (hasChildren(size)) return this.deleteSubtree(path);
     const { version, czxid } = znode;
-    if (version === ANY_VERSION) return { ok: false, problem: UNCHECKABLE_VERSION };
+    if (version === ANY_VERSION) return { ok: false, error: UNCHECKABLE_VERSION };
     return this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
   }
 
   private async deleteSubtree(path: string) {
     const outcome = await this.plans.apply(path);
     if (!outcome.ok) return outcome;
-    const problem = getJobProblem(await this.services.jobs.waitFor(outcome.value.job.id));
-    return { ok: !problem, problem };
+    const error = getJobError(await this.services.jobs.waitFor(outcome.value.job.id));
+    return { ok: !error, error };
   }
 }
 

@@ -112,14 +112,14 @@ export class DataTab extends AppComponent {
 
   private renderData(): TemplateResult {
     const { localContent: content, selectedDecoder: selected, match } = this;
-    const { value: serverResult, problem } = this.serverDecoder;
+    const { value: serverResult, error } = this.serverDecoder;
     const { value, format, size, copyLabel } = serverResult
       ? this.presenter.presentServerResult(serverResult, content, this.dataLength)
       : this.presenter.presentLocalContent(content, this.selectedLocalFormat, {
           loadedBytes: this.previewLength,
           totalBytes: this.dataLength,
         });
-    const warning = serverResult?.warning || (problem && describeDecodingProblem(problem));
+    const warning = serverResult?.warning || (error && describeDecodingError(error));
     const decoders = this.services.decoders.all;
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
@@ -200,7 +200,7 @@ export class DataTab extends AppComponent {
   };
 }
 
-function describeDecodingProblem({ code, message }: ErrorInfo): string {
+function describeDecodingError({ code, message }: ErrorInfo): string {
   // "not-live" means that the server has no current data, which is not a failure of the decoder.
   return code === "not-live" ? message : `Decoding failed: ${message}`;
 }

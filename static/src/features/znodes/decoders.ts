@@ -75,7 +75,7 @@ export function needsServerDecoding(content: DataContent, isTruncated: boolean, 
 /** Asks Zooscope's web server to decode a znode's latest data. Requests are rate limited and run one at a time. */
 export class ServerDecoder implements ReactiveController {
   private latestInput: DecodeInput | null = null;
-  private response: { input: DecodeInput; decoded: DecodedData | null; problem: ErrorInfo | null } | null = null;
+  private response: { input: DecodeInput; decoded: DecodedData | null; error: ErrorInfo | null } | null = null;
   private isBusy = false;
   private lastRequestMs = -Infinity;
 
@@ -92,8 +92,8 @@ export class ServerDecoder implements ReactiveController {
     return this.response && isSameSource(this.response.input, this.latestInput) ? this.response.decoded : null;
   }
 
-  get problem(): ErrorInfo | null {
-    return this.response && isSameInput(this.response.input, this.latestInput) ? this.response.problem : null;
+  get error(): ErrorInfo | null {
+    return this.response && isSameInput(this.response.input, this.latestInput) ? this.response.error : null;
   }
 
   hostUpdate(): void {
@@ -132,7 +132,7 @@ export class ServerDecoder implements ReactiveController {
             body: { data: { encoding: "base64", value: data }, path, as: decoder },
           });
     if (!isSameSource(input, this.latestInput)) return;
-    this.response = { input, decoded: outcome.ok ? parseDecodedData(outcome.value) : null, problem: outcome.problem };
+    this.response = { input, decoded: outcome.ok ? parseDecodedData(outcome.value) : null, error: outcome.error };
     this.host.requestUpdate();
   }
 }

@@ -144,7 +144,7 @@ export class DeleteDialog extends Dialog {
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
       html`${pathHeading("Delete", path, "?")} ${renderWriteWarning(this.view, path)}
-      ${znode ? this.renderSummary(znode) : html`<p>${this.znode.problem?.message ?? "Loading…"}</p>`}
+      ${znode ? this.renderSummary(znode) : html`<p>${this.znode.error?.message ?? "Loading…"}</p>`}
       ${this.hiddenAclWarning.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
       ${difference === "changed" ? renderWarning(changeWarning) : nothing}
       ${difference === "recreated" ? this.renderRecreatedWarning() : nothing}`,

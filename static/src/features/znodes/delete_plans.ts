@@ -5,10 +5,10 @@ import type { Job, JobResponse } from "../../api/endpoints";
 import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import type { AppComponent } from "../../ui/app_component";
-import { problemNote } from "../../ui/form";
+import { errorNote } from "../../ui/form";
 import { checkbox } from "../../ui/form_fields";
 import type { SubtreeCounter } from "../../ui/subtree";
-import { getJobProblem, renderJobProgress, renderJobStatus, renderWriteWarnings } from "../jobs";
+import { getJobError, renderJobProgress, renderJobStatus, renderWriteWarnings } from "../jobs";
 
 const MAX_CONCURRENT_DRY_RUNS = 4;
 
@@ -37,7 +37,7 @@ export class DeletePlans {
   }
 
   private get needsRequest(): boolean {
-    return !this.mayStart && Boolean(this.counter.total ?? this.counter.problem);
+    return !this.mayStart && Boolean(this.counter.total ?? this.counter.error);
   }
 
   get isRunning(): boolean {
@@ -45,7 +45,7 @@ export class DeletePlans {
   }
 
   get isReady(): boolean {
-    return this.task.status === TaskStatus.COMPLETE && !this.task.value?.problem;
+    return this.task.status === TaskStatus.COMPLETE && !this.task.value?.error;
   }
 
   get(path: string): Job | undefined {
@@ -63,14 +63,14 @@ export class DeletePlans {
 
   /** Renders the warnings or the error of the dry runs, and the option for a busy subtree. */
   render(): TemplateResult {
-    const { dryRuns, problem = null } = this.task.value ?? {};
+    const { dryRuns, error = null } = this.task.value ?? {};
     const setIncludesChanges = (isChecked: boolean): void => {
       this.includesChanges = isChecked;
       this.host.requestUpdate();
     };
     const description =
       "Also delete znodes that are created or changed from now on. Otherwise, a change stops the job.";
-    return html`${renderWriteWarnings([...(dryRuns?.values() ?? [])])} ${problemNote(this.isRunning ? null : problem)}
+    return html`${renderWriteWarnings([...(dryRuns?.values() ?? [])])} ${errorNote(this.isRunning ? null : error)}
     ${checkbox("Include later changes", description, this.includesChanges, setIncludesChanges)}
     ${this.needsRequest ? this.renderRequest() : this.renderProgress()}`;
   }
@@ -93,12 +93,12 @@ export class DeletePlans {
 
   private async runDryRuns(queue: string[], signal: AbortSignal) {
     const { jobs } = this.host.services;
-    const result = { dryRuns: new Map<string, Job>(), problem: null as ErrorInfo | null };
+    const result = { dryRuns: new Map<string, Job>(), error: null as ErrorInfo | null };
     const runWorker = async (): Promise<void> => {
-      for (let path = queue.shift(); path && !signal.aborted && !result.problem; path = queue.shift()) {
+      for (let path = queue.shift(); path && !signal.aborted && !result.error; path = queue.shift()) {
         const body = { path, include_changes: this.includesChanges, dry_run: true };
-        const { ok, value, problem } = await jobs.start("/api/jobs/delete", { body });
-        result.problem ??= problem;
+        const { ok, value, error } = await jobs.start("/api/jobs/delete", { body });
+        result.error ??= error;
         if (!ok) return;
         const cancel = (): void => void jobs.cancel(value.job.id);
         signal.addEventListener("abort", cancel);
@@ -108,7 +108,7 @@ export class DeletePlans {
         this.runningIds.delete(value.job.id);
         signal.removeEventListener("abort", cancel);
         result.dryRuns.set(path, dryRun);
-        result.problem ??= getJobProblem(dryRun);
+        result.error ??= getJobError(dryRun);
       }
     };
     await Promise.all(Array.from({ length: MAX_CONCURRENT_DRY_RUNS }, runWorker));

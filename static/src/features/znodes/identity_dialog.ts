@@ -11,7 +11,7 @@ import { REDACTED_MESSAGE } from "../../format/znode_labels";
 import type { ErrorInfo } from "../../live/protocol";
 import { aclList } from "../../ui/acl_list";
 import { Dialog } from "../../ui/dialog";
-import { form, formButtons, note, pathHeading, problemNote } from "../../ui/form";
+import { form, formButtons, note, pathHeading, errorNote } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import "./identity.css";
@@ -42,7 +42,7 @@ export class IdentityDialog extends Dialog {
   @state() private credentials: IdentityCredentials;
   /** What the identity can access at `path`, or null until that has been loaded. */
   @state() private report: IdentityView | null = null;
-  @state() private problem: ErrorInfo | null = null;
+  @state() private error: ErrorInfo | null = null;
   @state() private isLoading = false;
   private latestRequestId = 0;
 
@@ -72,7 +72,7 @@ export class IdentityDialog extends Dialog {
     const isValid = user !== "" && password !== "" && !error;
     const update = (field: "user" | "password") => (value: string) => {
       this.credentials = { ...this.credentials, [field]: value };
-      this.problem = null;
+      this.error = null;
     };
     return form(
       html`${pathHeading("View", this.path, " as another identity")}
@@ -82,7 +82,7 @@ export class IdentityDialog extends Dialog {
         </p>
         ${textField({ label: "Username", value: user, error, autofocus: true, onInput: update("user") })}
         ${textField({ label: "Password", value: password, type: "password", onInput: update("password") })}
-        ${problemNote(this.problem)}
+        ${errorNote(this.error)}
         ${formButtons({ label: "View", disabled: !isValid, busy: this.isLoading, onCancel: this.close })}`,
       () => {
         if (isValid && !this.isLoading) void this.load(this.path);
@@ -91,7 +91,7 @@ export class IdentityDialog extends Dialog {
   }
 
   private renderBrowser(): TemplateResult {
-    const { path, report, problem } = this;
+    const { path, report, error } = this;
     const user = escapeInvisible(this.credentials.user);
     const openChild = (name: string): void => void this.load(joinPath(path, name));
     return html`<header class="identity-header">
@@ -99,8 +99,8 @@ export class IdentityDialog extends Dialog {
         <button type="button" autofocus class="btn-quiet" @click=${this.close}>Exit this view <kbd>Esc</kbd></button>
       </header>
       <nav class="identity-path" aria-label="Path">${[...ancestorsOf(path), path].map(this.renderBreadcrumb)}</nav>
-      ${problemNote(problem)} ${report ? renderIdentityReport(report, user, openChild) : nothing}
-      ${report || problem ? nothing : html`<p role="status">Loading…</p>`}
+      ${errorNote(error)} ${report ? renderIdentityReport(report, user, openChild) : nothing}
+      ${report || error ? nothing : html`<p role="status">Loading…</p>`}
       <p class="identity-switch">
         <button type="button" class="btn-text" @click=${this.switchIdentity}>Switch identity</button>
       </p>`;
@@ -117,14 +117,14 @@ export class IdentityDialog extends Dialog {
     const { credentials } = this;
     if (path !== this.path) this.report = null;
     this.path = path;
-    this.problem = null;
+    this.error = null;
     this.isLoading = true;
     const outcome = await this.services.api.request("POST", "/api/identity", { body: { path, ...credentials } });
     if (requestId !== this.latestRequestId) return;
     this.isLoading = false;
     // Ignore the response if the dialog has been closed or the credentials have been edited in the meantime.
     if (!this.isConnected || credentials !== this.credentials) return;
-    this.problem = outcome.problem;
+    this.error = outcome.error;
     if (!outcome.ok) return;
     this.report = outcome.value;
     this.credentials = { ...credentials, ticket: outcome.value.ticket };

@@ -14,7 +14,7 @@ import { znodeTopic } from "../../live/topics";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import "../../ui/clipboard";
-import { note, problemNote } from "../../ui/form";
+import { note, errorNote } from "../../ui/form";
 import { glyph } from "../../ui/icons";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
@@ -153,20 +153,20 @@ export class ZnodePane extends AppComponent {
 
   /** In on-demand mode, says when the znode was read, and why it could not be read since. */
   private renderReadStatus(): unknown {
-    const { read_at: readAt, problem = null } = this.topic.value ?? {};
-    if (!readAt) return problemNote(problem);
+    const { read_at: readAt, problem: error = null } = this.topic.value ?? {};
+    if (!readAt) return errorNote(error);
     const text = `Read at ${formatPointInTime(readAt, this.view.serverNow)}.`;
-    return problem ? note("unknown", `${text} ${problem.message}`) : html`<p class="znode-read-time">${text}</p>`;
+    return error ? note("unknown", `${text} ${error.message}`) : html`<p class="znode-read-time">${text}</p>`;
   }
 
   private renderPlaceholder(): unknown {
-    const { value, problem } = this.topic;
+    const { value, error } = this.topic;
     if (getUnreadReason(value)) return nothing;
     if (value && !value.exists) {
       return html`<p class="znode-message">There is no znode at this path.</p>
         ${this.renderHistory()}`;
     }
-    return html`<p class="znode-message">${problem ? `${problem.message} ${problem.hint ?? ""}` : "Loading…"}</p>`;
+    return html`<p class="znode-message">${error ? `${error.message} ${error.hint ?? ""}` : "Loading…"}</p>`;
   }
 
   private renderBody(znode: Znode): TemplateResult {

@@ -17,7 +17,7 @@ import "./watches.css";
 export class WatchQuery {
   isLoading = false;
   value: Watches | null = null;
-  problem: ErrorInfo | null = null;
+  error: ErrorInfo | null = null;
   private latestRequestId = 0;
 
   constructor(readonly onChange: () => void) {}
@@ -30,7 +30,7 @@ export class WatchQuery {
     const outcome = await api.request("GET", "/api/watches", { query: scope });
     if (requestId !== this.latestRequestId) return;
     this.isLoading = false;
-    this.problem = outcome.problem;
+    this.error = outcome.error;
     if (outcome.ok) this.value = outcome.value;
     this.onChange();
   }
@@ -40,7 +40,7 @@ export class WatchQuery {
     this.latestRequestId += 1;
     this.isLoading = false;
     this.value = null;
-    this.problem = null;
+    this.error = null;
   }
 }
 
@@ -50,10 +50,10 @@ export function formatWatchSummary(watches: Watches, nowMs: number): string {
   return `${counts}, as of ${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}.`;
 }
 
-export function renderQueryProblem(problem: ErrorInfo | null): TemplateResult | typeof nothing {
-  if (!problem) return nothing;
+export function renderQueryError(error: ErrorInfo | null): TemplateResult | typeof nothing {
+  if (!error) return nothing;
   return html`<p class="watch-problem" role="alert">
-    ${icon("i-warn")}<span><b>${problem.message}</b> ${problem.hint ?? ""}</span>
+    ${icon("i-warn")}<span><b>${error.message}</b> ${error.hint ?? ""}</span>
   </p>`;
 }
 
@@ -109,7 +109,7 @@ export function renderSessionWatches(
   sessionId: string,
 ): TemplateResult | typeof nothing {
   const watches = query.value;
-  if (!watches) return renderQueryProblem(query.problem);
+  if (!watches) return renderQueryError(query.error);
   const session = watches.sessions[sessionId];
   const list = session
     ? html`<ul class="watched-paths">
@@ -139,7 +139,7 @@ export class ZnodeWatchers extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const { value, problem, isLoading } = this.query;
+    const { value, error, isLoading } = this.query;
     const label = value ? "Refresh" : "List watchers";
     return html`<div class="znode-watchers">
       <button
@@ -151,7 +151,7 @@ export class ZnodeWatchers extends AppComponent {
       >
         ${icon("i-bolt")}${isLoading ? "Querying…" : label}
       </button>
-      ${renderQueryProblem(problem)} ${value ? this.renderResult(value) : nothing}
+      ${renderQueryError(error)} ${value ? this.renderResult(value) : nothing}
     </div>`;
   }
 

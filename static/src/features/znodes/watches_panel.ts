@@ -10,7 +10,7 @@ import {
   renderEmptyMessage,
   renderFailedServers,
   renderOmittedCount,
-  renderQueryProblem,
+  renderQueryError,
   renderWatchedPath,
   renderWatcherName,
   renderWatchNotes,
@@ -34,7 +34,7 @@ export function renderWatchesPanel(
   api: ApiClient,
   params: WatchListParams,
 ): TemplateResult {
-  const { value, problem, isLoading } = query;
+  const { value, error, isLoading } = query;
   const label = value ? "Refresh" : "List watches";
   return html`<section class="watches-panel" aria-label="Watches">
     <div class="watch-query">
@@ -49,7 +49,7 @@ export function renderWatchesPanel(
       </button>
       <p>${value ? formatWatchSummary(value, view.now) : COST_WARNING}</p>
     </div>
-    ${renderQueryProblem(problem)} ${value ? renderResult(view, value, params) : nothing}
+    ${renderQueryError(error)} ${value ? renderResult(view, value, params) : nothing}
   </section>`;
 }
 

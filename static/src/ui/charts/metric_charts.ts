@@ -143,8 +143,8 @@ export class MetricCharts extends AppComponent {
 
   private renderPlaceholder(): TemplateResult {
     if (this.period) return renderMessage("No metrics are stored for this period. They are kept for 24 hours.");
-    const { value, problem } = this.topic;
-    if (!value && problem) return renderMessage(problem.message);
+    const { value, error } = this.topic;
+    if (!value && error) return renderMessage(error.message);
     const delay = value && value.step_ms > MAX_SHORT_BUCKET_MS ? "a minute or two" : "a few seconds";
     return renderMessage(`Collecting data. The first values appear within ${delay}.`);
   }
@@ -249,8 +249,8 @@ export function renderEmptyQueueNote(data: ChartData, range: string): unknown {
 }
 
 /** Warns if the backend has a problem with storing the chart data, or keeps it only in memory. */
-export function renderStorageNote({ problem, persistent }: Charts): unknown {
-  if (problem) return html`<p class="charts-note" data-tone="problem"><b>${problem.message}</b> ${problem.hint}</p>`;
+export function renderStorageNote({ problem: error, persistent }: Charts): unknown {
+  if (error) return html`<p class="charts-note" data-tone="problem"><b>${error.message}</b> ${error.hint}</p>`;
   if (persistent) return nothing;
   return html`<p class="charts-note">Chart data is stored in memory and is lost when Zooscope restarts.</p>`;
 }

@@ -12,8 +12,10 @@ const OPEN_QUESTION = "q2";
 /** Returns a client whose server rejects answers to `CLOSED_QUESTION` and accepts all others. */
 function createApi(): ApiClient {
   const server = new FakeApi();
-  const problem = { code: "invalid-state", message: "The question is closed.", hint: "" };
-  server.handlers.push(({ body }) => ((body as AnswerQuestion).question === CLOSED_QUESTION ? [409, { problem }] : {}));
+  const error = { code: "invalid-state", message: "The question is closed.", hint: "" };
+  server.handlers.push(({ body }) =>
+    (body as AnswerQuestion).question === CLOSED_QUESTION ? [409, { problem: error }] : {},
+  );
   return new ApiClient(vi.fn(), server.fetch);
 }
 

@@ -20,7 +20,7 @@ function renderPage(classroom: Classroom | null, overrides: Partial<PhoneView> =
       classroom,
       name: "maple",
       offlineReason: "",
-      problem: null,
+      error: null,
       isBusy: false,
       wantsSession: false,
       answer: "",

@@ -16,7 +16,7 @@ const RESTARTED_CLASSROOM: Classroom = { admission: "open" };
 const createSession = () => {
   const options = {
     // The backend accepts the join request, and names the phone "maple".
-    post: vi.fn(async () => ({ ok: true as const, problem: null, value: { name: "maple" } })),
+    post: vi.fn(async () => ({ ok: true as const, error: null, value: { name: "maple" } })),
     onChange: vi.fn(),
     onWatchFired: vi.fn(),
     // Skip all delays.
@@ -56,16 +56,16 @@ it("clears the error and joins when an unreachable class is available again", as
   const { options, session } = createSession();
   options.post.mockResolvedValueOnce({
     ok: false,
-    problem: { code: "no-lab", message: "The class is unreachable. Nothing was changed." },
+    error: { code: "no-lab", message: "The class is unreachable. Nothing was changed." },
     value: {},
   } as never);
   await session.run("join");
-  expect(session.problem?.code).toBe("no-lab");
+  expect(session.error?.code).toBe("no-lab");
   // An empty `admission` means that the class is still unavailable.
   session.update({ admission: "" });
-  expect(session.problem).not.toBeNull();
+  expect(session.error).not.toBeNull();
   session.update(OPEN_CLASSROOM);
-  expect(session.problem).toBeNull();
+  expect(session.error).toBeNull();
   await waitFor(() => expect(session.name).toBe("maple"));
 });
 

@@ -22,8 +22,11 @@ const STATUS: Status = {
 };
 
 it("shows the last transaction, the progress and the number of problems", async () => {
-  const problems = [{ code: "damaged-log", message: "log.1 is damaged." }];
-  const status: Status = { ...STATUS, data_directory: { ...DIRECTORY, loading: "history", percent: 42, problems } };
+  const errors = [{ code: "damaged-log", message: "log.1 is damaged." }];
+  const status: Status = {
+    ...STATUS,
+    data_directory: { ...DIRECTORY, loading: "history", percent: 42, problems: errors },
+  };
   const page = await mount(html`<zs-data-directory-banner></zs-data-directory-banner>`, { view: { status } });
   // The day and the time depend on the time zone.
   expect(page.text()).toMatch(/^Data directory as of zxid 0x20000001f, 2020-03-0.* 1 problem Loading the history 42%$/);

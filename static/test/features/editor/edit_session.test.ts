@@ -62,7 +62,7 @@ describe("failed saves", () => {
     server.writeResponse = [403, { problem: { code: "protected", message: "This path is protected.", hint: "" } }];
     await session.save(utf8("new"));
     expect(session.phase).toEqual("editing");
-    expect(session.problem?.code).toEqual("protected");
+    expect(session.error?.code).toEqual("protected");
     // The user can try again, which sends a second request.
     await session.save(utf8("new"));
     expect(server.writeRequests).toHaveLength(2);
@@ -103,5 +103,5 @@ test("refuses to open redacted data", async () => {
       : undefined,
   );
   expect(await session.open()).toBe(false);
-  expect(session.problem?.message).toBe("The data of this znode is redacted.");
+  expect(session.error?.message).toBe("The data of this znode is redacted.");
 });

@@ -12,7 +12,7 @@ describe("a deleted znode", () => {
     const { server, session } = createSession();
     server.znode = null;
     expect(await session.open()).toBe(false);
-    expect(session.problem?.code).toBe("no-znode");
+    expect(session.error?.code).toBe("no-znode");
   });
 
   test("is detected from the subscription, until the subscription reports that it exists again", async () => {

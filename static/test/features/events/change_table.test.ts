@@ -68,7 +68,7 @@ function createBuffer() {
   const recording = {
     changes(before: string) {
       cursors.push(before);
-      return Promise.resolve({ value: [pastChange("0x1"), pastChange("0x2")], problem: null });
+      return Promise.resolve({ value: [pastChange("0x1"), pastChange("0x2")], error: null });
     },
   };
   return { buffer, recording, cursors };
@@ -119,8 +119,8 @@ it("skips no change of a transaction that spans pages, even if another bridge ta
     changes(before: string, limit: number) {
       const history = paths.map((path) => ({ ...pastChange("0x3"), id: bridge + path, path }));
       const end = before === "0x4" ? history.length : history.findIndex(({ id }) => id === before);
-      if (end < 0) return Promise.resolve({ value: null, problem: { code: "no-recording", message: "Unknown ID." } });
-      return Promise.resolve({ value: history.slice(0, end).slice(-limit), problem: null });
+      if (end < 0) return Promise.resolve({ value: null, error: { code: "no-recording", message: "Unknown ID." } });
+      return Promise.resolve({ value: history.slice(0, end).slice(-limit), error: null });
     },
   };
   const buffer = new ChangeBuffer();
@@ -134,7 +134,7 @@ it("skips no change of a transaction that spans pages, even if another bridge ta
 it("keeps the duration of a recorded gap, in which changes were not observed", async () => {
   const gap: PastChange = { ...pastChange("0x1"), kind: "gap", at: NOW, from: NOW - 3_200 };
   const buffer = new ChangeBuffer();
-  await buffer.loadOlder({ changes: () => Promise.resolve({ value: [gap], problem: null }) });
+  await buffer.loadOlder({ changes: () => Promise.resolve({ value: [gap], error: null }) });
   expect(buffer.changes[0]?.gap_ms).toBe(3_200);
 });
 

@@ -74,8 +74,8 @@ function writeZnode(znodes: Znodes, { path, body }: FakeRequest): object {
   const znode = znodes[path]!;
   const { version, data } = body as { version: number; data: { value: string } };
   if (version !== znode.version) {
-    const problem = { code: "wrong-version", message: "The data was modified after you loaded it.", hint: "" };
-    return [409, { problem }];
+    const error = { code: "wrong-version", message: "The data was modified after you loaded it.", hint: "" };
+    return [409, { problem: error }];
   }
   znode.data = atob(data.value);
   znode.version += 1;

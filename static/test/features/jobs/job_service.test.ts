@@ -91,7 +91,7 @@ it("returns the error and does not retry if a job is rejected", async () => {
   server.handlers.unshift(() => [409, { problem: { code: "too-many", message: "The job queue is full.", hint: "" } }]);
   expect(await jobs.start("/api/jobs/delete", DELETE_REQUEST)).toMatchObject({
     ok: false,
-    problem: { code: "too-many" },
+    error: { code: "too-many" },
   });
   expect(server.requests).toHaveLength(1);
 });

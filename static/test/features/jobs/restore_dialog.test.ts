@@ -20,10 +20,10 @@ it("reports that the deletion is not recorded if the history is empty", async ()
 });
 
 it("shows the error if the history request fails", async () => {
-  const problem = { code: "failed", message: "The database is unavailable.", hint: "" };
+  const error = { code: "failed", message: "The database is unavailable.", hint: "" };
   const page = await openRestoreDialog(({ pathname }) =>
-    pathname === "/api/history" ? [500, { problem }] : undefined,
+    pathname === "/api/history" ? [500, { problem: error }] : undefined,
   );
-  expect(page.text()).toContain(problem.message);
+  expect(page.text()).toContain(error.message);
   expect(page.text()).not.toContain(NOT_RECORDED_MESSAGE);
 });

@@ -89,17 +89,17 @@ it("refuses to expire Zooscope's own session", async () => {
 
 it("shows the error if the request is rejected", async () => {
   const backend = new SessionsBackend(3);
-  const problem = { code: "invalid-state", message: "The ensemble has no quorum.", hint: "" };
-  const page = await openDialog(backend, backend.sessions[0]!.id, [409, { problem }]);
+  const error = { code: "invalid-state", message: "The ensemble has no quorum.", hint: "" };
+  const page = await openDialog(backend, backend.sessions[0]!.id, [409, { problem: error }]);
   await submit(page);
   expect(page.text(".note")).toContain("The ensemble has no quorum.");
 });
 
 it("offers to skip the preview check only after it has failed", async () => {
   const backend = new SessionsBackend(3);
-  const problem = { code: "wrong-version", message: "It has created ephemeral znodes since the preview.", hint: "" };
+  const error = { code: "wrong-version", message: "It has created ephemeral znodes since the preview.", hint: "" };
   const { id } = backend.sessions[0]!;
-  const page = await openDialog(backend, id, [409, { problem }], { result: "ok" });
+  const page = await openDialog(backend, id, [409, { problem: error }], { result: "ok" });
   expect(page.text()).not.toContain("Expire anyway");
   await submit(page);
   expect(page.text(".note")).toContain("created ephemeral znodes since the preview");

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { mountAsOperator, OK, problem, target } from "./fixture";
+import { mountAsOperator, OK, error, target } from "./fixture";
 
 describe("AclDialog", () => {
   // Only bob has the ADMIN permission ("a"). The server masks his password digest as "•••".
@@ -66,7 +66,7 @@ describe("AclDialog", () => {
       if (pathname !== "/api/acl") return undefined;
       if (method === "PUT") {
         const { aversion } = body as { aversion: number };
-        return aversion === current.aversion ? OK : [409, problem("wrong-version")];
+        return aversion === current.aversion ? OK : [409, error("wrong-version")];
       }
       // Another client changes the ACL after the dialog's first read.
       readCount += 1;

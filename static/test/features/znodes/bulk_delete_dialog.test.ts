@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { currentTargets } from "../../../src/features/znodes/selection";
 import { acceptDeletions, openBulkDelete, reportSubtree, selected, writeRequests } from "./bulk_delete_support";
-import { mountAsOperator, OK, problem } from "./fixture";
+import { mountAsOperator, OK, error } from "./fixture";
 
 /** Reports that every subtree is a single znode of 3 bytes. */
 const reportThreeByteLeaves: RequestHandler = ({ pathname }) =>
@@ -23,7 +23,7 @@ describe("deleting several znodes without children", () => {
     const page = await openBulkDelete(
       ["/a", "/b", "/c"].map((path) => selected(path, { version: 2, czxid: "0x2a" })),
       reportThreeByteLeaves,
-      failDeletionOf("/b", [409, problem("wrong-version", "It was changed.")]),
+      failDeletionOf("/b", [409, error("wrong-version", "It was changed.")]),
     );
     expect(page.text()).toContain("znode without children");
     expect(page.text(".subtree-size")).toBe("3 znodes with 9 B of data.");
@@ -55,7 +55,7 @@ describe("deleting several znodes without children", () => {
     const page = await openBulkDelete(
       [selected("/a"), selected("/b"), selected("/c")],
       reportThreeByteLeaves,
-      failDeletionOf("/b", [504, problem("unknown")]),
+      failDeletionOf("/b", [504, error("unknown")]),
     );
     await page.click("Delete 3 znodes");
     await page.settle();
@@ -64,7 +64,7 @@ describe("deleting several znodes without children", () => {
 
   it("deletes nothing if counting fails", async () => {
     const failOtherCounts: RequestHandler = ({ pathname }) =>
-      pathname === "/api/subtree" ? [503, problem("bridge-unavailable", "The bridge did not respond.")] : undefined;
+      pathname === "/api/subtree" ? [503, error("bridge-unavailable", "The bridge did not respond.")] : undefined;
     const page = await openBulkDelete(
       [selected("/a"), selected("/b")],
       reportSubtree("/a", { znodes: 1 }),

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { OPERATOR, type RequestHandler } from "../../../gallery/fake_api";
-import { mountAsOperator, OK, problem, target } from "./fixture";
+import { mountAsOperator, OK, error, target } from "./fixture";
 import { waitFor } from "../../support/clock";
 
 // `page.writes` lists the requests other than GET.
@@ -8,7 +8,7 @@ describe("CreateDialog", () => {
   it("sends the input once, and after an error keeps it and scrolls to the message", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
       method === "POST" && pathname === "/api/znodes"
-        ? [403, problem("acl-denied", "The ACL does not grant Zooscope the 'create' permission.")]
+        ? [403, error("acl-denied", "The ACL does not grant Zooscope the 'create' permission.")]
         : undefined,
     );
     page.fakeTree.add("/app");
@@ -110,9 +110,7 @@ describe("CreateDialog", () => {
 
   it("stays open and shows a toast if the outcome is unknown", async () => {
     const page = await mountAsOperator(({ method, pathname }) =>
-      method === "POST" && pathname === "/api/znodes"
-        ? [504, problem("unknown", "The connection was lost.")]
-        : undefined,
+      method === "POST" && pathname === "/api/znodes" ? [504, error("unknown", "The connection was lost.")] : undefined,
     );
     page.fakeTree.add("/app");
     await page.runAction("create", "/app");

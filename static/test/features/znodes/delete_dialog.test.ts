@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { advanceClock, waitFor } from "../../support/clock";
 import { openBulkDelete, reportSubtree, selected } from "./bulk_delete_support";
-import { mountAsOperator, OK, problem, subtreeCount, target } from "./fixture";
+import { mountAsOperator, OK, error, subtreeCount, target } from "./fixture";
 
 describe("DeleteDialog", () => {
   const acceptDelete = ({ method }: { method: string }) => (method === "DELETE" ? OK : undefined);
@@ -153,7 +153,7 @@ describe("RecursiveDeleteDialog", () => {
     const page = await mountAsOperator(
       ({ body }) =>
         (body as { confirm?: string } | undefined)?.confirm
-          ? [409, problem("invalid-state", "The dry run has expired.")]
+          ? [409, error("invalid-state", "The dry run has expired.")]
           : undefined,
       acceptDeletion,
     );

@@ -110,6 +110,6 @@ export function target(path: string, overrides: Partial<ActionTarget> = {}): Act
 }
 
 /** Builds the body of an error response. */
-export function problem(code: string, message = "No.", fields: object = {}): object {
+export function error(code: string, message = "No.", fields: object = {}): object {
   return { problem: { code, message, hint: "" }, ...fields };
 }

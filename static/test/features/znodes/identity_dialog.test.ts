@@ -1,7 +1,7 @@
 // Tests the "View as another identity" dialog, which reads znodes with another ZooKeeper user's credentials.
 import { describe, expect, it } from "vitest";
 import { describeAccess } from "../../../src/features/znodes/identity_dialog";
-import { mountAsOperator, problem } from "./fixture";
+import { mountAsOperator, error } from "./fixture";
 
 /**
  * Builds a response of /api/identity. `password` is the verdict on the password: "right", "wrong", or "" if the ACL
@@ -73,7 +73,7 @@ describe("IdentityDialog", () => {
 
   it("shows the error of a rejected request, and keeps the username", async () => {
     const page = await mountAsOperator(({ pathname }) =>
-      pathname === "/api/identity" ? [429, problem("rate-limited", "Too many.")] : undefined,
+      pathname === "/api/identity" ? [429, error("rate-limited", "Too many.")] : undefined,
     );
     await page.runAction("identity", "/app");
     await page.type("Username", "eve");

@@ -35,8 +35,8 @@ test("a search walks the tree only between Enter and its end or Cancel", async (
 test("a very long list is read only after a confirmation, which collapsing it withdraws", async () => {
   const page = await mountOnDemand();
   page.fakeTree.add("/wide", { children: 200_000 });
-  const problem = { code: "many-children", message: "Too many." };
-  const withheld = { path: "/wide", exists: true, total: 0, order: [], rows: {}, unlisted: 200_000, problem };
+  const error = { code: "many-children", message: "Too many." };
+  const withheld = { path: "/wide", exists: true, total: 0, order: [], rows: {}, unlisted: 200_000, problem: error };
   page.fakeTree.getOtherTopic = (_, query) =>
     query.get("path") === "/wide" && !query.has("list_all") ? withheld : null;
   await page.render(html`<zs-tree-panel></zs-tree-panel>`);
