@@ -23,10 +23,8 @@ import msgspec
 
 from dashboard.core.assets import NotBuiltError
 from dashboard.paths import get_version
-from dashboard.recording_export import TopicExporter, export_frames
-from zkbridge.common.tree_content import find_marker_subtree
-from zkbridge.protocol.recording import RecordedMarker, RecordingOverview
-from zkbridge.protocol.tree_playback import ExportScope
+from zkbridge.protocol.patch import Json, apply_patch
+from zkbridge.protocol.recording import RecordingOverview
 
 # The format of the recorded values changes between Zooscope releases, so the page and its data must come from the same
 # release.
@@ -35,8 +33,6 @@ VERSION = get_version()
 DATA_PLACEHOLDER = "@recording@"
 
 END_MARKER = "end"
-
-OMITTED_TEXT = "The details are not part of this recording."
 
 
 class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
@@ -77,19 +73,7 @@ def encode_header(header: Header) -> str:
     return encode_line(gzip.compress(msgspec.json.encode(header), mtime=0))
 
 
-def export_overview(overview: RecordingOverview, scope: ExportScope) -> RecordingOverview:
-    """Remove the markers of groups outside ``scope``, and any text that may be derived from znodes outside it."""
-    marks = [
-        mark
-        if scope.shows_subtree(find_marker_subtree(mark))
-        else RecordedMarker(mark.at, mark.kind, OMITTED_TEXT, mark.group)
-        for mark in overview.markers
-        if not mark.group or scope.shows_path(mark.group)
-    ]
-    return RecordingOverview(overview.first, overview.last, overview.change_counts, overview.gaps, marks)
-
-
-def export_segment(body: bytes, since: float, until: float, scope: ExportScope) -> str:
+def export_segment(body: bytes, since: float, until: float) -> str:
     """Convert a gzipped segment to a line of the file. Return '' if the segment is outside the time range."""
     segment = msgspec.json.decode(gzip.decompress(body))
     begin = max(segment["begin"], since)
@@ -101,7 +85,18 @@ def export_segment(body: bytes, since: float, until: float, scope: ExportScope) 
         "end": end,
         "complete": segment["complete"],
         "gap": segment.get("gap", False),
-        "frames": list(export_frames(segment["frames"], begin, end, TopicExporter(scope))),
+        "frames": _trim_frames(segment["frames"], begin, end),
     }
     body = gzip.compress(msgspec.json.encode(exported), mtime=0)
     return f"{begin:.0f},{end:.0f},{encode_line(body)}"
+
+
+def _trim_frames(frames: list[Json], begin: float, end: float) -> list[Json]:
+    """Return the complete value of each topic at ``begin``, followed by the later frames until ``end``."""
+    values: dict[str, Json] = {}
+    for frame in frames:
+        if frame["at"] <= begin:
+            topic = frame["topic"]
+            values[topic] = frame["data"] if "data" in frame else apply_patch(values[topic], frame["patch"])
+    snapshots: list[Json] = [{"at": begin, "topic": topic, "data": value} for topic, value in values.items()]
+    return snapshots + [frame for frame in frames if begin < frame["at"] <= end]

@@ -33,7 +33,7 @@ from dashboard.live.hub import Hub
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Request, UnixMs
 from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, ReadSegment, RecordingOverview
-from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
+from zkbridge.protocol.tree_playback import ReadTree
 
 router = Router("recording", "/recording")
 
@@ -188,14 +188,15 @@ class RecordingFileQuery(Request, frozen=True):
     until: UnixMs = msgspec.field(name="to")
     # The point in time at which playback starts. Defaults to the first event.
     at: UnixMs | None = None
+    data: bool = False
 
 
 @router.get("/file", summary="Export a time range as a standalone HTML file", response=File("text/html"))
 async def export_file(request: ApiRequest, query: RecordingFileQuery) -> StreamingHttpResponse:
     """Requires `subtree.export` on the whole tree.
 
-    The file contains only znodes that have been world-readable since the start of the range. The Zooscope-Omitted-Count
-    header gives the number of excluded subtrees.
+    The file contains what time travel shows to a viewer who is not an admin. Outside the demo, it contains znode data
+    only with `data=true`.
     """
     await permissions.check(request.auth, "subtree.export", "/")
     overview_query = ReadRecordingOverview(query.since, max(query.until, query.since + 1), buckets=1)
@@ -220,8 +221,9 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         html_start, html_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
     except NotBuiltError as error:
         raise RequestError(errors.make_error("failed", str(error))) from None
-    tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until))
-    audit_parameters = {"from": int(since), "to": int(until)}
+    include_data = query.data or settings.HAS_LAB
+    tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until, include_data))
+    audit_parameters = {"from": int(since), "to": int(until), "data": include_data}
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
     header = recording_file.Header(
@@ -231,7 +233,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         since=since,
         until=until,
         at=query.at if query.at is not None and since <= query.at <= until else None,
-        overview=recording_file.export_overview(overview, tree.scope),
+        overview=overview,
         changes=msgspec.to_builtins([serialize_change(change) for change in tree.log]),
     )
 
@@ -243,19 +245,18 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         while has_more:
             # Bypass the cache, because the last segment may have grown since it was cached.
             segment = await query_bridge(request, calls.RECORDING_READ, ReadSegment(at))
-            yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until, tree.scope)
+            yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until)
             at = segment.end
             has_more = segment.complete and segment.end < until
         yield recording_file.END_MARKER + html_end
 
     name = f"zooscope-{datetime.fromtimestamp(since / 1000, UTC):%Y%m%d-%H%M%S}.html"
     return StreamingHttpResponse(
-        _stream_with_audit(generate_chunks(), entry, tree),
+        _stream_with_audit(generate_chunks(), entry),
         content_type="text/html; charset=utf-8",
         headers={
             "Content-Disposition": f'attachment; filename="{name}"',
             "Content-Security-Policy": "sandbox; default-src 'none'",
-            "Zooscope-Omitted-Count": str(len(tree.scope.excluded_roots)),
         },
     )
 
@@ -268,11 +269,11 @@ def _format_duration(duration_ms: float) -> str:
     return f"{duration_ms / 1000:.0f} seconds"
 
 
-async def _stream_with_audit(chunks: AsyncIterator[str], entry: AuditEntry, tree: RecordedTree) -> AsyncIterator[str]:
+async def _stream_with_audit(chunks: AsyncIterator[str], entry: AuditEntry) -> AsyncIterator[str]:
     size = 0
 
     def format_summary() -> str:
-        return f"Exported a recording of {size:,} bytes. Excluded subtrees: {len(tree.scope.excluded_roots):,}."
+        return f"Exported a recording of {size:,} bytes."
 
     async with actions.audit_download(entry, format_summary):
         async for chunk in chunks:

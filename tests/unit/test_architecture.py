@@ -64,7 +64,6 @@ WEB_LAYERS = (
 
 # Packages and modules that use no sockets, files, processes, clocks or threads.
 IO_FREE = (
-    "dashboard.recording_export",
     "zkbridge.model",
     "zkbridge.common",
     "zkbridge.protocol",

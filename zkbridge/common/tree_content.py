@@ -1,6 +1,6 @@
-"""Tell which subtree the text of a problem, an event or a marker can quote.
+"""Tell which subtree the text of a problem or an event can quote.
 
-Recording files include such text only if that subtree is public, and a new ``hidden`` or ``redacted`` path erases it.
+A new ``hidden`` or ``redacted`` path in that subtree erases the record.
 Each function returns '' for a record that has nothing from the tree, and '/' if it can be from anywhere, as a client's
 name can. Problems and events are passed as JSON, because earlier releases may have recorded them.
 """
@@ -12,7 +12,6 @@ import re
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import get_application_root
 from zkbridge.protocol.patch import Json
-from zkbridge.protocol.recording import RecordedMarker
 
 # A check that names a client other than its subject also gives the session.
 _SESSION = re.compile(r"[Ss]ession 0x")
@@ -36,12 +35,6 @@ def find_event_subtree(event: Json) -> Path:
     if event.get("name") or (event["source"] == "tree" and event.get("detail")):
         return "/"
     return path or get_application_root(application)
-
-
-def find_marker_subtree(marker: RecordedMarker) -> Path:
-    if marker.group:
-        return get_application_root(marker.group) if marker.kind in ("warning", "critical") else "/"
-    return "/" if marker.kind == "session" or _SESSION.search(marker.message) or _PATH.search(marker.message) else ""
 
 
 def _find_check_subtree(check: str, subject_kind: str, subject: str, text: str) -> Path:

@@ -18,7 +18,6 @@ from typing import NamedTuple, Protocol
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.editing import AclEntry
 
 
 class Access(Enum):
@@ -95,14 +94,6 @@ class Revocation(NamedTuple):
 
     protected: Collection[Path]
     pruned: Collection[Path] = ()
-
-
-def is_world_readable(acl: Iterable[AclEntry]) -> bool:
-    """Return whether this ACL grants read access to everyone.
-
-    Recordings that are exported for sharing include only world-readable znodes.
-    """
-    return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
 
 
 def ancestors(path: Path) -> Iterator[Path]:

@@ -6,7 +6,7 @@ A field that equals its default is omitted from the JSON. ``null`` appears only 
 
 from __future__ import annotations
 
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import msgspec
 from msgspec import Meta
@@ -19,17 +19,6 @@ Hex = str
 
 Path = str
 """An absolute znode path, such as ``/election/c_0000000003``."""
-
-_T = TypeVar("_T")
-
-EXPORTED = object()
-
-Exported = Annotated[_T, EXPORTED]
-"""Marks a field that recording files include. It must enclose the whole type: ``Exported[int | None]``.
-
-Anyone can read such a file. If the field can hold a path or text from a znode, first give its message a rule in
-`dashboard.recording_export.TopicExporter`.
-"""
 
 
 def full_match(pattern: str) -> Meta:

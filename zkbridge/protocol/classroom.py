@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from zkbridge.protocol.base import INTERNAL, Actor, Exported, Message, Ms, Request
+from zkbridge.protocol.base import INTERNAL, Actor, Message, Ms, Request
 
 # Each candidate is an ephemeral sequential znode, /class/c_N, whose data is the participant's nickname.
 CLASSROOM_PATH = "/class"
@@ -17,7 +17,7 @@ DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 class Participant(Message, frozen=True):
     """A participant in the classroom's election: one student, who takes part from a phone."""
 
-    state: Exported[Literal["active", "unresponsive", "gone"]]
+    state: Literal["active", "unresponsive", "gone"]
     """The participant's state in the election.
 
     Values:
@@ -25,11 +25,11 @@ class Participant(Message, frozen=True):
         unresponsive: The znode still exists, but the session sends no pings and will expire.
         gone: The znode was deleted.
     """
-    since: Exported[Ms]
+    since: Ms
     """When ``state`` began."""
-    sequence_number: Exported[int]
+    sequence_number: int
     """The sequence number of the participant's current or last znode, which determines the position in the election."""
-    reason: Exported[DepartureReason] = ""
+    reason: DepartureReason = ""
     """Why the participant is unresponsive or gone. For a participant who has rejoined, why the last znode was deleted.
 
     Values:
@@ -39,46 +39,46 @@ class Participant(Message, frozen=True):
         lost: The session ended or the znode was deleted unexpectedly, while the participant was active.
         dismissed: The lecturer ended all sessions.
     """
-    watches: Exported[str] = ""
+    watches: str = ""
     """The nickname of the watched predecessor. Empty if the participant is the leader or has no watch yet."""
-    fired_at: Exported[Ms | None] = None
+    fired_at: Ms | None = None
     """When the participant's watch last fired."""
-    fired_by: Exported[str] = ""
+    fired_by: str = ""
     """The nickname of the participant whose departure fired the watch."""
 
 
 class Departure(Message, frozen=True):
     """The deletion of a participant's znode, and the watches that it fired."""
 
-    name: Exported[str]
+    name: str
     """Name of the phone."""
-    sequence_number: Exported[int]
-    at: Exported[Ms]
+    sequence_number: int
+    at: Ms
     """When the znode was deleted."""
-    reason: Exported[DepartureReason]
+    reason: DepartureReason
     """As in `Participant`."""
-    was_leader: Exported[bool] = False
+    was_leader: bool = False
     """Whether the participant was the leader."""
-    silent_since: Exported[Ms | None] = None
+    silent_since: Ms | None = None
     """When the participant stopped responding. The session stayed alive from then until ``at``."""
-    notified: Exported[list[str]] = []
+    notified: list[str] = []
     """The participants whose watches fired."""
-    remaining_count: Exported[int] = 0
+    remaining_count: int = 0
     """The number of candidates that remained."""
 
 
 class DepartureWave(Message, frozen=True):
     """A group of departures that happened at about the same time."""
 
-    departed_count: Exported[int]
+    departed_count: int
     """Number of phones that left."""
-    notified_count: Exported[int]
+    notified_count: int
     """The number of other participants whose watches fired."""
-    since: Exported[Ms]
+    since: Ms
     """When the first participant left."""
-    until: Exported[Ms]
+    until: Ms
     """When the last participant left."""
-    reason: Exported[DepartureReason] = ""
+    reason: DepartureReason = ""
     """Why the participants left. Empty if their reasons differ."""
 
 
@@ -88,49 +88,49 @@ class Question(Message, frozen=True):
     The topic does not contain the correct answer until the answer is revealed.
     """
 
-    id: Exported[str]
-    text: Exported[str]
-    options: Exported[dict[str, str]]
+    id: str
+    text: str
+    options: dict[str, str]
     """The options by letter: ``a``, ``b`` and so on."""
-    answers: Exported[dict[str, int]] = {}
+    answers: dict[str, int] = {}
     """The number of votes for each option."""
-    participant_count: Exported[int] = 0
+    participant_count: int = 0
     """The number of candidates in the election, plus any other users who have voted."""
-    open: Exported[bool] = False
+    open: bool = False
     """Whether users can vote and change their vote."""
-    correct: Exported[str] = ""
+    correct: str = ""
     """The letter of the correct option. Empty until it is revealed."""
-    explanation: Exported[str] = ""
+    explanation: str = ""
     """Why that answer is correct."""
-    source: Exported[Literal["lecturer", "scenario"]] = "lecturer"
+    source: Literal["lecturer", "scenario"] = "lecturer"
     """Who asked the question. The same party reveals the correct answer."""
-    introduction: Exported[str] = ""
+    introduction: str = ""
     """Background text that is shown before ``text`` while voting is open. It no longer applies once voting ends."""
 
 
 class Classroom(Message, frozen=True):
     """The classroom's state. All users receive the same value, and each phone looks itself up by nickname."""
 
-    admission: Exported[Literal["", "open", "closed"]] = ""
+    admission: Literal["", "open", "closed"] = ""
     """Whether new participants can join. If it is ``closed``, only existing participants can rejoin.
 
     Empty if there is no lab or the state is unknown.
     """
-    timeout_ms: Exported[int] = 0
+    timeout_ms: int = 0
     """The participants' session timeout in ms."""
-    participants: Exported[dict[str, Participant]] = {}
+    participants: dict[str, Participant] = {}
     """The participants by nickname.
 
     A participant who has left is still listed for 10 seconds, or for as long as their page stays open.
     """
-    leader: Exported[str] = ""
+    leader: str = ""
     """The nickname of the leader. A participant stays the leader until its znode is deleted, even if unresponsive."""
-    last_departure: Exported[Departure | None] = None
+    last_departure: Departure | None = None
     """The latest departure."""
-    departure_wave: Exported[DepartureWave | None] = None
+    departure_wave: DepartureWave | None = None
     """The group of near-simultaneous departures that the latest departure belongs to, if any."""
-    question: Exported[Question | None] = None
-    unreachable: Exported[bool] = False
+    question: Question | None = None
+    unreachable: bool = False
     """True if every participant is disconnected from ZooKeeper. The other fields may then be stale."""
     follow_url: str = ""
     """The URL, including its query, of the page that the lecturer is presenting. Empty if there is none."""

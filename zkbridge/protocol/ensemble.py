@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, ErrorInfo, Exported, Hex, Message, Ms, OptionalHex, Request, full_match
+from zkbridge.protocol.base import Actor, ErrorInfo, Hex, Message, Ms, OptionalHex, Request, full_match
 
 Role = Literal["leading", "following", "observing", "standalone", "looking", "read-only", "down", "unknown"]
 
@@ -34,9 +34,9 @@ class LastSeen(Message, frozen=True):
         mode: The last mode in which the server was part of a quorum, such as "leader", or '' if none is known.
     """
 
-    zxid: Exported[Hex]
+    zxid: Hex
     """The last zxid that the server reported. It may have logged later transactions."""
-    at: Exported[Ms]
+    at: Ms
     """When it was polled."""
     mode: str = ""
 
@@ -48,65 +48,65 @@ class Server(Message, frozen=True):
     ``down`` when there is evidence of a failure, and ``unknown`` when there is none.
     """
 
-    id: Exported[str]
+    id: str
     """The server ID from the configuration, or host:port if that is unknown."""
-    address: Exported[str]
+    address: str
     """The client address as host:port. Empty if it is unknown."""
-    role: Exported[Role]
+    role: Role
     """See ``zooscope docs servers server-states``.
 
     ``looking``: responds but has no leader. ``down``: there is evidence of a failure. ``unknown``: there is no evidence
     either way.
     """
-    since: Exported[Ms]
+    since: Ms
     """When the server was first seen in this role."""
-    voter: Exported[bool] = True
+    voter: bool = True
     """False for an observer."""
-    quorum_critical: Exported[bool] = False
+    quorum_critical: bool = False
     """Whether the failure of this one server would cause the loss of the quorum."""
-    group: Exported[str] = ""
+    group: str = ""
     """The ID of the server's group in a hierarchical quorum."""
-    weight: Exported[int] = 1
+    weight: int = 1
     """The weight of the server's vote within its group."""
-    version: Exported[str] = ""
+    version: str = ""
     """The ZooKeeper version."""
-    zxid: Exported[Hex] = ""
+    zxid: Hex = ""
     """The last zxid."""
-    lag: Exported[int | None] = None
+    lag: int | None = None
     """The number of transactions by which the server is behind the leader.
 
     If the server's zxid is from an earlier epoch, the lag is known only if another server confirms that this zxid was
     the last one of that epoch.
     """
-    latency_ms: Exported[float | None] = None
+    latency_ms: float | None = None
     """The average request latency in ms since the server took its role, as the server reports it."""
-    connections: Exported[int | None] = None
+    connections: int | None = None
     """Client connections."""
-    outstanding: Exported[int | None] = None
+    outstanding: int | None = None
     """Outstanding requests."""
-    znodes: Exported[int | None] = None
+    znodes: int | None = None
     """Znode count."""
-    process: Exported[Literal["", "running", "stopped", "killed", "exited", "paused"]] = ""
+    process: Literal["", "running", "stopped", "killed", "exited", "paused"] = ""
     """The state of the server's process. Known only in a lab."""
-    pid: Exported[int | None] = None
+    pid: int | None = None
     """Lab only: the process ID."""
-    reason: Exported[str] = ""
+    reason: str = ""
     """Why the server is down or unknown, or why a running server does not respond to Zooscope's probes."""
-    is_address_guessed: Exported[bool] = False
+    is_address_guessed: bool = False
     """Whether ``address`` is only a guess. If so, a lack of response does not show that the server has failed."""
-    recent_latency_ms: Exported[float | None] = None
+    recent_latency_ms: float | None = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
-    recent_requests: Exported[int | None] = None
+    recent_requests: int | None = None
     """The number of requests between the last two ``mntr`` or ``monitor`` responses."""
-    link_fault: Exported[LinkFault] = ""
+    link_fault: LinkFault = ""
     """The fault that a lab has injected into this server's links to other servers, if any."""
-    actions: Exported[list[str]] = []
+    actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
-    since_or_earlier: Exported[bool] = False
+    since_or_earlier: bool = False
     """Whether the server may have had this role before ``since``, because Zooscope did not see the role change."""
-    contact: Exported[Contact] = "responding"
+    contact: Contact = "responding"
     """Whether the server is responding, has stopped responding, or has never responded at its current address."""
-    last_seen: Exported[LastSeen | None] = None
+    last_seen: LastSeen | None = None
     """The last zxid that the server reported. Set only while ``zxid`` is empty."""
 
 
@@ -120,45 +120,45 @@ class Quorum(Message, frozen=True):
     weighted votes of a hierarchical quorum with a single group.
     """
 
-    size: Exported[int]
-    required: Exported[int]
-    up: Exported[int]
-    fault_tolerance: Exported[int]
+    size: int
+    required: int
+    up: int
+    fault_tolerance: int
     """How many more servers can fail in the worst case."""
-    has_quorum: Exported[bool]
-    message: Exported[str]
+    has_quorum: bool
+    message: str
     """A description, such as "needs 2 of 3, can lose 1"."""
-    unit: Exported[Literal["servers", "groups", "votes"]] = "servers"
-    uncertain: Exported[bool] = False
+    unit: Literal["servers", "groups", "votes"] = "servers"
+    uncertain: bool = False
     """Whether the existence of a quorum is unknown. ``has_quorum`` is then false."""
-    unknown: Exported[int] = 0
+    unknown: int = 0
     """The number of voters whose role is ``unknown``."""
-    is_lower_bound: Exported[bool] = False
+    is_lower_bound: bool = False
     """Whether ``up`` and ``fault_tolerance`` may be too low, because Zooscope cannot see every voter."""
-    membership_known: Exported[bool] = True
+    membership_known: bool = True
     """Whether the voters are known. If not, ``size`` and ``required`` describe only the known addresses."""
 
 
 class Ensemble(Message, frozen=True):
-    servers: Exported[dict[str, Server]]
+    servers: dict[str, Server]
     """The servers, by ID."""
-    quorum: Exported[Quorum]
+    quorum: Quorum
     """The state of the quorum."""
-    leader: Exported[str] = ""
+    leader: str = ""
     """The leader's server ID."""
-    epoch: Exported[int | None] = None
+    epoch: int | None = None
     """The leader's epoch, which is the upper 32 bits of its zxid. It is unrelated to a frame's ``epoch``."""
-    tick_time_ms: Exported[int] = 0
+    tick_time_ms: int = 0
     """tickTime in ms; 0 if it is not known."""
-    limitations: Exported[str] = ""
+    limitations: str = ""
     """A description of the information that the servers do not report, and of the setting that would enable it."""
-    processes: Exported[dict[str, ProcessState]] = {}
+    processes: dict[str, ProcessState] = {}
     """Process states by server ID, for the lab servers that have not joined the ensemble yet or have been removed."""
-    has_responded: Exported[bool] = True
+    has_responded: bool = True
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
-    quorum_lost_since: Exported[Ms | None] = None
+    quorum_lost_since: Ms | None = None
     """When the quorum was lost. Set only while there is no quorum. All pages and alerts report this same time."""
-    foreign_addresses: Exported[list[str]] = []
+    foreign_addresses: list[str] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
 
@@ -168,44 +168,44 @@ class Ensemble(Message, frozen=True):
 class MissingMetrics(Message, frozen=True):
     """A source of metrics that is unavailable for a server."""
 
-    source: Exported[Literal["mntr", "conf", "AdminServer", "hidden"]]
+    source: Literal["mntr", "conf", "AdminServer", "hidden"]
     """``hidden`` means that the metrics are withheld because the cluster has hidden znodes."""
-    reason: Exported[str]
+    reason: str
     """Why they are missing."""
-    setting: Exported[str] = ""
+    setting: str = ""
     """The server setting that would enable the source."""
 
 
 class ServerDetail(Message, frozen=True):
     """The metrics of one server beyond those in `Server`."""
 
-    min_latency_ms: Exported[float | None] = None
+    min_latency_ms: float | None = None
     """The minimum request latency in ms since the server took its role."""
-    max_latency_ms: Exported[float | None] = None
+    max_latency_ms: float | None = None
     """The maximum request latency in ms since the server took its role."""
-    source: Exported[Literal["", "mntr", "AdminServer"]] = ""
+    source: Literal["", "mntr", "AdminServer"] = ""
     """Where the fields from ``watches`` to ``synced_observers`` come from."""
-    watches: Exported[int | None] = None
+    watches: int | None = None
     """Watch count."""
-    ephemerals: Exported[int | None] = None
+    ephemerals: int | None = None
     """Ephemeral znode count."""
-    data_size: Exported[int | None] = None
+    data_size: int | None = None
     """The approximate size of all paths and data, in bytes."""
-    serving_since: Exported[Ms | None] = None
+    serving_since: Ms | None = None
     """When the server started serving in its current role. Each election resets this."""
-    open_files: Exported[int | None] = None
+    open_files: int | None = None
     """Open file descriptors."""
-    max_open_files: Exported[int | None] = None
+    max_open_files: int | None = None
     """The file descriptor limit."""
-    synced_followers: Exported[int | None] = None
+    synced_followers: int | None = None
     """The number of synced followers. Only the leader reports this."""
-    synced_observers: Exported[int | None] = None
+    synced_observers: int | None = None
     """The number of synced observers. Only the leader reports this."""
-    snapshot_zxid: Exported[Hex] = ""
+    snapshot_zxid: Hex = ""
     """The zxid of the last snapshot."""
-    snapshot_at: Exported[Ms | None] = None
+    snapshot_at: Ms | None = None
     """When the snapshot with ``snapshot_zxid`` was written, by the server's clock."""
-    missing_sources: Exported[list[MissingMetrics]] = []
+    missing_sources: list[MissingMetrics] = []
     """Metrics that the server does not report."""
 
 
@@ -229,108 +229,108 @@ class QuorumGroup(Message, frozen=True):
     A simple majority quorum is represented as a single group in which every voter has a weight of 1.
     """
 
-    name: Exported[str]
+    name: str
     """The group ID from the configuration. Empty if the quorum is not hierarchical."""
-    weight: Exported[int]
+    weight: int
     """The total weight."""
-    required: Exported[int]
+    required: int
     """The total weight that must be up for this group to have a majority."""
-    up_weight: Exported[int]
+    up_weight: int
     """The total weight of the servers that are up."""
-    weights: Exported[dict[str, int]]
+    weights: dict[str, int]
     """The weight of each voter, by server ID."""
 
 
 class QuorumSummary(Message, frozen=True):
     """A description of the quorum, and the numbers that it is based on."""
 
-    status: Exported[str]
+    status: str
     """The first part of the headline, such as "3 of 5 up"."""
-    verdict: Exported[str]
+    verdict: str
     """What the status means for the quorum, such as "can lose none". Empty if no servers are known."""
-    sentences: Exported[list[str]]
+    sentences: list[str]
     """An explanation of the quorum size, the fault tolerance, and servers that do not count."""
-    groups: Exported[list[QuorumGroup]]
+    groups: list[QuorumGroup]
     """The voting groups. A simple majority is one group in which each server has weight 1."""
-    required: Exported[int]
+    required: int
     """How many groups must have a majority."""
-    smallest_failure_set: Exported[list[str]] = []
+    smallest_failure_set: list[str] = []
     """The smallest set of servers whose failure would cause the loss of the quorum. Empty if there is no such set."""
 
 
 class LeaderTerm(Message, frozen=True):
     """The period in which one server was the leader. Each election starts a new term, even for the same server."""
 
-    epoch: Exported[int]
-    leader: Exported[str]
+    epoch: int
+    leader: str
     """The leader's server ID."""
-    since: Exported[Ms]
+    since: Ms
     """When the term started."""
-    is_since_exact: Exported[bool] = False
+    is_since_exact: bool = False
     """Whether ``since`` was reported by the leader. If not, it is the time when Zooscope first observed the term."""
-    first_observed: Exported[bool] = False
+    first_observed: bool = False
     """Whether this is the first term that Zooscope observed after startup. The term may predate ``since``."""
-    until: Exported[Ms | None] = None
+    until: Ms | None = None
     """When Zooscope observed the end of the term."""
-    reason: Exported[str] = ""
+    reason: str = ""
     """Why the term ended, if that is known."""
-    min_leaderless_ms: Exported[float | None] = None
+    min_leaderless_ms: float | None = None
     """A lower bound, in ms, for how long the ensemble had no leader before this term."""
-    max_leaderless_ms: Exported[float | None] = None
+    max_leaderless_ms: float | None = None
     """An upper bound, in ms, for how long the ensemble had no leader before this term."""
-    election_ms: Exported[float | None] = None
+    election_ms: float | None = None
     """How long the election that started this term took, in ms, as the new leader measured it."""
-    outage_ms: Exported[float | None] = None
+    outage_ms: float | None = None
     """How long the new leader could not serve clients before this term, in ms, by its own measurement."""
-    last_observed: Exported[bool] = False
+    last_observed: bool = False
     """Whether ``until`` is the time when Zooscope was stopped. The term may then have lasted longer."""
 
 
 class RestartedServer(Message, frozen=True):
     """One server of a `RollingRestart`."""
 
-    state: Exported[Literal["pending", "restarting", "restarted", "skipped"]] = "pending"
+    state: Literal["pending", "restarting", "restarted", "skipped"] = "pending"
     """``restarting``: the server is down. ``restarted``: it is serving again. ``skipped``: a user skipped it."""
-    down_at: Exported[Ms | None] = None
+    down_at: Ms | None = None
     """When the server stopped responding."""
-    up_at: Exported[Ms | None] = None
+    up_at: Ms | None = None
     """When the server resumed serving."""
 
 
 class RollingRestart(Message, frozen=True):
     """The progress of a rolling restart."""
 
-    user: Exported[str]
+    user: str
     """The user who started the rolling restart."""
-    started_at: Exported[Ms]
-    servers: Exported[dict[str, RestartedServer]]
+    started_at: Ms
+    servers: dict[str, RestartedServer]
     """Progress by server ID."""
-    message: Exported[str]
+    message: str
     """An instruction for the user: what to do now, or what to wait for."""
-    next_server: Exported[str] = ""
+    next_server: str = ""
     """The ID of the server to restart next."""
-    can_restart_next: Exported[bool] = False
+    can_restart_next: bool = False
     """Whether the ``next_server`` server can be restarted now."""
-    ended_at: Exported[Ms | None] = None
+    ended_at: Ms | None = None
     """When it finished or was canceled."""
-    forced: Exported[bool] = False
+    forced: bool = False
     """Whether the user accepted the risk of losing the quorum."""
 
 
 class Servers(Message, frozen=True):
     """Additional server metrics, a quorum summary, and leader history."""
 
-    details: Exported[dict[str, ServerDetail]]
+    details: dict[str, ServerDetail]
     """Metrics by server ID. Servers that are unreachable or have no leader are omitted."""
-    quorum: Exported[QuorumSummary]
+    quorum: QuorumSummary
     """The quorum summary."""
-    terms: Exported[dict[str, LeaderTerm]]
+    terms: dict[str, LeaderTerm]
     """The last 50 terms, keyed by an increasing number."""
-    observed_since: Exported[Ms]
+    observed_since: Ms
     """The start of the leader history."""
-    leaderless_since: Exported[Ms | None] = None
+    leaderless_since: Ms | None = None
     """When the ensemble lost its quorum, and therefore its leader. None while it has a quorum."""
-    restart: Exported[RollingRestart | None] = None
+    restart: RollingRestart | None = None
     """The current rolling restart, or else the last one."""
     configurations: dict[str, ServerConfiguration] = {}
     """Maps server IDs to their configurations. A server that is down keeps its last configuration."""

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Exported, Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath
+from zkbridge.protocol.base import Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath
 
 EventKind = Literal[
     # Servers and the quorum
@@ -88,44 +88,44 @@ class Event(Message, frozen=True):
         is_critical: Whether that problem is critical, rather than a warning.
     """
 
-    kind: Exported[EventKind]
+    kind: EventKind
     """See ``zooscope docs events``."""
-    at: Exported[Ms]
-    source: Exported[EventSource]
+    at: Ms
+    source: EventSource
     """How Zooscope knows.
 
     It learns from polling the servers, its own session, the tree, the transaction stream, a health check, a user's
     request, or its own process.
     """
-    earliest: Exported[Ms | None] = None
-    id: Exported[str] = ""
-    server: Exported[str] = ""
-    session: Exported[Hex] = ""
+    earliest: Ms | None = None
+    id: str = ""
+    server: str = ""
+    session: Hex = ""
     """The session that it is about."""
-    path: Exported[Path] = ""
-    application: Exported[Path] = ""
-    product: Exported[str] = ""
-    name: Exported[str] = ""
-    role: Exported[str] = ""
-    epoch: Exported[int | None] = None
-    duration_ms: Exported[float | None] = None
-    count: Exported[int | None] = None
-    incomplete: Exported[bool] = False
-    recursive: Exported[bool] = False
+    path: Path = ""
+    application: Path = ""
+    product: str = ""
+    name: str = ""
+    role: str = ""
+    epoch: int | None = None
+    duration_ms: float | None = None
+    count: int | None = None
+    incomplete: bool = False
+    recursive: bool = False
     detail: str = ""
-    user: Exported[str] = ""
+    user: str = ""
     problem: str = ""
     incident: str = ""
-    is_critical: Exported[bool] = False
-    message: Exported[str] = ""
+    is_critical: bool = False
+    message: str = ""
 
 
 class Events(Message, frozen=True):
     """Events, newest first. ``has_more`` is true if older events match too."""
 
-    events: Exported[list[Event]]
+    events: list[Event]
     """Newest first."""
-    has_more: Exported[bool] = False
+    has_more: bool = False
 
 
 class ReadEvents(Request, frozen=True):

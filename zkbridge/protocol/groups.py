@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Literal
 
-from zkbridge.protocol.base import Exported, Hex, Message, Ms, Path
+from zkbridge.protocol.base import Hex, Message, Ms, Path
 from zkbridge.protocol.lab import LabNode
 from zkbridge.protocol.prefixes import is_covered
 
@@ -25,16 +25,16 @@ _MAX_READABLE_NAME_LENGTH = 24
 
 
 class Member(Message, frozen=True):
-    path: Exported[Path]
-    session: Exported[Hex] = ""
+    path: Path
+    session: Hex = ""
     """The session that owns the znode. Empty for a persistent znode, such as a service entry or orphaned candidate."""
-    sequence_number: Exported[int | None] = None
+    sequence_number: int | None = None
     """The sequence number of the member's znode, if it has one."""
-    label: Exported[str] = ""
+    label: str = ""
     """The application's name for the member, at most 200 characters."""
-    is_reader: Exported[bool] = False
+    is_reader: bool = False
     """Whether the member is a reader in a read-write lock. Readers share the lock, and wait only for writers."""
-    note: Exported[str] = ""
+    note: str = ""
     """A short status from the application, such as "replica, 0 bytes behind"."""
 
     @property
@@ -57,27 +57,27 @@ class Member(Message, frozen=True):
 class MissingMember(Message, frozen=True):
     """A member that left in the last 24 hours and has not returned."""
 
-    name: Exported[str]
-    since: Exported[Ms | None] = None
+    name: str
+    since: Ms | None = None
     """When the member left. None if it left while Zooscope was not connected."""
 
 
 class ApplicationProblem(Message, frozen=True):
     """Something that is wrong with an application. The ``application`` check reports it."""
 
-    message: Exported[str]
+    message: str
     """What is wrong."""
-    remedy: Exported[str]
+    remedy: str
     """What to do."""
-    severity: Exported[Literal["warning", "critical"]] = "warning"
+    severity: Literal["warning", "critical"] = "warning"
     """``critical`` if the znodes show that the application cannot serve some reads or writes."""
-    key: Exported[str] = ""
+    key: str = ""
     """Problems with the same key are notified as one. Empty for those that the failure of a member can cause."""
-    after_ms: Exported[Ms] = 0
+    after_ms: Ms = 0
     """The time from which the condition is a problem, such as a znode's ``ctime`` plus a time limit."""
-    transition: Exported[str] = ""
+    transition: str = ""
     """What is going on until ``after_ms``, in a sentence. If it is set, the application is ``changing`` until then."""
-    subjects: Exported[list[str]] = []
+    subjects: list[str] = []
     """What is in transition, by default ``message``. A retry with the same subject cannot postpone ``after_ms``.
 
     Without a transition, the names of the failed members. A silence of the problem does not cover further ones.
@@ -105,65 +105,65 @@ CLICKHOUSE_WRITE_WARNING = (
 class Group(Message, frozen=True):
     """An application, election, lock or registry that was detected in the tree."""
 
-    path: Exported[Path]
-    kind: Exported[GroupKind]
+    path: Path
+    kind: GroupKind
     """Empty if several sessions own ephemeral znodes here in an unrecognized layout."""
-    layout: Exported[str]
+    layout: str
     """The name of the application or recipe. Empty if the layout is not recognized."""
-    members: Exported[list[Member]]
+    members: list[Member]
     """The members, sorted by sequence number if they have one, and otherwise by name."""
-    leader: Exported[Path] = ""
+    leader: Path = ""
     """The path of the leader's znode. Empty if there is no leader, for example if the first candidate is persistent."""
-    leader_session: Exported[Hex] = ""
+    leader_session: Hex = ""
     """The leader's session. It distinguishes successive leaders that use the same path."""
-    leader_since: Exported[Ms | None] = None
+    leader_since: Ms | None = None
     """When the leader took over, according to the ``ctime`` of the dedicated leader znode.
 
     None if the layout has no dedicated leader znode.
     """
-    timeline: Exported[int | None] = None
+    timeline: int | None = None
     """The leader's timeline, for Patroni. None until the leader has been promoted."""
-    is_layout_certain: Exported[bool] = True
+    is_layout_certain: bool = True
     """False if the layout is ambiguous, for example because both elections and locks use it."""
-    evidence: Exported[str] = ""
+    evidence: str = ""
     """How the layout was recognized."""
-    is_queue: Exported[bool] = False
+    is_queue: bool = False
     """Whether the members form a queue ordered by sequence number.
 
     In such a queue, the first member is the leader or holds the lock, and the others wait.
     """
-    leader_title: Exported[str] = ""
+    leader_title: str = ""
     """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
-    name: Exported[str] = ""
+    name: str = ""
     """The group's name in the application's own configuration, such as the name of a database cluster."""
-    product: Exported[str] = ""
+    product: str = ""
     """The software that the group belongs to, such as "SolrCloud". Empty for a recipe, which any software can use."""
-    state: Exported[ApplicationState] = "unknown"
+    state: ApplicationState = "unknown"
     """Its status."""
-    is_unconfirmed: Exported[bool] = False
+    is_unconfirmed: bool = False
     """Whether ``state`` is ``unknown`` because the znodes show no problem, but cannot prove a recovery."""
-    message: Exported[str] = ""
+    message: str = ""
     """The state as plain text: ``message_subject``, ``description`` and ``problems``, up to a size limit."""
-    message_subject: Exported[str] = ""
+    message_subject: str = ""
     """The leader's name, if ``message`` starts with it. Otherwise empty."""
-    description: Exported[str] = ""
+    description: str = ""
     """The part of ``message`` between ``message_subject`` and ``problems``."""
-    problems: Exported[list[ApplicationProblem]] = []
+    problems: list[ApplicationProblem] = []
     """What is wrong, the most severe first."""
-    successor: Exported[Path] = ""
+    successor: Path = ""
     """The path of the member that would become the next leader, if that is known."""
-    no_failover_reason: Exported[str] = ""
+    no_failover_reason: str = ""
     """The reason why no member can take over from the leader. Empty if failover is possible."""
-    stable_names: Exported[bool] = False
+    stable_names: bool = False
     """Whether members keep their names when they rejoin."""
-    missing_members: Exported[list[MissingMember]] = []
+    missing_members: list[MissingMember] = []
     """The members that left and have not returned. They also affect ``state`` and ``message``.
 
     Missing members are tracked only if ``stable_names`` is true.
     """
-    analysis_failed: Exported[bool] = False
+    analysis_failed: bool = False
     """True if Zooscope's analysis of this application raised an exception. The leader is then unknown."""
-    incomplete: Exported[bool] = False
+    incomplete: bool = False
     """True if some data has not been read, is malformed or is too large. ``problems`` may then be incomplete."""
     has_tables: bool = False
     """Whether the ``application.table`` command has details about this group."""
@@ -189,37 +189,37 @@ a user ended the session.
 class FailoverTiming(Message, frozen=True):
     """What ZooKeeper shows of a change of leader. The application's downtime can be much longer."""
 
-    election_ms: Exported[float]
+    election_ms: float
     """The time from the deletion of the previous leader's znode until the new leader took over."""
-    reason: Exported[LossReason]
+    reason: LossReason
     """How the previous term ended.
 
     ``released``: the leader resigned or closed its session, or a user ended it, so no session timeout was involved.
     """
-    detection_ms: Exported[float | None] = None
+    detection_ms: float | None = None
     """The time from the leader's failure until its znode was deleted. The failure time is known only in the lab."""
-    session_timeout_ms: Exported[int | None] = None
+    session_timeout_ms: int | None = None
     """The previous leader's session timeout. Detection takes at most this long, rounded up to the next server tick."""
 
 
 class Leadership(Message, frozen=True):
     """A period during which a group was led by one session or had no leader."""
 
-    leader: Exported[str]
+    leader: str
     """The leader's display name. Empty for a period without a leader."""
-    since: Exported[Ms]
+    since: Ms
     """When the term started."""
-    until: Exported[Ms | None] = None
+    until: Ms | None = None
     """When it ended, or when Zooscope last saw it before a gap; omitted for the current term."""
-    session: Exported[Hex] = ""
+    session: Hex = ""
     """The leader's session ID."""
-    since_or_earlier: Exported[bool] = False
+    since_or_earlier: bool = False
     """True if ``since`` is only the time when Zooscope first observed the period, which may have started earlier."""
-    failover: Exported[FailoverTiming | None] = None
+    failover: FailoverTiming | None = None
     """The failover that started this period. Set only if Zooscope observed the entire failover."""
-    member_count: Exported[int] = 0
+    member_count: int = 0
     """The number of members when the leader took over."""
-    timeline: Exported[int | None] = None
+    timeline: int | None = None
     """The timeline on which the leader was promoted, for Patroni."""
 
 
@@ -230,11 +230,11 @@ class Groups(Message, frozen=True):
     themselves.
     """
 
-    groups: Exported[dict[Path, Group]]
+    groups: dict[Path, Group]
     """The groups, by path."""
-    leader_history: Exported[dict[Path, list[Leadership]]] = {}
+    leader_history: dict[Path, list[Leadership]] = {}
     """The leadership periods of each group in the last 24 hours, oldest first. Earlier periods are not included."""
-    omitted_count: Exported[int] = 0
+    omitted_count: int = 0
     """The number of groups that were omitted because of the size limit. Groups with problems take priority."""
 
 
@@ -257,62 +257,62 @@ class Node(Message, frozen=True):
     ``znode``, ``position`` and ``is_leader`` are derived from the tree. What the node itself believes is in ``lab``.
     """
 
-    id: Exported[str]
+    id: str
     """``boreas`` in the lab; otherwise derived from the session ID."""
-    name: Exported[str]
-    slot: Exported[int]
+    name: str
+    slot: int
     """The node's place in the diagram, starting at 0. Nodes are ordered by ``sequence_number``, including dead ones."""
-    state: Exported[NodeState]
+    state: NodeState
     """The state.
 
     ``unresponsive``: the process has exited or is unresponsive, but its session is still open.
     ``dead``: its znodes were deleted.
     ``orphaned``: a persistent candidate znode, which blocks its successors until it is deleted; its ID is the path.
     """
-    since: Exported[Ms]
+    since: Ms
     """When the node entered its current state."""
-    joined_at: Exported[Ms | None] = None
+    joined_at: Ms | None = None
     """When its candidate or member znode was created."""
-    session: Exported[Hex] = ""
-    timeout_ms: Exported[int] = 0
+    session: Hex = ""
+    timeout_ms: int = 0
     """The negotiated session timeout in ms."""
-    server: Exported[str] = ""
+    server: str = ""
     """The ID of the server that the node is connected to."""
-    last_seen_at: Exported[Ms | None] = None
+    last_seen_at: Ms | None = None
     """When the session was last active, according to its server."""
-    group: Exported[Path] = ""
+    group: Path = ""
     """Its group's path."""
-    znode: Exported[Path] = ""
+    znode: Path = ""
     """The node's znode in the displayed group. A dead node keeps the path of its last znode."""
-    sequence_number: Exported[int | None] = None
+    sequence_number: int | None = None
     """The sequence number of ``znode``."""
-    position: Exported[int | None] = None
+    position: int | None = None
     """The node's position in the election, where 1 is the leader.
 
     None if the order does not determine the leader, as with read locks or a dedicated leader znode.
     """
-    is_leader: Exported[bool] = False
-    leader_since: Exported[Ms | None] = None
+    is_leader: bool = False
+    leader_since: Ms | None = None
     """When it became the leader."""
-    watches: Exported[list[str]] = []
+    watches: list[str] = []
     """The IDs of up to 8 nodes whose znodes this node watches.
 
     The watches come from the first available source: the node's traced requests, a lab node's own report, or the
     servers' watch lists. With the last of these sources, an empty value means that the watches are unknown.
     """
-    traced: Exported[bool] = False
+    traced: bool = False
     """Whether the node's requests pass through the tracing proxy."""
     problem: str = ""
     """A mistake that tracing has found in the node's election logic, in one or two sentences."""
-    ephemerals: Exported[list[Path]] = []
+    ephemerals: list[Path] = []
     """The paths of its ephemeral znodes."""
-    expires_at: Exported[Ms | None] = None
+    expires_at: Ms | None = None
     """When the session of an unresponsive or paused node will expire."""
-    expiry_source: Exported[Literal["", "server", "estimated"]] = ""
+    expiry_source: Literal["", "server", "estimated"] = ""
     """The source of ``expires_at``: ``server`` if the quorum leader reported it, or ``estimated`` otherwise."""
-    cause: Exported[str] = ""
+    cause: str = ""
     """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
-    lab: Exported[LabNode] = LabNode()
+    lab: LabNode = LabNode()
     """Omitted outside the lab."""
 
 
@@ -322,44 +322,44 @@ FailureCause = Literal["", "killed", "stopped", "paused", "partitioned", "ended"
 class Failover(Message, frozen=True):
     """The last change of the application's leader."""
 
-    at: Exported[Ms]
+    at: Ms
     """When the tree showed the new leader."""
-    previous_leader: Exported[str]
-    new_leader: Exported[str]
-    detection_ms: Exported[float | None] = None
+    previous_leader: str
+    new_leader: str
+    detection_ms: float | None = None
     """The time from the previous leader's failure until the deletion of its znode."""
-    election_ms: Exported[float | None] = None
+    election_ms: float | None = None
     """The time from the deletion of the previous leader's znode until the new leader reported its election."""
-    cause: Exported[FailureCause] = ""
+    cause: FailureCause = ""
     """How the previous leader failed, or empty if that is unknown. ``ended`` means that a user expired its session."""
 
 
 class Diagram(Message, frozen=True):
     """The members of one group, as drawn in the diagram on the Overview page."""
 
-    nodes: Exported[dict[str, Node]]
+    nodes: dict[str, Node]
     """The nodes, by ID."""
-    group: Exported[Path] = ""
+    group: Path = ""
     """The group's path."""
-    leader: Exported[str] = ""
+    leader: str = ""
     """The ID of the leader, according to the tree."""
-    leader_title: Exported[str] = ""
+    leader_title: str = ""
     """The application's term for its leader. Can be empty."""
-    successor: Exported[str] = ""
+    successor: str = ""
     """The ID of the leader's successor."""
-    failover: Exported[Failover | None] = None
+    failover: Failover | None = None
     """The last leader change, in the lab."""
-    min_detection_ms: Exported[int] = 0
+    min_detection_ms: int = 0
     """The shortest time, in ms, from killing a node until the deletion of its znodes."""
-    max_detection_ms: Exported[int] = 0
+    max_detection_ms: int = 0
     """The longest time, in ms, from killing a node until the deletion of its znodes."""
-    blocked_by: Exported[Path] = ""
+    blocked_by: Path = ""
     """The path of the first candidate, if that znode is persistent. There is no leader until it is deleted."""
-    watches_listed_at: Exported[Ms | None] = None
+    watches_listed_at: Ms | None = None
     """When the displayed watches were fetched from the servers. Set only if they are more than 5 s old."""
-    leaderless: Exported[bool] = False
+    leaderless: bool = False
     """Whether the ensemble has no leader. Without a leader, sessions neither expire nor close."""
-    default_group: Exported[Path] = ""
+    default_group: Path = ""
     """The group that is shown by default. Each of its members has a lane on the timeline."""
 
 

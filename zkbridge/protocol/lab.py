@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, Exported, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
 from zkbridge.protocol.ensemble import LinkFault, PeerType
 
 MAX_NODES_PER_CALL = 40
@@ -37,131 +37,131 @@ FaultKind = Literal[
 class Fault(Message, frozen=True):
     """An active fault."""
 
-    id: Exported[str]
-    kind: Exported[FaultKind]
+    id: str
+    kind: FaultKind
     """The action that caused the fault. ``server.exit`` means that a server exited, but Zooscope did not stop it."""
-    subject: Exported[str]
+    subject: str
     """The affected process, such as ``ceres`` or ``server-1``.
 
     For a link fault, this is one end of the link. The value ``ensemble`` stands for all servers.
     """
-    since: Exported[Ms]
+    since: Ms
     """When the fault was injected."""
-    undo_command: Exported[str]
+    undo_command: str
     """The command that reverts the fault."""
-    to: Exported[str] = ""
+    to: str = ""
     """The other end of a link."""
-    bidirectional: Exported[bool] = True
+    bidirectional: bool = True
     """Whether a link fault affects both directions, or only the traffic from ``subject`` to ``to``."""
-    until: Exported[Ms | None] = None
+    until: Ms | None = None
     """When the lab will revert the fault automatically."""
-    user: Exported[str] = ""
+    user: str = ""
     """The user who injected the fault."""
-    message: Exported[str] = ""
+    message: str = ""
     """The settings of a slow link, such as "+200 ms ± 50, 64 kB/s, 10% loss"."""
 
 
 class Link(Message, frozen=True):
     """One direction of a faulty link."""
 
-    origin: Exported[str]
+    origin: str
     """Sending endpoint."""
-    to: Exported[str]
+    to: str
     """Receiving endpoint."""
-    state: Exported[Literal["cut", "slow"]]
+    state: Literal["cut", "slow"]
     """``cut`` is a network partition."""
-    message: Exported[str] = ""
+    message: str = ""
     """The settings of a slow link."""
 
 
 class ProcessUsage(Message, frozen=True):
     """The resource usage of a process."""
 
-    memory_bytes: Exported[int]
+    memory_bytes: int
     """Memory in bytes."""
-    cpu_cores: Exported[float] = 0.0
+    cpu_cores: float = 0.0
     """CPU usage as a fraction of one core."""
-    is_node: Exported[bool] = False
+    is_node: bool = False
     """Whether the process is one of the lab's nodes."""
 
 
 class FiredWatch(Message, frozen=True):
     """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
 
-    owner: Exported[str]
+    owner: str
     """The ID of the node that owned the watched znode."""
-    path: Exported[Path]
-    at: Exported[Ms]
+    path: Path
+    at: Ms
 
 
 class LabNode(Message, frozen=True):
     """What the lab adds to a node in the ``diagram`` topic: the state of its process, and what the node reports."""
 
-    is_managed: Exported[bool] = False
+    is_managed: bool = False
     """Whether the lab started the process. False for other clients of the lab's ensemble."""
-    pid: Exported[int | None] = None
+    pid: int | None = None
     """The process ID."""
-    exited_at: Exported[Ms | None] = None
+    exited_at: Ms | None = None
     """When its process exited."""
-    detection_ms: Exported[float | None] = None
+    detection_ms: float | None = None
     """The time from the exit of the process until the deletion of its znodes."""
-    link_fault: Exported[LinkFault] = ""
+    link_fault: LinkFault = ""
     """The fault on its links to the servers."""
-    actions: Exported[list[str]] = []
+    actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``dismiss``."""
-    connection: Exported[Literal["", "connected", "suspended", "lost"]] = ""
+    connection: Literal["", "connected", "suspended", "lost"] = ""
     """Its connection state, as it reports it."""
-    requested_timeout_ms: Exported[int] = 0
+    requested_timeout_ms: int = 0
     """The requested session timeout, in ms."""
-    elected_at: Exported[Ms | None] = None
+    elected_at: Ms | None = None
     """When the node learned that it is the leader. Set while it believes so, even if another node has taken over."""
-    known_leader: Exported[str] = ""
+    known_leader: str = ""
     """The ID of the node that this node considers the leader."""
-    fired_watch: Exported[FiredWatch | None] = None
+    fired_watch: FiredWatch | None = None
     """A watch of this node that fired in the last 10 s."""
 
 
 class EndedNode(Message, frozen=True):
     """A node whose process has exited. ``node.start`` can restart the node once its znodes have been deleted."""
 
-    at: Exported[Ms]
+    at: Ms
     """When the process exited."""
-    reason: Exported[str]
+    reason: str
     """Why the process exited, such as "kill -9", "stopped" or "exit code 1"."""
 
 
 class Machine(Message, frozen=True):
-    total_memory_bytes: Exported[int]
+    total_memory_bytes: int
     """The total memory in bytes."""
-    free_memory_bytes: Exported[int]
+    free_memory_bytes: int
     """Available memory in bytes."""
-    cores: Exported[int]
+    cores: int
     """Number of CPU cores."""
 
 
 class Lab(Message, frozen=True):
     """The active faults of a lab and the resource usage of its processes. Empty for other clusters."""
 
-    faults: Exported[dict[str, Fault]]
+    faults: dict[str, Fault]
     """Active faults by ID, oldest first."""
-    links: Exported[dict[str, Link]]
+    links: dict[str, Link]
     """Faulty links by direction, such as ``ceres>server-1``."""
-    processes: Exported[dict[str, ProcessUsage]]
+    processes: dict[str, ProcessUsage]
     """The running processes by name, measured every 2 s."""
-    nodes: Exported[int] = 0
+    nodes: int = 0
     """The number of running nodes."""
-    max_nodes: Exported[int] = 0
+    max_nodes: int = 0
     """Maximum number of nodes."""
-    supports_link_faults: Exported[bool] = False
+    supports_link_faults: bool = False
     """Whether this operating system supports network fault injection."""
-    machine: Exported[Machine | None] = None
+    machine: Machine | None = None
     """Memory and CPUs of the host."""
-    ended: Exported[dict[str, EndedNode]] = {}
+    ended: dict[str, EndedNode] = {}
     """The nodes that have exited and have been neither restarted nor dismissed, by name.
 
     At most 40 are listed. ``lab.heal`` does not restart them.
     """
-    quorum_warnings: Exported[dict[str, str]] = {}
+    quorum_warnings: dict[str, str] = {}
     """A warning for each server-to-server link that cannot be partitioned without losing the quorum.
 
     The keys have the form ``server-1>server-2`` or ``server-1>ensemble``.

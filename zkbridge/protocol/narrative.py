@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Exported, Hex, Message, Ms, Path
+from zkbridge.protocol.base import Hex, Message, Ms, Path
 
 # The summary entry that describes the cluster as Zooscope found it, rather than an event.
 INITIAL_ENTRY_ID = "c0"
@@ -15,46 +15,46 @@ MarkerTarget = Literal["node", "server", "znode", "session", "storage"]
 class SentencePart(Message, frozen=True):
     """A piece of a summary sentence: plain text, a reference, or the number of a `SummaryMarker` (kind ``marker``)."""
 
-    text: Exported[str]
-    kind: Exported[Literal["text", "node", "server", "znode", "marker"]] = "text"
+    text: str
+    kind: Literal["text", "node", "server", "znode", "marker"] = "text"
     """What the text refers to. A ``marker`` is a lettered marker."""
-    ref: Exported[str] = ""
+    ref: str = ""
     """What the part refers to: the ID of a node or server, or the path of a znode."""
 
 
 class SummaryMarker(Message, frozen=True):
     """A lettered marker, which links a clause of a summary sentence to an element of the diagram."""
 
-    number: Exported[int]
+    number: int
     """The number that the marker shows. The markers of each sentence are numbered from 1."""
-    at: Exported[Ms]
+    at: Ms
     """When the marked event happened."""
-    target_kind: Exported[MarkerTarget]
+    target_kind: MarkerTarget
     """The type of element on which the marker is drawn."""
-    target: Exported[str]
+    target: str
     """The ID or path of the element on which the marker is drawn."""
-    event: Exported[str] = ""
+    event: str = ""
     """The ID of the corresponding `TimelineEvent`, if there is one."""
-    path: Exported[Path] = ""
+    path: Path = ""
     """The znode whose row in the tree shows the marker."""
-    label: Exported[str] = ""
+    label: str = ""
     """A description, such as "session expired"."""
-    other_targets: Exported[list[str]] = []
+    other_targets: list[str] = []
     """The IDs of other nodes or servers that the event affected. Each of them shows the same marker."""
 
 
 class SummaryEntry(Message, frozen=True):
     """A chain of related events. It ``is_ongoing`` while further events, such as a session expiry, are expected."""
 
-    id: Exported[str]
-    at: Exported[Ms]
+    id: str
+    at: Ms
     """When it started."""
-    parts: Exported[list[SentencePart]]
+    parts: list[SentencePart]
     """The text spans of the sentence."""
-    markers: Exported[list[SummaryMarker]] = []
+    markers: list[SummaryMarker] = []
     """The positions of its lettered markers in the diagram."""
-    is_ongoing: Exported[bool] = False
-    end: Exported[Ms | None] = None
+    is_ongoing: bool = False
+    end: Ms | None = None
     """When it ended."""
 
 
@@ -64,9 +64,9 @@ class Summary(Message, frozen=True):
     The last ID in ``order`` is the headline, which is not always the newest entry. A lost quorum takes priority.
     """
 
-    entries: Exported[dict[str, SummaryEntry]]
+    entries: dict[str, SummaryEntry]
     """The entries, by ID."""
-    order: Exported[list[str]]
+    order: list[str]
 
 
 TimelineEventKind = Literal[
@@ -100,25 +100,25 @@ TimelineEventKind = Literal[
 class TimelineEvent(Message, frozen=True):
     """A point in time on one lane of the timeline."""
 
-    id: Exported[str]
-    lane: Exported[str]
-    at: Exported[Ms]
+    id: str
+    lane: str
+    at: Ms
     """When it happened."""
-    kind: Exported[TimelineEventKind]
+    kind: TimelineEventKind
     """The event type."""
-    label: Exported[str]
+    label: str
     """Its description."""
-    zxid: Exported[Hex] = ""
+    zxid: Hex = ""
     """Its transaction."""
-    delay_ms: Exported[float | None] = None
+    delay_ms: float | None = None
     """The time in ms since the event's cause.
 
     For an event without a cause, this is the time since the first in a series of closely spaced events.
     """
-    cause: Exported[str] = ""
+    cause: str = ""
     """The ID of the event that caused this one."""
-    path: Exported[Path] = ""
-    short_label: Exported[str] = ""
+    path: Path = ""
+    short_label: str = ""
     """A shorter form of ``label``, if there is one."""
 
 
@@ -128,32 +128,32 @@ SpanKind = Literal["alive", "leading", "unresponsive", "paused", "gap", "down"]
 class Span(Message, frozen=True):
     """A time range on a lane. ``end`` is not set while the span is ongoing."""
 
-    id: Exported[str]
-    lane: Exported[str]
-    start: Exported[Ms]
+    id: str
+    lane: str
+    start: Ms
     """When it started."""
-    kind: Exported[SpanKind]
+    kind: SpanKind
     """The state during this time."""
-    end: Exported[Ms | None] = None
+    end: Ms | None = None
 
 
 class Lane(Message, frozen=True):
     """One row of the timeline."""
 
-    id: Exported[str]
+    id: str
     """The ID of a node, or ``ensemble`` or ``znodes``."""
-    name: Exported[str]
+    name: str
 
 
 class Timeline(Message, frozen=True):
     """Up to 600 events from the last ten minutes. ``omitted_count`` is the number of events that did not fit."""
 
-    lanes: Exported[list[Lane]]
+    lanes: list[Lane]
     """The lanes, from top to bottom."""
-    events: Exported[dict[str, TimelineEvent]]
+    events: dict[str, TimelineEvent]
     """The events, by ID."""
-    spans: Exported[dict[str, Span]]
+    spans: dict[str, Span]
     """The spans, by ID."""
-    start: Exported[Ms]
+    start: Ms
     """The start of the time range."""
-    omitted_count: Exported[int] = 0
+    omitted_count: int = 0

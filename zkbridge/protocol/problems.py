@@ -11,7 +11,7 @@ from typing import Annotated, Literal, get_args
 from msgspec import Meta
 from msgspec.structs import replace
 
-from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Exported, Message, Ms, Request, UnixMs
+from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Message, Ms, Request, UnixMs
 
 Severity = Literal["advice", "warning", "critical"]
 """``critical``: act now. ``warning``: act today. ``advice``: a recommendation, which does not affect the status."""
@@ -38,12 +38,12 @@ MAX_SILENCE_REASON_LENGTH = 500
 class Measurement(Message, frozen=True):
     """The value that caused a problem, and the limit at which ZooKeeper fails, if there is one."""
 
-    value: Exported[float]
+    value: float
     """The measured value."""
-    unit: Exported[Unit]
-    limit: Exported[float | None] = None
+    unit: Unit
+    limit: float | None = None
     """The value at which ZooKeeper fails."""
-    limit_source: Exported[LimitSource | None] = None
+    limit_source: LimitSource | None = None
     """Whether the limit was read from a server, is configured, is the assumed default, or is a constant."""
 
 
@@ -60,10 +60,10 @@ class Silence(Message, frozen=True):
     """
 
     reason: str
-    author: Exported[str]
+    author: str
     """The user who created the silence."""
-    expires_at: Exported[Ms]
-    severity: Exported[Severity] = "critical"
+    expires_at: Ms
+    severity: Severity = "critical"
     id: str = ""
     starts_at: Ms = 0
     check: str = ""
@@ -104,35 +104,35 @@ class Problem(Message, frozen=True):
         application: The name of the application that has the problem, such as ``Kafka at /kafka``.
     """
 
-    id: Exported[str]
-    check: Exported[str]
-    title: Exported[str]
-    severity: Exported[Severity]
-    subject_kind: Exported[SubjectKind]
-    subject: Exported[str]
-    message: Exported[str]
-    impact: Exported[str]
-    remedy: Exported[str]
-    docs: Exported[str]
-    state: Exported[Literal["pending", "active", "resolved"]]
-    evidence: Exported[str] = ""
-    subject_name: Exported[str] = ""
-    snippet: Exported[str] = ""
-    measurement: Exported[Measurement | None] = None
+    id: str
+    check: str
+    title: str
+    severity: Severity
+    subject_kind: SubjectKind
+    subject: str
+    message: str
+    impact: str
+    remedy: str
+    docs: str
+    state: Literal["pending", "active", "resolved"]
+    evidence: str = ""
+    subject_name: str = ""
+    snippet: str = ""
+    measurement: Measurement | None = None
     """The value that caused the problem."""
-    limit_reached_at: Exported[Ms | None] = None
-    since: Exported[Ms | None] = None
-    unconfirmed_since: Exported[Ms | None] = None
-    unconfirmed_reason: Exported[str] = ""
-    closes_at: Exported[Ms | None] = None
+    limit_reached_at: Ms | None = None
+    since: Ms | None = None
+    unconfirmed_since: Ms | None = None
+    unconfirmed_reason: str = ""
+    closes_at: Ms | None = None
     is_dismissible: bool = False
-    resolved_at: Exported[Ms | None] = None
-    caused_by: Exported[str] = ""
+    resolved_at: Ms | None = None
+    caused_by: str = ""
     incident: str = ""
     members: tuple[str, ...] = ()
     expected_effects: tuple[str, ...] = ()
     application: str = ""
-    silence: Exported[Silence | None] = None
+    silence: Silence | None = None
     """Present while the problem is silenced."""
 
 
@@ -151,8 +151,8 @@ class ProblemCount(Message, frozen=True):
 
 
 class CheckName(Message, frozen=True):
-    check: Exported[str]
-    title: Exported[str]
+    check: str
+    title: str
 
 
 class SkippedChecks(Message, frozen=True):
@@ -165,8 +165,8 @@ class SkippedChecks(Message, frozen=True):
     """
 
     reason: str
-    checks: Exported[list[CheckName]]
-    snippet: Exported[str] = ""
+    checks: list[CheckName]
+    snippet: str = ""
     scan: ScanName | None = None
 
 
@@ -202,15 +202,15 @@ class Health(Message, frozen=True):
         silences: The active and the scheduled silences, in the order in which they start.
     """
 
-    status: Exported[HealthStatus]
-    summary: Exported[str]
-    problems: Exported[list[Problem]] = []
-    advice: Exported[list[Problem]] = []
-    omitted_count: Exported[int] = 0
+    status: HealthStatus
+    summary: str
+    problems: list[Problem] = []
+    advice: list[Problem] = []
+    omitted_count: int = 0
     counts: list[ProblemCount] = []
-    passed: Exported[list[CheckName]] = []
+    passed: list[CheckName] = []
     """The checks that had all their input and found nothing."""
-    skipped: Exported[list[SkippedChecks]] = []
+    skipped: list[SkippedChecks] = []
     """The checks that lack all or part of their input, grouped by reason."""
     scans: dict[str, Scan] = {}
     silences: list[Silence] = []

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import Actor, Exported, Hex, Message, Ms, Path, Request, full_match
+from zkbridge.protocol.base import Actor, Hex, Message, Ms, Path, Request, full_match
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.message_diagram import MessageDiagram
@@ -51,105 +51,105 @@ class RunReference(Message, frozen=True):
 class Scenario(Message, frozen=True):
     """An available scenario."""
 
-    name: Exported[str]
-    title: Exported[str]
-    description: Exported[str]
+    name: str
+    title: str
+    description: str
     """The experiment, without its outcome."""
-    blocked_reason: Exported[str] = ""
+    blocked_reason: str = ""
     """Why the scenario cannot run now. Empty if it can."""
-    required_servers: Exported[int | None] = None
+    required_servers: int | None = None
     """The number of servers to bring this lab to, if it has an unsuitable number and can be resized."""
-    missing_nodes: Exported[int] = 0
+    missing_nodes: int = 0
     """How many nodes must be added."""
-    heading: Exported[str] = ""
+    heading: str = ""
     """The part of the course that it belongs to. Empty for ``my-client``."""
 
 
 class ScenarioCheck(Message, frozen=True):
     """An assertion of the scenario about ZooKeeper's behavior."""
 
-    description: Exported[str]
-    expected: Exported[str]
-    actual: Exported[str]
-    passed: Exported[bool]
+    description: str
+    expected: str
+    actual: str
+    passed: bool
 
 
 class ScenarioTable(Message, frozen=True):
     """A table of results. Each row has one cell per column."""
 
-    title: Exported[str]
-    columns: Exported[list[str]]
-    rows: Exported[list[list[str]]]
+    title: str
+    columns: list[str]
+    rows: list[list[str]]
 
 
 class FencedWrite(Message, frozen=True):
     """A lab node's most recent write to the simulated storage service, which checks fencing tokens."""
 
-    node: Exported[str]
+    node: str
     """The ID of the node."""
-    token: Exported[Hex]
+    token: Hex
     """The fencing token that the node sent, which is the czxid of its candidate znode."""
-    sequence_number: Exported[int | None] = None
+    sequence_number: int | None = None
     """The sequence number of that znode. It is a short label for the token, because both have the same order."""
-    verdict: Exported[Literal["", "accepted", "refused"]] = ""
+    verdict: Literal["", "accepted", "refused"] = ""
     """The storage's response. Empty if there was none during this run."""
 
 
 class PicturedZnode(Message, frozen=True):
     """A znode in a picture, with the client whose session owns it."""
 
-    path: Exported[Path]
-    label: Exported[str]
+    path: Path
+    label: str
     """What matters about the znode: its type, or the address that it holds."""
-    state: Exported[Literal["exists", "deleted", "rejected"]] = "exists"
-    owner: Exported[str] = ""
+    state: Literal["exists", "deleted", "rejected"] = "exists"
+    owner: str = ""
     """The owner's name. Empty for a persistent znode."""
-    owner_state: Exported[Literal["connected", "disconnected", "killed", "ended"]] = "connected"
+    owner_state: Literal["connected", "disconnected", "killed", "ended"] = "connected"
     """The session is still open unless this is ``ended``."""
-    is_reachable: Exported[bool | None] = None
+    is_reachable: bool | None = None
     """Whether a client could connect to the address. None if it did not try."""
 
 
 class Picture(Message, frozen=True):
     """What a step shows, as it was recorded. Only the parts that the step needs are set."""
 
-    at: Exported[Ms]
-    diagram: Exported[Diagram | None] = None
-    ensemble: Exported[Ensemble | None] = None
+    at: Ms
+    diagram: Diagram | None = None
+    ensemble: Ensemble | None = None
     """The servers to draw below ``diagram``."""
-    writes: Exported[list[FencedWrite]] = []
+    writes: list[FencedWrite] = []
     """The writes to the storage to draw below ``diagram``."""
-    messages: Exported[MessageDiagram | None] = None
-    znodes: Exported[list[PicturedZnode]] = []
-    table: Exported[ScenarioTable | None] = None
+    messages: MessageDiagram | None = None
+    znodes: list[PicturedZnode] = []
+    table: ScenarioTable | None = None
 
 
 class ScenarioQuestion(Message, frozen=True):
     """A prediction. One step asks for it, and a later one repeats it with the answer."""
 
-    number: Exported[int]
+    number: int
     """Counts the run's questions, starting at 1."""
-    text: Exported[str]
-    options: Exported[list[str]]
-    correct: Exported[int | None] = None
+    text: str
+    options: list[str]
+    correct: int | None = None
     """The zero-based index of the correct option. None in the step that asks."""
-    explanation: Exported[str] = ""
-    votes: Exported[list[int]] = []
+    explanation: str = ""
+    votes: list[int] = []
     """The class's votes for each option. Empty in the step that asks, and if nobody voted."""
 
 
 class Step(Message, frozen=True):
     """One sentence, and the picture that was recorded at that moment."""
 
-    number: Exported[int]
+    number: int
     """Counts the run's steps, starting at 1."""
-    kind: Exported[Literal["statement", "question", "answer", "conclusion", "failure"]]
+    kind: Literal["statement", "question", "answer", "conclusion", "failure"]
     """The last step of a run is a ``conclusion`` or a ``failure``."""
-    text: Exported[str]
-    picture: Exported[Picture]
-    question: Exported[ScenarioQuestion | None] = None
-    checks: Exported[list[ScenarioCheck]] = []
-    definitions: Exported[str] = ""
+    text: str
+    picture: Picture
+    question: ScenarioQuestion | None = None
+    checks: list[ScenarioCheck] = []
+    definitions: str = ""
     """Explains the terms that the course has not used before. Each is between asterisks."""
 
     @property
@@ -160,43 +160,43 @@ class Step(Message, frozen=True):
 class ScenarioRun(Message, frozen=True):
     """The run in progress, or the most recent run if none is in progress."""
 
-    run: Exported[str]
-    name: Exported[str]
-    title: Exported[str]
-    state: Exported[RunState]
+    run: str
+    name: str
+    title: str
+    state: RunState
     """``passed`` and ``failed`` refer to the checks, not to anyone's answers."""
-    user: Exported[str]
-    started_at: Exported[Ms]
-    step: Exported[Step | None] = None
+    user: str
+    started_at: Ms
+    step: Step | None = None
     """The step that everyone sees. Later steps are not published, so they cannot give away an answer."""
-    activity: Exported[str] = ""
+    activity: str = ""
     """What the scenario is doing, while the next step has been requested but not yet recorded."""
-    ended_at: Exported[Ms | None] = None
-    message: Exported[str] = ""
+    ended_at: Ms | None = None
+    message: str = ""
     """The reason for the run's outcome."""
 
 
 class FinishedRun(Message, frozen=True):
     """A finished run."""
 
-    run: Exported[str]
-    name: Exported[str]
-    title: Exported[str]
-    state: Exported[RunOutcome]
-    user: Exported[str]
-    started_at: Exported[Ms]
-    ended_at: Exported[Ms]
-    message: Exported[str] = ""
-    session: Exported[Hex] = ""
+    run: str
+    name: str
+    title: str
+    state: RunOutcome
+    user: str
+    started_at: Ms
+    ended_at: Ms
+    message: str = ""
+    session: Hex = ""
     """The last session of the client that ``my-client`` tested."""
 
 
 class Scenarios(Message, frozen=True):
     """The value of the ``scenario`` topic."""
 
-    available: Exported[dict[str, Scenario]]
-    order: Exported[list[str]]
+    available: dict[str, Scenario]
+    order: list[str]
     """The keys of ``available`` in teaching order."""
-    current: Exported[ScenarioRun | None] = None
-    past: Exported[list[FinishedRun]] = []
+    current: ScenarioRun | None = None
+    past: list[FinishedRun] = []
     """The last 100 runs, newest first."""

@@ -10,7 +10,6 @@ from zkbridge.protocol.base import (
     INTERNAL,
     Actor,
     ErrorInfo,
-    Exported,
     Hex,
     Message,
     Ms,
@@ -44,74 +43,74 @@ class GroupRole(Message, frozen=True):
     If the session leads the group and also owns other znodes in it, those znodes are listed as a second role.
     """
 
-    group: Exported[Path]
+    group: Path
     """The group's path."""
-    kind: Exported[GroupKind]
-    path: Exported[Path]
+    kind: GroupKind
+    path: Path
     """The session's first znode in the group."""
-    is_leader: Exported[bool] = False
+    is_leader: bool = False
     """Whether it is the leader or holds the lock."""
-    znodes: Exported[int] = 1
+    znodes: int = 1
     """The number of znodes that the session has in this role."""
-    product: Exported[str] = ""
+    product: str = ""
     """The group's software, such as "SolrCloud". Empty for a recipe."""
 
 
 class Session(Message, frozen=True):
     """A client session. Unknown values are omitted."""
 
-    id: Exported[Hex]
-    name: Exported[str] = ""
+    id: Hex
+    name: str = ""
     """The name of the session's lab node, the name stored in the session's member znode, or "Zooscope"."""
-    node: Exported[str] = ""
+    node: str = ""
     """The ID of the session's lab node in the ``diagram`` topic."""
-    client: Exported[str] = ""
+    client: str = ""
     """The client's address."""
-    server: Exported[str] = ""
+    server: str = ""
     """The ID of the server to which the session is, or was last, connected. Empty if ``connected`` is absent."""
-    connected: Exported[bool | None] = None
+    connected: bool | None = None
     """Whether the session has a connection. Absent unless all servers list their connections."""
-    timeout_ms: Exported[int] = 0
+    timeout_ms: int = 0
     """The negotiated timeout in ms."""
-    requested_timeout_ms: Exported[int] = 0
+    requested_timeout_ms: int = 0
     """The requested timeout in ms. Only lab nodes report this."""
-    last_seen_at: Exported[Ms | None] = None
+    last_seen_at: Ms | None = None
     """When the server last responded to the session."""
-    expires_at: Exported[Ms | None] = None
+    expires_at: Ms | None = None
     """When the session will expire, unless its client sends a request first."""
-    expiry_source: Exported[Literal["", "server", "estimated"]] = ""
+    expiry_source: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the quorum leader, or an estimate from ``last_seen_at`` and the timeout."""
-    requests_per_second: Exported[float | None] = None
+    requests_per_second: float | None = None
     """Requests per second over the last 5 to 10 s, including pings. Absent if the server does not count them."""
-    watches: Exported[int | None] = None
+    watches: int | None = None
     """The number of watches that the session had at `Sessions.watches_counted_at`.
 
     Absent if the session's server did not respond, or if the session started after that time.
     """
-    ephemeral_count: Exported[int] = 0
+    ephemeral_count: int = 0
     """The number of its ephemeral znodes."""
-    ephemerals: Exported[list[Path]] = []
+    ephemerals: list[Path] = []
     """The session's first three ephemeral znodes."""
-    role_count: Exported[int] = 0
+    role_count: int = 0
     """The number of its roles in groups."""
-    roles: Exported[list[GroupRole]] = []
+    roles: list[GroupRole] = []
     """The session's first three roles, with leader roles first."""
-    is_zooscope: Exported[bool] = False
+    is_zooscope: bool = False
     """Whether this is Zooscope's own session, which cannot be expired."""
-    since: Exported[Ms | None] = None
+    since: Ms | None = None
     """When Zooscope first saw the session. Absent if the session already existed when the bridge started."""
 
 
 class EndedSession(Message, frozen=True):
     """A session that has ended, and the state of the ensemble at that time. Unknown values are omitted."""
 
-    id: Exported[Hex]
-    at: Exported[Ms]
+    id: Hex
+    at: Ms
     """When Zooscope noticed that the session had ended."""
-    name: Exported[str] = ""
-    client: Exported[str] = ""
+    name: str = ""
+    client: str = ""
     """The client address."""
-    cause: Exported[SessionEndCause] = ""
+    cause: SessionEndCause = ""
     """Why the session ended. Empty if that is unknown.
 
     Values:
@@ -120,27 +119,27 @@ class EndedSession(Message, frozen=True):
         ended: A Zooscope user ended it.
         disconnected: Its connection closed. The session may still exist.
     """
-    user: Exported[str] = ""
+    user: str = ""
     """The Zooscope user who ended the session."""
-    estimated: Exported[bool] = False
+    estimated: bool = False
     """Whether ``cause`` is an inference from timing, which can be wrong."""
-    evidence: Exported[str] = ""
+    evidence: str = ""
     """How Zooscope knows the cause, or which setting would tell. Backticks enclose code."""
-    earliest: Exported[Ms | None] = None
+    earliest: Ms | None = None
     """The session ended between this time and ``at``."""
-    last_seen_at: Exported[Ms | None] = None
+    last_seen_at: Ms | None = None
     """The last contact that Zooscope knows of. The servers are polled, so there may have been a later one."""
-    timeout_ms: Exported[int] = 0
+    timeout_ms: int = 0
     """The negotiated timeout in ms."""
-    server: Exported[str] = ""
+    server: str = ""
     """The ID of the server to which the session was last connected."""
-    application: Exported[Path] = ""
+    application: Path = ""
     """The path of the application that the session was a member of."""
-    has_quorum: Exported[bool | None] = None
+    has_quorum: bool | None = None
     """Whether the ensemble had a quorum."""
-    leader: Exported[str] = ""
+    leader: str = ""
     """The ID of the quorum leader."""
-    server_role: Exported[Role] = "unknown"
+    server_role: Role = "unknown"
     """The role of ``server``."""
     events: list[Event] = []
     """Up to 10 events about the ensemble from the last contact until the end, oldest first.
@@ -167,45 +166,45 @@ class EndedSessions(Message, frozen=True):
 class SessionChurn(Message, frozen=True):
     """How many sessions ended in the last minute, including those too short-lived to be listed."""
 
-    ended: Exported[int]
+    ended: int
     """Sessions closed or expired in the last minute."""
-    complete: Exported[bool]
+    complete: bool
     """Whether the whole minute was observed. Otherwise ``ended`` is a lower bound."""
-    estimated: Exported[bool] = False
+    estimated: bool = False
     """Whether ``ended`` includes local sessions, which can only be estimated."""
 
 
 class Sessions(Message, frozen=True):
     """One page of the session list. ``order`` has the keys of ``sessions`` in the requested sort order."""
 
-    sessions: Exported[dict[Hex, Session]]
-    order: Exported[list[Hex]]
-    offset: Exported[int]
+    sessions: dict[Hex, Session]
+    order: list[Hex]
+    offset: int
     """The index of the first session."""
-    matching: Exported[int]
+    matching: int
     """How many sessions match ``show`` and ``filter``."""
-    total: Exported[int]
+    total: int
     """The number of known sessions."""
-    unconnected: Exported[int] = 0
+    unconnected: int = 0
     """The number of sessions that are known to have no connection, regardless of the filter."""
-    ephemerals: Exported[int] = 0
+    ephemerals: int = 0
     """The number of ephemeral znodes of all sessions."""
-    ended: Exported[dict[Hex, EndedSession]] = {}
+    ended: dict[Hex, EndedSession] = {}
     """Sessions that ended in the last 8 s, by ID."""
-    has_leader: Exported[bool] = True
+    has_leader: bool = True
     """Whether the ensemble has a leader. Without a leader, no session expires."""
-    lists_connections: Exported[bool] = True
+    lists_connections: bool = True
     """Whether every server that serves clients lists its connections.
 
     If not, sessions without ephemeral znodes may be missing from the list.
     """
-    reports_expiry: Exported[bool] = True
+    reports_expiry: bool = True
     """Whether the quorum leader reports when sessions expire."""
-    limitations: Exported[str] = ""
+    limitations: str = ""
     """A message that says what the servers do not report, and which setting would make them report it."""
-    watches_counted_at: Exported[Ms | None] = None
+    watches_counted_at: Ms | None = None
     """When the servers last listed their watches. Absent if no user has requested a listing."""
-    churn: Exported[SessionChurn | None] = None
+    churn: SessionChurn | None = None
     """How many sessions ended recently. Requires the transaction stream, or the leader's ``mntr`` or AdminServer."""
 
 

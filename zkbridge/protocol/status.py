@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from zkbridge.protocol import CLI_COMMAND
-from zkbridge.protocol.base import ErrorInfo, Exported, Hex, Message, Ms
+from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
 from zkbridge.protocol.problems import HealthStatus
 
 MirrorStatus = Literal[
@@ -61,15 +61,15 @@ class Overhead(Message, frozen=True):
     The self-check compares znodes in the mirror with those on the server.
     """
 
-    watches: Exported[int] = 0
+    watches: int = 0
     """The number of watches: one for the whole tree, and a second one if there is a chroot."""
-    requests_per_second: Exported[float] = 0.0
+    requests_per_second: float = 0.0
     """Requests per second, including pings."""
-    received_bytes_per_second: Exported[int] = 0
+    received_bytes_per_second: int = 0
     """Bytes received per second."""
-    checked: Exported[int] = 0
+    checked: int = 0
     """The number of znodes that the self-check has compared with the server since the bridge started."""
-    mismatches: Exported[int] = 0
+    mismatches: int = 0
     """The number of mismatches that the self-check found and repaired. Any mismatch indicates a bug."""
 
 
@@ -77,9 +77,9 @@ class DataDirectory(Message, frozen=True):
     """A ZooKeeper data directory that was opened with ``zooscope datadir open``."""
 
     path: str = ""
-    zxid: Exported[Hex] = ""
+    zxid: Hex = ""
     """The last transaction that the tree includes. Empty until the tree has been loaded."""
-    at: Exported[Ms] = 0
+    at: Ms = 0
     """The time of the transaction ``zxid``, or 0 if it is unknown."""
     loading: Literal["", "tree", "history"] = ""
     """What is being loaded."""
@@ -96,7 +96,7 @@ class Status(Message, frozen=True):
     time that the tree was up to date.
     """
 
-    state: Exported[MirrorStatus]
+    state: MirrorStatus
     """The state.
 
     ``connecting``: the tree has not been loaded yet.
@@ -108,45 +108,45 @@ class Status(Message, frozen=True):
     ``on-demand``: connected, and znodes are read only while someone looks at them.
     ``data-directory``: the tree was read from files, and there is no server.
     """
-    since: Exported[Ms]
-    cluster: Exported[str]
+    since: Ms
+    cluster: str
     """The cluster's display name."""
-    epoch: Exported[int]
+    epoch: int
     """Counts the bridge's connections to the ensemble."""
-    lab: Exported[bool] = False
+    lab: bool = False
     """Whether Zooscope started the ensemble."""
     chroot: str = ""
     """The chroot of the connect string. All paths are relative to it."""
-    zxid: Exported[Hex] = ""
+    zxid: Hex = ""
     """The highest zxid that the bridge has seen on its current connection."""
-    server: Exported[str] = ""
+    server: str = ""
     """host:port of the server to which Zooscope is connected. Empty while it has no usable connection."""
-    session: Exported[Hex] = ""
+    session: Hex = ""
     """The ID of Zooscope's own session."""
-    timeout_ms: Exported[int] = 0
+    timeout_ms: int = 0
     """The negotiated timeout of this session, in ms."""
-    znodes: Exported[int] = 0
-    change_rate: Exported[float] = 0.0
+    znodes: int = 0
+    change_rate: float = 0.0
     """Changes in the last second."""
-    change_rates: Exported[list[int]] = []
+    change_rates: list[int] = []
     """Changes in each of the last 60 seconds, oldest first. Empty if there were none."""
-    znodes_read: Exported[int] = 0
+    znodes_read: int = 0
     """While the tree is loading, the number of znodes read so far."""
-    has_transaction_stream: Exported[bool] = False
+    has_transaction_stream: bool = False
     """Whether changes come from the transaction stream instead of watches."""
-    overhead: Exported[Overhead | None] = None
+    overhead: Overhead | None = None
     """The bridge's load on the ensemble, measured over the last second."""
     problem: ErrorInfo | None = None
     """Why the state is not ``live``."""
-    stale_since: Exported[Ms | None] = None
+    stale_since: Ms | None = None
     """When the tree was last up to date. It is set only during an outage, while the last known state is served.
 
     If the bridge started during the outage, it has no tree and ``znodes`` is 0. This field and ``zxid`` then give the
     point at which the recorded history ends.
     """
-    health: Exported[HealthStatus] = "unknown"
+    health: HealthStatus = "unknown"
     """The ``status`` of the ``health`` topic."""
-    data_directory: Exported[DataDirectory | None] = None
+    data_directory: DataDirectory | None = None
     """Set by ``zooscope datadir open``."""
     on_demand: ErrorInfo | None = None
     """Why znodes are read on demand instead of being mirrored. It stays set during an outage.

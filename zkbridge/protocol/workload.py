@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol.base import Exported, Message, Ms, Request
+from zkbridge.protocol.base import Message, Ms, Request
 
 
 class Worker(Message, frozen=True):
     """A current or former worker, identified by its znode in the worker registry."""
 
-    node: Exported[str] = ""
+    node: str = ""
     """The ID of the lab node (client process) that runs this worker. Empty if it is unknown."""
-    queue_length: Exported[int] = 0
+    queue_length: int = 0
     """The number of tasks in the worker's queue."""
-    done: Exported[int] = 0
+    done: int = 0
     """The number of results from this worker that Zooscope has seen."""
-    rate: Exported[float] = 0.0
+    rate: float = 0.0
     """Results per second over the last 5 s."""
-    gone: Exported[bool] = False
+    gone: bool = False
     """Whether the worker's znode was deleted from the registry. The leader must then reassign the worker's tasks."""
 
 
@@ -29,8 +29,8 @@ class Violation(Message, frozen=True):
     because a delayed read could explain them.
     """
 
-    task: Exported[int]
-    kind: Exported[Literal["lost", "duplicated", "repeated"]]
+    task: int
+    kind: Literal["lost", "duplicated", "repeated"]
     """What went wrong.
 
     Values:
@@ -38,7 +38,7 @@ class Violation(Message, frozen=True):
         duplicated: The task is in two locations at once.
         repeated: The task was completed more than once.
     """
-    at: Exported[Ms]
+    at: Ms
     """When Zooscope detected it."""
 
 
@@ -49,37 +49,37 @@ class Workload(Message, frozen=True):
     ``finishing`` (all tasks have been created) and then to ``done``.
     """
 
-    state: Exported[Literal["", "creating", "finishing", "done"]]
-    stopped: Exported[bool] = False
+    state: Literal["", "creating", "finishing", "done"]
+    stopped: bool = False
     """Whether the workload was stopped before all tasks were created."""
-    tasks: Exported[int] = 0
+    tasks: int = 0
     """How many tasks were requested."""
-    target_rate: Exported[int] = 0
+    target_rate: int = 0
     """Tasks to create per second, or 0 for no limit."""
-    task_duration_ms: Exported[int] = 0
+    task_duration_ms: int = 0
     """The duration of a task in ms."""
-    created: Exported[int] = 0
+    created: int = 0
     """Tasks created so far."""
-    waiting: Exported[int] = 0
+    waiting: int = 0
     """Unassigned tasks; at most 500."""
-    assigned: Exported[int] = 0
+    assigned: int = 0
     """Tasks assigned to a worker, including failed workers."""
-    done: Exported[int] = 0
-    reassigned: Exported[int] = 0
+    done: int = 0
+    reassigned: int = 0
     """The number of tasks that were reassigned because their worker failed."""
-    oldest_waiting_since: Exported[Ms | None] = None
+    oldest_waiting_since: Ms | None = None
     """When the oldest waiting task was created."""
-    rate: Exported[float] = 0.0
+    rate: float = 0.0
     """Results per second over the last 5 s."""
-    rates: Exported[list[int]] = []
+    rates: list[int] = []
     """The number of results in each of the last 60 seconds, oldest first. Empty if there were no results."""
-    workers: Exported[dict[str, Worker]] = {}
+    workers: dict[str, Worker] = {}
     """The workers, keyed by the name of their znode in the registry."""
-    located: Exported[int] = 0
+    located: int = 0
     """The number of tasks whose location is known."""
-    violations: Exported[list[Violation]] = []
+    violations: list[Violation] = []
     """The first 20 violations."""
-    violation_count: Exported[int] = 0
+    violation_count: int = 0
     """Total number of violations."""
 
 

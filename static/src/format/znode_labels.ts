@@ -27,7 +27,7 @@ export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   dropped: "This value was dropped because the history could not keep up with the writes.",
   "was-redacted": "This value is not in the history because its path was redacted.",
   "was-unreadable": "The ACL did not allow Zooscope to read this value at the time.",
-  "not-in-file": "This value was left out of the recording file because of its size or its ACL.",
+  "not-in-file": "This value is not part of the recording file.",
   "acl-denied": "Only admins can see this value, because an ACL has since protected it.",
   redacted: REDACTED_MESSAGE,
   "not-live": "This value is not shown while Zooscope cannot check the ACL.",

@@ -7,7 +7,7 @@ import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { saveFile } from "../ui/download";
 import { FormController, messageDialog, note } from "../ui/form";
-import { textField } from "../ui/form_fields";
+import { checkbox, textField } from "../ui/form_fields";
 import { formatExactTime, parsePointInTime } from "./point_in_time";
 import type { Recording } from "./recording";
 import type { TimeWindow } from "./time_scale";
@@ -20,8 +20,9 @@ const PLAYER_BYTES = 1_100_000;
 const BASE64_EXPANSION = 4 / 3;
 
 const CONTENT_NOTE =
-  "The file contains all pages and the world-readable znodes. Other znodes, and anything that names them, are" +
-  " excluded. The file is not encrypted.";
+  "Anyone who has the file can read it. Even without znode data, it holds paths, names derived from data, client" +
+  " addresses and server settings.";
+const LAB_CONTENT_NOTE = "Anyone who has the file can read it, including znode data and client addresses.";
 
 /** Saves a time range of the recording (the history of the dashboard's state) as a standalone HTML file. */
 @customElement("zs-save-dialog")
@@ -30,8 +31,9 @@ export class SaveDialog extends Dialog {
 
   @state() private from: string;
   @state() private to: string;
+  @state() private includesData = false;
   @state() private receivedBytes = 0;
-  @state() private savedFile: { name: string; bytes: number; omittedCount: number } | null = null;
+  @state() private savedFile: { name: string; bytes: number } | null = null;
   private readonly downloadAbort = new AbortController();
 
   private readonly estimate = new Task(this, {
@@ -45,8 +47,7 @@ export class SaveDialog extends Dialog {
     send: () => this.downloadFile(),
     onSuccess: ({ file, headers }) => {
       if (this.downloadAbort.signal.aborted) return;
-      const omittedCount = Number(headers.get("Zooscope-Omitted-Count"));
-      this.savedFile = { name: saveFile(file, headers), bytes: file.size, omittedCount };
+      this.savedFile = { name: saveFile(file, headers), bytes: file.size };
     },
   });
 
@@ -96,7 +97,7 @@ export class SaveDialog extends Dialog {
     const isShowingPast = playback !== null;
     this.receivedBytes = 0;
     return this.services.api.request("GET", "/api/recording/file", {
-      query: { ...this.range!, at: isShowingPast ? displayedTime : undefined },
+      query: { ...this.range!, at: isShowingPast ? displayedTime : undefined, data: this.includesData },
       file: true,
       onProgress: (bytes) => (this.receivedBytes = bytes),
       signal: this.downloadAbort.signal,
@@ -111,10 +112,12 @@ export class SaveDialog extends Dialog {
     const estimate = overview
       ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `
       : nothing;
+    const isLab = this.initialView.status?.lab;
     const fields = html`<h2 id="dialog-title">Save recording</h2>
       <p>Saves a standalone HTML file that plays offline in any browser.</p>
       ${this.renderTimeField("From", "from")} ${this.renderTimeField("To", "to")}
-      ${note("plain", html`${estimate}${CONTENT_NOTE}`)}
+      ${isLab ? nothing : this.renderDataChoice()}
+      ${note("plain", html`${estimate}${isLab ? LAB_CONTENT_NOTE : CONTENT_NOTE}`)}
       ${this.form.isSubmitting ? html`<p role="status">${this.renderProgress()}</p>` : nothing}`;
     return this.form.render(fields, { label: "Save" });
   }
@@ -136,18 +139,13 @@ export class SaveDialog extends Dialog {
     return html`<progress max=${max} value=${receivedBytes}></progress> ${formatBytes(receivedBytes)}`;
   }
 
-  private renderResult({ name, bytes, omittedCount }: NonNullable<SaveDialog["savedFile"]>): TemplateResult {
-    const subject = omittedCount === 1 ? "it is" : "they are";
-    const exclusions =
-      omittedCount > 0
-        ? `${pluralize(omittedCount, "subtree was", "subtrees were")} excluded because ${subject} not world-readable.`
-        : "No znodes were excluded.";
-    return messageDialog(
-      "Saved",
-      html`<p>${name}, ${formatBytes(bytes)}</p>
-        <p>${exclusions}</p>`,
-      this.close,
-    );
+  private renderDataChoice(): TemplateResult {
+    const description = "The values that every viewer can see here, even if an ACL protects them in ZooKeeper.";
+    return checkbox("Include znode data", description, this.includesData, (checked) => (this.includesData = checked));
+  }
+
+  private renderResult({ name, bytes }: NonNullable<SaveDialog["savedFile"]>): TemplateResult {
+    return messageDialog("Saved", html`<p>${name}, ${formatBytes(bytes)}</p>`, this.close);
   }
 
   protected override updated(changed: Map<PropertyKey, unknown>): void {

@@ -179,10 +179,6 @@ class ApplicationDetector:
         """Return the paths of the znodes whose full data is needed. Fetch that data and pass it to `on_full_data`."""
         return self._dependencies.next_fetches(now, limit)
 
-    def sources(self, group: Group) -> set[str]:
-        """Return the group's member znodes, and the znodes whose data its status is derived from."""
-        return {member.path for member in group.members} | self.get_data_sources(group.path)
-
     def get_data_sources(self, path: str) -> set[str]:
         """Return the znodes whose data appears in the names and messages of the group at ``path``."""
         return self._reader.get_data_sources(path)

@@ -114,14 +114,13 @@ class ApplicationsFeature:
         changes = self.detector.refresh(now_ms, is_current=self._context.session.is_serving)
         for old, new in changes.values():
             if new is not None and not new.analysis_failed:
-                sources = (path for path in self.detector.get_data_sources(new.path) if path in self._context.tree)
                 # A client keeps the name that it had when its znode became unreadable.
                 members = (
                     member
                     for member in find_changed_members(old, new)
                     if member.path not in self._context.tree.unreadable or not self.names.get(member.session)
                 )
-                self.names.update(new, members, sources)
+                self.names.update(new, members)
         for path, (_, new) in changes.items():
             self.history.update(path, new, now_ms)
         for path, leaders in self.detector.pop_shard_leaders().items():

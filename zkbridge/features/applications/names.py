@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Iterable
 from itertools import islice
 from typing import NamedTuple, TypeVar, get_args
 
-from zkbridge.common.abbreviation import abbreviate_path
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -47,9 +46,7 @@ class _Name(NamedTuple):
     rank: tuple[bool, int, Path]
     text: str
     application: Path
-    # The member's znode, and the other znodes whose data may have supplied the name.
     member_path: Path
-    shared_paths: tuple[Path, ...]
 
 
 class ManagedClient(NamedTuple):
@@ -93,19 +90,16 @@ class ClientNames:
         """Return what is known about the session's process. The fields are empty for an external client."""
         return self._managed.get(session) or ManagedClient()
 
-    def update(self, group: Group, members: Iterable[Member], data_sources: Iterable[Path] = ()) -> None:
-        """Update the names of these members. ``data_sources`` are the znodes that the group's labels come from."""
+    def update(self, group: Group, members: Iterable[Member]) -> None:
+        """Update the names of these members."""
         rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
-        # A name can come from the member's own znode or from a shared znode, but never from another member's znode.
-        member_paths = (member.path for member in group.members)
-        shared_paths = tuple(map(abbreviate_path, set(data_sources).difference(member_paths)))
         for member in members:
             current = self._names.get(member.session)
             if current is not None and current.rank < rank:
                 continue
             # A name outlives its znode, so it must not hold on to a huge path.
             if member.session and member.label and len(member.path) <= MAX_PATH_BYTES:
-                name = _Name(rank, sanitize_name(member.label), group.path, member.path, shared_paths)
+                name = _Name(rank, sanitize_name(member.label), group.path, member.path)
                 if current is not None and current.text != name.text:
                     self.version += 1
                 put_bounded(self._names, member.session, name, MAX_NAMES, self._get_ephemerals)
@@ -125,11 +119,6 @@ class ClientNames:
 
     def get_by_id(self, session: int) -> str:
         return self.get(format_hex(session))
-
-    def list_all(self) -> dict[Hex, tuple[str, tuple[Path, ...]]]:
-        """Return each session's name, with the znodes that it may come from. A managed client's name has none."""
-        names = {key: (name.text, (name.member_path, *name.shared_paths)) for key, name in self._names.items()}
-        return names | {session: (client.name, ()) for session, client in self._managed.items() if client.name}
 
 
 def find_changed_members(old: Group | None, new: Group) -> list[Member]:

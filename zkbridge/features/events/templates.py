@@ -29,7 +29,6 @@ TEMPLATES: dict[EventKind, str] = {
     "data-lost": "The ensemble lost committed data{detail}",
     "data-loss-accepted": "The loss of data was accepted{by_user}",
     "zooscope-started": "Zooscope started{downtime}",
-    # The detail is left out, because it can describe Zooscope's own configuration, and recording files keep messages.
     "zooscope-disconnected": "Zooscope lost its connection to the ensemble",
     "zooscope-connected": "Zooscope connected to the ensemble{after}",
     "records-erased": "Paths were newly hidden or redacted, so Zooscope erased what may contain them{detail}",

@@ -7,10 +7,8 @@ import logging
 from collections import Counter, deque
 from collections.abc import Iterable, Sequence
 
-import msgspec
 from msgspec.structs import replace
 
-from zkbridge.common.tree_content import find_problem_subtree
 from zkbridge.features.health.check import (
     NEEDS_BOTH_WORDS,
     NEEDS_CONF,
@@ -175,11 +173,7 @@ def _describe_pending(active: Sequence[Problem], results: Sequence[CheckResult])
     pending = rank_problems([problem for problem in observed if problem.id not in active_ids])
     if not pending:
         return ""
-    first = pending[0]
-    # A recording file filters only the listed problems, so the summary must not name any others.
-    quotes_tree = find_problem_subtree(msgspec.to_builtins(first))
-    finding = f"The check `{first.check}` has found something." if quotes_tree else first.message
-    return f"{finding} This becomes a problem if it lasts."
+    return f"{pending[0].message} This becomes a problem if it lasts."
 
 
 def _count_problems(problems: Sequence[Problem]) -> list[ProblemCount]:

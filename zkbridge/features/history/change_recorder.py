@@ -273,10 +273,6 @@ class ChangeRecorder:
         if len(self._user_changes) > MAX_USER_CHANGES:
             del self._user_changes[next(iter(self._user_changes))]
 
-    def is_own_session(self, session: int) -> bool:
-        """Return whether users made changes through this session since the bridge started."""
-        return session in self._own_sessions
-
     @property
     def end_zxid(self) -> int:
         """The zxid that the ensemble is known to have reached. It decreases only after a data loss is accepted."""

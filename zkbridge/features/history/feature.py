@@ -143,13 +143,7 @@ class HistoryFeature:
         for commands in (
             HistoryCommands(history, access),
             PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),
-            TreePlaybackCommands(
-                self.change_recorder,
-                connection.client,
-                hidden,
-                applications.create_detector,
-                applications.names,
-            ),
+            TreePlaybackCommands(history, access, applications.create_detector, applications.get_session_name),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),
             SessionActivityCommands(history, sessions, hidden),
         ):

@@ -666,11 +666,6 @@ class TreeAndChanges(msgspec.Struct, frozen=True, tag=True):
     preceding_log: list[LogEntry] = []
     # The changes and gaps after the start.
     rows: list[Row] = []
-    # Znodes that were given an ACL without a `world` entry in the 24 hours before the start time. Deleted znodes are
-    # included, because other parts of a recording may still mention them.
-    restricted_paths: list[Path] = []
-    # Maps the paths in `tree` to their ACL versions when the history began. Paths whose version was 0 are omitted.
-    baseline_aversions: dict[Path, int] = {}
 
 
 Response = (

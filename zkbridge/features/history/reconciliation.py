@@ -285,7 +285,7 @@ class Reconciler:
     def _order_after_counters(self, time_ms: int) -> int:
         """Return ``time_ms``, or a time after all stored counters if the clock has moved backward.
 
-        The earliest counters define the ACL versions at the start of the history, which decide what can be exported.
+        Readers take the counters with the latest time for the newest.
         """
         latest_ms = query_int(self._database, "SELECT max(time_ms) FROM counters")
         return time_ms if time_ms >= latest_ms else latest_ms + 1

@@ -107,13 +107,6 @@ LEFT JOIN changes ON changes.parent = path AND changes.name <> '' AND changes.ki
 GROUP BY path
 """
 
-# The ACL versions at the time when the history began. Only the earliest counters are used, because a znode's ACL may
-# have changed between the start of the history and any later counters.
-_SELECT_BASELINE_AVERSIONS = """
-SELECT path(parent, name), czxid, aversion FROM counters
-WHERE aversion > 0 AND time_ms <= $at AND time_ms = (SELECT min(time_ms) FROM counters)
-"""
-
 # For each given row that concerns an ephemeral znode: the session that owned the znode at the time of the change.
 _SELECT_OWNERS = """
 SELECT target.zxid, target.number, session, author FROM (
@@ -235,24 +228,7 @@ class PastTreeReader:
             path: (cversion, aversion, pzxid) for path, cversion, aversion, pzxid in counter_records
         }
         rows = self._query_rows(f"SELECT {sized_columns} {from_range}", at=at_ms, last=request.last_ms)
-        query = f"SELECT DISTINCT path(parent, name) {_FROM_CHANGES_UNTIL} AND time_ms > $at - {DAY_MS} AND acl <> ''"
-        restricted_paths = [path for (path,) in self._query(f"{query} AND NOT contains(acl, '\"world\"')", at=at_ms)]
-        baseline_aversions = {
-            path: aversion
-            for path, czxid, aversion in self._query(_SELECT_BASELINE_AVERSIONS, at=at_ms)
-            if czxids.get(path) == czxid
-        }
-        preceding_log = self.build_log(preceding)
-        return TreeAndChanges(
-            znode_count=znode_count,
-            change_count=change_count,
-            tree=tree,
-            counters=counters,
-            preceding_log=preceding_log,
-            rows=rows,
-            restricted_paths=restricted_paths,
-            baseline_aversions=baseline_aversions,
-        )
+        return TreeAndChanges(znode_count, change_count, tree, counters, self.build_log(preceding), rows)
 
     def _query_rows(self, query: str, **values: Any) -> list[Row]:
         return sorted((Row(*row) for row in self._query(query, **values)), key=_position_of)

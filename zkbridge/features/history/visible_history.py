@@ -99,6 +99,17 @@ class VisibleHistory:
         result = await self._recorder.read_log(query)
         return replace(result, log=await self._filter_log(result.log))
 
+    async def read_tree_and_changes(self, query: messages.ReadTreeAndChanges) -> messages.TreeAndChanges:
+        result = await self._recorder.read_tree_and_changes(query)
+        at_start = await self._read_access(map(locate_row, result.tree), at_ms=query.first_ms)
+        tree = [row for row, decision in zip(result.tree, at_start, strict=True) if decision.shows_name]
+        return replace(
+            result,
+            tree=await self._filter_tree_rows(tree),
+            preceding_log=await self._filter_log(result.preceding_log),
+            rows=await self._filter_tree_rows(result.rows),
+        )
+
     async def read_write_stats(self, query: messages.ReadWriteStats) -> messages.WriteStats:
         result = await self._recorder.read_write_stats(query)
         access = await self._read_access((subtree.path, LAST_POSITION) for subtree in result.subtrees)
@@ -122,6 +133,10 @@ class VisibleHistory:
             for entry, decision in zip(log, access, strict=True)
             if (row := _filter_row(entry.row, decision))
         ]
+
+    async def _filter_tree_rows(self, rows: Sequence[Row]) -> list[Row]:
+        access = await self._read_access(map(locate_row, rows))
+        return list(filter(None, map(_filter_tree_row, rows, access)))
 
     async def _filter_znodes(
         self, znodes: Sequence[PastZnode | None], *, before: Position | None = None, at_ms: int | None = None
@@ -158,6 +173,14 @@ def _filter_row(row: Row, access: PastAccess) -> Row | None:
         "deleted": access.shows_name,
     }.get(row.kind, access.shows_value)
     return (row if access.shows_acl else replace(row, acl="")) if is_visible else None
+
+
+def _filter_tree_row(row: Row, access: PastAccess) -> Row | None:
+    """Filter a row from which a tree is rebuilt. A znode whose name is shown needs its creation, with only the Stat."""
+    if row.kind == "created" and access.shows_name and not access.shows_value:
+        owner = row.session if row.znode_kind == "ephemeral" else 0
+        return replace(row, data=None, missing="was-unreadable", acl="", session=owner, author="")
+    return _filter_row(row, access)
 
 
 def _filter_znode(znode: PastZnode, access: PastAccess) -> PastZnode | None:

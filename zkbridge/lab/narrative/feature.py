@@ -132,9 +132,7 @@ class NarrativeFeature:
         kind = self._get_marker_kind(event)
         if kind is not None and event.at >= correlator.started_at and not event.is_inferred:
             text = format_sentence(event, correlator)
-            # A client that is not a lab node is named after its znodes, which a recording file expects of this kind.
-            marker = RecordedMarker(event.at, "session" if event.subject.startswith("0x") else kind, text, event.group)
-            self._features.history.markers.add(marker)
+            self._features.history.markers.add(RecordedMarker(event.at, kind, text, event.group))
 
     def _get_marker_kind(self, event: Event) -> MarkerKind | None:
         """Return the kind of time travel marker for an event, unless the event log supplies its marker."""

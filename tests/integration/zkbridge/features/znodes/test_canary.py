@@ -150,6 +150,8 @@ UNVARIED_PARAMETERS = {
     "before_loss",  # It only chooses a value for `before`.
 }
 
+RECORDING_FILE = "/api/recording/file"
+
 OUTPUTS_WITH_PROBLEMS = ("health", "incidents", "/api/health", "/api/overview", "/api/incidents", "/api/events")
 
 # These show the present, and follow the current ACLs. Everything else is a record of what was readable at the time.
@@ -373,6 +375,11 @@ class Deployment:
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
         urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
         urls["/api/find"] += [f"/api/find?path=/&data=e&at={at}" for at in self.timestamps_ms[1:]]
+        urls[RECORDING_FILE] = [
+            f"{RECORDING_FILE}?from={since}&to={self.timestamps_ms[-1]}&data={data}"
+            for since in (self.timestamps_ms[0], self.timestamps_ms[-1] - 500)
+            for data in ("true", "false")
+        ]
         urls["/api/events"] += ["/api/events?limit=1000"]
         for endpoint in (
             *("/api/history/sessions", "/api/watches", "/api/audit", "/api/audit.csv", "/api/audit.json"),
@@ -422,11 +429,12 @@ def select(outputs: canary.Outputs, *prefixes: str) -> canary.Outputs:
 
 
 def assert_only_recorded(area: Area, outputs: canary.Outputs) -> None:
-    """Assert that an area that has become unreadable is gone from the present and from recording files only."""
+    """Assert that an area that has become unreadable is gone from the present, and its data from recording files."""
     assert_absent(area.markers("name", "value"), select(outputs, *LIVE_OUTPUTS))
-    assert_absent(area.markers(*EVERYTHING), select(outputs, "groups", "/api/recording/file"))
+    assert_absent(area.markers(*EVERYTHING), select(outputs, "groups"))
+    assert_absent(area.markers("value"), select(outputs, RECORDING_FILE))
     past = ("/api/incidents", "/api/events", "/api/history", "/api/recording", "/api/recording/topic")
-    assert_present(area.marker("name"), outputs, *past)
+    assert_present(area.marker("name"), outputs, *past, RECORDING_FILE)
     assert_present(area.marker("label"), outputs, "/api/sessions/ended", "/api/history/sessions", "/api/recording")
 
 
@@ -490,7 +498,10 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     for area in (OPEN, HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED):
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
-    assert_present(OPEN.marker("value"), outputs, "/api/recording/file")
+    assert_present(OPEN.marker("value"), outputs, RECORDING_FILE)
+    without_data = {source: content for source, content in outputs.items() if source.endswith("&data=false")}
+    assert_absent(OPEN.markers("value"), without_data)
+    assert_present(OPEN.marker("label"), without_data, RECORDING_FILE)
     assert_present(OPEN.marker("name"), outputs, "/api/applications/table", "/api/jobs/copy", "/api/jobs/diff")
     assert deployment.count_table_matches(PROTECTED_LATER) == 1
     assert any(OPEN.quota.encode() in content for source, content in outputs.items() if source.startswith("search"))
@@ -518,7 +529,6 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     for area in (PROTECTED_LATER, PROTECTED_THEN_DELETED):
         assert_only_recorded(area, outputs)
         assert_present(area.marker("value"), outputs, "/api/history", "/api/export", "/api/recording/topic")
-    assert_absent(leaves.markers("label"), select(outputs, "/api/recording/file"))
     assert_present(OPEN.marker("label"), outputs, "groups", "/api/history/sessions", "/api/recording")
     assert deployment.count_table_matches(PROTECTED_LATER) == 0
 

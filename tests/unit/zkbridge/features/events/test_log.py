@@ -8,14 +8,12 @@ from typing import Any, get_args
 import msgspec
 import pytest
 
-from dashboard.recording_export import TopicExporter
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.unit.zkbridge.features.events.support import DB, DOWNTIME_MS, Run, read_events
 from zkbridge.features.events.log import FIRST_ROWS, MAX_EVENTS_PER_CATEGORY, RECENT_MS
 from zkbridge.features.events.templates import format_event
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
-from zkbridge.protocol.tree_playback import ExportScope
+from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, ReadEvents
 
 FAILOVER: list[EventKind] = ["server-unreachable", "quorum-lost", "leader-elected", "quorum-restored", "server-serving"]
 
@@ -112,21 +110,6 @@ def test_event_with_huge_text_stays_small(field: str) -> None:
     report(cluster, "problem-started", **{field: path})
     (event,) = read_events(cluster, "problem-started")
     assert len(msgspec.json.encode(event)) < 2_000
-
-
-def test_recording_file_omits_events_about_excluded_znodes() -> None:
-    cluster = SimulatedCluster(lab=False)
-    report(cluster, "member-left", application="/private")
-    report(cluster, "member-joined", application="/public", name="secret")
-    report(cluster, "zooscope-disconnected", detail="Cannot read /etc/secret.pem")
-    report(cluster, "znodes-changed", path="/public")
-    exported = TopicExporter(ExportScope(paths=frozenset({"/", "/public"}))).export(
-        "events", msgspec.to_builtins(cluster.value("events"))
-    )
-    events = msgspec.convert(exported, Events).events
-    assert [event.kind for event in events] == ["znodes-changed", "zooscope-disconnected", "zooscope-started"]
-    assert all(event.message for event in events)
-    assert "secret" not in repr(events)
 
 
 @pytest.mark.parametrize("kind", get_args(EventKind))

@@ -14,6 +14,7 @@ from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import Row
 from zkbridge.features.history.point_in_time import PointInTimeCommands
 from zkbridge.features.history.queries import ValueAccess
+from zkbridge.features.history.tree_playback import TreePlaybackCommands
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
@@ -27,7 +28,7 @@ def row(ms: int, kind: str, path: str, data: bytes | None = None, **fields: Any)
 
 
 class PastTopics:
-    """Run ``history.topic`` against a real `ChangeStore`. ``is_live`` controls whether ACLs can be rechecked."""
+    """Run ``history.topic`` and ``recording.tree`` on a real store. ACLs can be rechecked while ``is_live``."""
 
     def __init__(self, directory: Path) -> None:
         self.is_live = True
@@ -42,6 +43,7 @@ class PastTopics:
         history = read_directly(store, tree)
         access = ValueAccess(history, PathFilter(["/hidden"], ["/secret"]), recheck)
         self.command = PointInTimeCommands(history, access, OrderedGroupDetector, lambda session: "")
+        self.playback = TreePlaybackCommands(history, access, OrderedGroupDetector, lambda session: "")
 
     async def read_topic(self, topic: str, at: int, **parameters: str | int) -> Any:
         result = await self.command.topic(ReadTopic(topic=format_topic(topic, **parameters), at=at))

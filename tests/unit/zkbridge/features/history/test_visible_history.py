@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 from collections.abc import Collection, Iterator
 from contextlib import closing
 from pathlib import Path
@@ -16,9 +17,11 @@ from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import Row
 from zkbridge.features.history.point_in_time import PointInTimeCommands, build_partial_tree
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
+from zkbridge.features.history.tree_playback import TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.history import ReadDiff, ReadHistory, ReadPastSubtree, ReadTopic
+from zkbridge.protocol.tree_playback import ReadTree
 from zkbridge.storage.config import DAY_MS
 
 UNREADABLE = Znode(is_unreadable=True)
@@ -26,14 +29,14 @@ UNREADABLE = Znode(is_unreadable=True)
 CREATED = [
     row(1, "created", "/", b"", readable=True),
     row(2, "created", "/vault", b"top", readable=True),
-    row(3, "created", "/vault/key", b"earlier", readable=True),
+    row(3, "created", "/vault/key", b"old-value", readable=True),
 ]
-PROTECTED = [*CREATED, row(10, "acl", "/vault", acl='[{"scheme":"ip","id":"never","perms":"r"}]', readable=False)]
+PROTECTED = [*CREATED, row(10, "acl", "/vault", acl='[{"scheme":"ip","id":"unseen","perms":"r"}]', readable=False)]
 # The learner records these too.
 CONCEALED = [
-    row(11, "created", "/vault/never", b"never", readable=True),
-    row(12, "data", "/vault/key", b"never"),
-    row(13, "deleted", "/vault/never"),
+    row(11, "created", "/vault/unseen", b"unseen", readable=True),
+    row(12, "data", "/vault/key", b"unseen"),
+    row(13, "deleted", "/vault/unseen"),
 ]
 PROTECTED_AGAIN = [row(16, "acl", "/vault", readable=False)]
 DELETED = [row(20, "deleted", "/vault/key"), row(21, "deleted", "/vault")]
@@ -54,6 +57,7 @@ class History:
         access = ValueAccess(self.visible, NO_FILTER, self._recheck)
         self.commands = HistoryCommands(self.visible, access)
         self.topics = PointInTimeCommands(self.visible, access, OrderedGroupDetector, lambda session: "")
+        self.playback = TreePlaybackCommands(self.visible, access, OrderedGroupDetector, lambda session: "")
 
     async def _recheck(self, paths: Collection[str]) -> bool:
         return True
@@ -65,11 +69,14 @@ class History:
     async def read_everything(self, *, is_admin: bool) -> str:
         flag: dict[str, Any] = {"include_restricted": is_admin}
         outputs: list[object] = [await self.commands.read(ReadHistory("/", recursive=True, **flag))]
-        outputs.append(await self.visible.read_write_stats(messages.ReadWriteStats(paths=["/vault/never"])))
+        outputs.append(await self.visible.read_write_stats(messages.ReadWriteStats(paths=["/vault/unseen"])))
         outputs.append(await self.commands.subtree(ReadPastSubtree("/", hex(13), **flag)))
         outputs.append(await self.commands.differences(ReadDiff("/", NOW + 5, NOW + 12, **flag)))
         for topic in ("children?path=/vault", "znode?path=/vault/key", "changes"):
             outputs.append(await self.topics.topic(ReadTopic(topic, NOW + 12, **flag)))
+        for since_ms in (NOW + 5, NOW + 12, NOW + 30):
+            file = await self.playback.read(ReadTree(since_ms, NOW + 50, include_data=True))
+            outputs += [gzip.decompress(file.body), file.log]
         return repr(outputs)
 
 
@@ -83,27 +90,27 @@ async def test_earlier_values_are_for_admins_and_later_ones_for_nobody(
 ) -> None:
     history = History(store, [*PROTECTED, *CONCEALED, *later], vault)
     assert await history.read_values(10) == {"/vault": "acl-denied", "/vault/key": "acl-denied"}
-    assert await history.read_values(10, is_admin=True) == {"/vault": b"top", "/vault/key": b"earlier"}
-    assert "earlier" not in await history.read_everything(is_admin=False)
-    assert "never" not in await history.read_everything(is_admin=True)
-    assert not (await history.visible.read_sessions(messages.ReadSessions(path="/vault/never"))).writes
-    assert not (await history.visible.read_directory(messages.ReadDirectory("/vault", NOW + 12, text="nev"))).total
+    assert await history.read_values(10, is_admin=True) == {"/vault": b"top", "/vault/key": b"old-value"}
+    assert "old-value" not in await history.read_everything(is_admin=False)
+    assert "unseen" not in await history.read_everything(is_admin=True)
+    assert not (await history.visible.read_sessions(messages.ReadSessions(path="/vault/unseen"))).writes
+    assert not (await history.visible.read_directory(messages.ReadDirectory("/vault", NOW + 12, text="uns"))).total
 
 
 @pytest.mark.parametrize("vault", [UNREADABLE, None], ids=["exists", "deleted"])
 async def test_later_private_znode_does_not_restrict_a_deleted_one(store: ChangeStore, vault: Znode | None) -> None:
     later = [row(30, "created", "/vault", readable=False), *([] if vault else [row(31, "deleted", "/vault")])]
     history = History(store, [*CREATED, *DELETED, *later], vault)
-    assert await history.read_values(21) == {"/vault": b"top", "/vault/key": b"earlier"}
+    assert await history.read_values(21) == {"/vault": b"top", "/vault/key": b"old-value"}
 
 
 @pytest.mark.parametrize("latest", [False, True])
 async def test_relaxed_acl_reveals_only_what_is_left_in_full_pages(store: ChangeStore, latest: bool) -> None:
-    flood = [row(14, "data", "/vault/key", b"never", number) for number in range(500)]
+    flood = [row(14, "data", "/vault/key", b"unseen", number) for number in range(500)]
     later = [row(15, "data", "/vault/key", b"left"), row(16, "acl", "/vault", readable=True)]
     history = History(store, [*PROTECTED, *CONCEALED, *flood, *later], Znode(czxid=2))
     page = await history.commands.read(ReadHistory("/vault", recursive=True, limit=5, latest=latest))
-    assert [change.data for change in page.changes] == [b"top", b"earlier", None, b"left", None]
+    assert [change.data for change in page.changes] == [b"top", b"old-value", None, b"left", None]
 
 
 async def test_restart_does_not_record_concealed_znodes_as_deleted(store: ChangeStore) -> None:
@@ -112,7 +119,7 @@ async def test_restart_does_not_record_concealed_znodes_as_deleted(store: Change
     znodes = {"/": pack(Znode(1, 1)), "/vault": pack(Znode())}
     store.reconciler.stage_snapshot(messages.SnapshotChunk(znodes, frozenset(["/vault"])))
     store.reconciler.reconcile(messages.Reconcile(15, NOW + 60))
-    assert await history.read_values(99, is_admin=True) == {"/vault": b"top", "/vault/key": b"earlier"}
+    assert await history.read_values(99, is_admin=True) == {"/vault": b"top", "/vault/key": b"old-value"}
 
 
 async def test_unobserved_descendants_end_with_their_ancestor_even_after_retention(
@@ -120,7 +127,7 @@ async def test_unobserved_descendants_end_with_their_ancestor_even_after_retenti
 ) -> None:
     later = [row(21, "deleted", "/vault"), row(22, "created", "/vault", b"new", readable=True)]
     history = History(store, [*PROTECTED, *later], Znode(czxid=22))
-    assert await history.read_values(21, is_admin=True) == {"/vault": b"top", "/vault/key": b"earlier"}
+    assert await history.read_values(21, is_admin=True) == {"/vault": b"top", "/vault/key": b"old-value"}
     assert await history.read_values(99) == {"/vault": b"new"}
     monkeypatch.setattr(store.retention, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
     store.retention.run_maintenance()
@@ -137,10 +144,10 @@ async def test_unobserved_descendants_end_with_their_ancestor_even_after_retenti
     ids=["another private ACL", "readability not recorded", "relaxed for a while"],
 )
 async def test_retention_reveals_nothing(store: ChangeStore, monkeypatch: pytest.MonkeyPatch, later: list[Row]) -> None:
-    store.writer.append([*PROTECTED, row(11, "created", "/vault/new", b"never", readable=True), *later], NOW + 19)
+    store.writer.append([*PROTECTED, row(11, "created", "/vault/new", b"unseen", readable=True), *later], NOW + 19)
     monkeypatch.setattr(store.retention, "_clock", lambda: (NOW + 31 * DAY_MS) / 1000)
     store.retention.run_maintenance()
     history = History(store, DELETED, None)
     assert set((await history.read_values(20)).values()) == {"acl-denied"}
     page = await history.commands.read(ReadHistory("/vault", recursive=True, include_restricted=True))
-    assert {change.data for change in page.changes} - {None, b"left"} == {b"top", b"earlier"}
+    assert {change.data for change in page.changes} - {None, b"left"} == {b"top", b"old-value"}
