@@ -259,6 +259,9 @@ def read_secret_file(variable: str, path: str) -> str:
     """Return the one-line secret in the file at ``path``, or an empty string if ``path`` is empty.
 
     ``variable`` is the name of the environment variable to mention in error messages.
+
+    Raises:
+        ConfigError: The file cannot be read, or does not have exactly one line.
     """
     if not path:
         return ""

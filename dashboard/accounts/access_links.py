@@ -94,7 +94,11 @@ def find_invite_token(cluster: Cluster) -> str:
 
 @transaction.atomic
 def get_or_create_invite_token(cluster: Cluster, actor: Actor | str) -> str:
-    """Like `find_invite_token`, but create a link if there is none, and record that in the audit log."""
+    """Like `find_invite_token`, but create a link if there is none, and record that in the audit log.
+
+    Raises:
+        RequestError: The cluster cannot have an invite link, or its bridge has not connected.
+    """
     if token := find_invite_token(cluster):
         return token
     seed = secrets.token_urlsafe(18)

@@ -93,6 +93,11 @@ class UserAdministration:
         users.set_role(name, role, self._actor)
 
     def grant(self, name: str, permission: str, prefix: str = "/", cluster: str = "", group: bool = False) -> None:
+        """Grant a permission on behalf of the acting user.
+
+        Raises:
+            UserChangeError: The grant is invalid, or the acting user lacks the permission or access to the cluster.
+        """
         self._check_cluster(cluster)
         self._check_can_grant([(permission, prefix, cluster)])
         users.grant(_get_grantee(name, group), permission, prefix, cluster, self._actor)

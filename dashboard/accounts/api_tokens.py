@@ -62,6 +62,9 @@ def create(
 
     Returns:
         The token and its secret. The secret is not stored, so it cannot be retrieved later.
+
+    Raises:
+        TokenCreationError: The name, the lifetime or a scope is not allowed, or the user can have no more tokens.
     """
     name = name.strip()
     expanded = (name for scope in scopes for name in (WRITE_GRANT_PERMISSIONS if scope == WRITE_GRANT else (scope,)))

@@ -35,6 +35,9 @@ async def count_acl_attempts(request: ApiRequest, path: str, entries: Iterable[A
     """Count an attempt for each password in ``entries`` that will be compared with the ACL at ``path``.
 
     Users with ``subtree.export`` are exempt, because they can read the digests anyway.
+
+    Raises:
+        RequestError: The user has made too many attempts.
     """
     password_entries = [entry for entry in entries if entry.scheme == "digest" and not acl.is_masked(entry)]
     if password_entries and not await permissions.allows(request.auth, "subtree.export", path):

@@ -52,7 +52,11 @@ def resembles_other_username(name: str) -> bool:
 
 @transaction.atomic
 def add(name: str, password: str, role: str, actor: Actor | str) -> User:
-    """Create a user with a password and a role."""
+    """Create a user with a password and a role.
+
+    Raises:
+        UserChangeError: The name is invalid, reserved or in use, or the password or the role is refused.
+    """
     if get_user_model().objects.filter(username=name).exists() or resembles_other_username(name):
         raise UserChangeError(f"The username {name!r} is already in use.")
     if LINK_USERNAME_PATTERN.fullmatch(fold_username(name)):
@@ -78,6 +82,9 @@ def set_password(name: str, password: str | None, actor: Actor | str) -> bool:
     Args:
         password: The new password. None removes the password, and releases the account, so that the next single sign-on
             with its name claims it. An OIDC user who also has a password loses only that, and keeps the account.
+
+    Raises:
+        UserChangeError: The user is unknown, or the password is refused.
     """
     user = get_user(name)
     has_oidc_identity = SsoAccount.objects.filter(user=user, owner=SsoAccount.Owner.OIDC).exists()
@@ -114,6 +121,9 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
     """Replace the user's role, keeping other groups and grants.
 
     Roles that came from single sign-on are removed too, but the next synchronization restores them.
+
+    Raises:
+        UserChangeError: The user is unknown.
     """
     user = get_user(name)
     if user.is_superuser:  # From `manage.py createsuperuser`. The flag would override the new role.
@@ -127,7 +137,11 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
 
 @transaction.atomic
 def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
-    """Grant a permission on the subtree at ``prefix``. If ``cluster`` is empty, the grant applies to all clusters."""
+    """Grant a permission on the subtree at ``prefix``. If ``cluster`` is empty, the grant applies to all clusters.
+
+    Raises:
+        UserChangeError: The permission is unknown or cannot be limited to a path, or the path is invalid.
+    """
     available = (WRITE_GRANT, *lab.list_offered(), VIEW)
     if permission not in available:
         raise UserChangeError(f"Unknown permission {permission!r}. Available permissions: {', '.join(available)}.")
@@ -145,7 +159,11 @@ def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, act
 
 @transaction.atomic
 def revoke(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
-    """Remove the grant that has exactly this permission, prefix and cluster."""
+    """Remove the grant that has exactly this permission, prefix and cluster.
+
+    Raises:
+        UserChangeError: There is no such grant.
+    """
     deleted_count, _ = Grant.objects.filter(
         permission=permission, prefix=prefix, cluster=cluster, **grantee_fields(grantee)
     ).delete()
@@ -161,7 +179,11 @@ def revoke(grantee: User | Group, permission: str, prefix: str, cluster: str, ac
 
 @transaction.atomic
 def set_active(name: str, active: bool, actor: Actor | str) -> None:
-    """Activate or deactivate a user. Deactivating also revokes all sessions and API tokens."""
+    """Activate or deactivate a user. Deactivating also revokes all sessions and API tokens.
+
+    Raises:
+        UserChangeError: The user is unknown.
+    """
     user = get_user(name)
     user.is_active = active
     user.save(update_fields=["is_active"])
@@ -185,6 +207,11 @@ def end_sessions(user: User, keep_session_key: str = "") -> list[str]:
 
 
 def get_user(name: str) -> User:
+    """Return the user with this name.
+
+    Raises:
+        UserChangeError: There is none.
+    """
     user: User | None = get_user_model().objects.filter(username=name).first()
     if user is None:
         raise UserChangeError(f"Unknown user {name!r}.")
@@ -192,6 +219,11 @@ def get_user(name: str) -> User:
 
 
 def get_group(name: str) -> Group:
+    """Return the group with this name.
+
+    Raises:
+        UserChangeError: There is none.
+    """
     group = Group.objects.filter(name=name).first()
     if group is None:
         available = ", ".join(Group.objects.order_by("name").values_list("name", flat=True))

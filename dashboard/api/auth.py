@@ -28,6 +28,9 @@ async def authenticate(request: HttpRequest) -> SignedInUser:
 
     Large bodies are left unread until the request has been authenticated. This function then reads a JSON body. File
     uploads are read later, by `dashboard.api.uploads`.
+
+    Raises:
+        RequestError: Nobody is signed in, the user cannot view the cluster, or the body has the wrong content type.
     """
     user: permissions.AnyUser
     token = token_auth.get_bearer_token(request)

@@ -70,6 +70,11 @@ class AuditEntry(models.Model):
         constraints = [models.UniqueConstraint(fields=["user", "request_id"], name="unique_audit_request_id")]
 
     def save(self, *args: Any, **kwargs: Any) -> None:
+        """Store a new entry.
+
+        Raises:
+            ImmutableEntryError: The entry has been stored before.
+        """
         if not self._state.adding:
             raise ImmutableEntryError("Audit log entries cannot be modified.")
         super().save(*args, **kwargs)

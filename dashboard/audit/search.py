@@ -130,7 +130,11 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
 def get_page(
     filters: Filters, visibility: Visibility, before: int | None, limit: int
 ) -> tuple[list[AuditEntry], int | None]:
-    """Return up to ``limit`` entries with an ID below ``before``, and the cursor of the next page, if any."""
+    """Return up to ``limit`` entries with an ID below ``before``, and the cursor of the next page, if any.
+
+    Raises:
+        InvalidFilterError: A filter is malformed.
+    """
     entries = search(filters, visibility)
     if before is not None:
         entries = entries.filter(pk__lt=before)

@@ -95,7 +95,11 @@ class Api:
         return self.send("GET", endpoint, **query)
 
     def send(self, method: str, endpoint: str, body: Json | BinaryIO | None = None, /, **query: object) -> Any:
-        """Send a JSON object or an export file, and return the decoded response."""
+        """Send a JSON object or an export file, and return the decoded response.
+
+        Raises:
+            ApiError: The request failed, or the response is not the expected JSON.
+        """
         with self.open(method, endpoint, body, **query) as response:
             if response.headers.get("Content-Type") != "application/json":
                 raise self._unexpected(response)
@@ -105,7 +109,11 @@ class Api:
     def open(
         self, method: str, endpoint: str, body: Json | BinaryIO | None = None, /, **query: object
     ) -> Iterator[urllib3.BaseHTTPResponse]:
-        """Send a request, and yield the response before its body has been read."""
+        """Send a request, and yield the response before its body has been read.
+
+        Raises:
+            ApiError: The response is an error, or there is none. The code is then ``unknown``.
+        """
         url = f"{self.url}/api{endpoint}?{urlencode(_omit_unset(query), doseq=True, errors='surrogateescape')}"
         headers = {"Authorization": f"Bearer {self._connection.token}"}
         content: dict[str, Any] = {}

@@ -129,6 +129,11 @@ class ExportWriter:
         return self._hash(_encoder.encode_lines([header]))
 
     def encode_znodes(self, items: Sequence[ZnodeItem]) -> bytes:
+        """Encode znodes for an export file.
+
+        Raises:
+            InvalidExportError: A value exceeds the size limit.
+        """
         for item in items:
             self.znodes += 1
             check_data_length(item.data, line_number=self.znodes + 1)  # The header is line 1.

@@ -127,7 +127,11 @@ class FileSource:
         self._original_path = ""
 
     async def get_original_path(self) -> str:
-        """Return the path that the subtree was exported from, or "" if the file does not record it."""
+        """Return the path that the subtree was exported from, or "" if the file does not record it.
+
+        Raises:
+            JobFailedError: The file is invalid, or cannot be read.
+        """
         async with aclosing(self.items()) as items:
             await anext(items, None)
         return self._original_path

@@ -117,7 +117,11 @@ class AuthorizedHub:
         return await self._hub.call(command, params, self._user.get_username(), before_send=check)
 
     async def get_snapshots(self, topics: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
-        """Return the current values of ``topics``, omitting those that do not arrive in time."""
+        """Return the current values of ``topics``, omitting those that do not arrive in time.
+
+        Raises:
+            CallError: The user has lost their access.
+        """
         await self.recheck()
         snapshots = await self._hub.fetch_topics(topics, timeout_seconds)
         if not has_current_invite(self._user):  # The bridge may have connected only now.

@@ -50,7 +50,11 @@ def convert_fields(values: Mapping[str, Any], struct: type[msgspec.Struct], *, f
 
 
 def describe_type(annotation: Any) -> str:
-    """Return a phrase for the valid values of a field, such as "an integer from 1 to 65535"."""
+    """Return a phrase for the valid values of a field, such as "an integer from 1 to 65535".
+
+    Raises:
+        TypeError: The type has no description.
+    """
     if get_origin(annotation) is Annotated and (title := get_args(annotation)[-1].title):
         return str(title)
     match inspect.type_info(annotation):

@@ -16,6 +16,11 @@ Table = MutableMapping[str, Any]
 
 
 def decode(content: bytes, file: str) -> str:
+    """Return the text of a configuration file.
+
+    Raises:
+        ConfigError: The file is too large, or is not UTF-8.
+    """
     if len(content) > MAX_CONFIG_FILE_BYTES:
         raise ConfigError(f"{file} has {len(content)} bytes, but the limit is {MAX_CONFIG_FILE_BYTES}.")
     try:
@@ -25,6 +30,11 @@ def decode(content: bytes, file: str) -> str:
 
 
 def parse_document(text: str, file: str) -> dict[str, Any]:
+    """Parse a configuration file.
+
+    Raises:
+        ConfigError: It is not valid TOML, or not a JSON object.
+    """
     is_json = file.endswith(".json")
     try:
         document = json.loads(text) if is_json else tomllib.loads(text)

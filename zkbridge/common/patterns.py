@@ -53,6 +53,9 @@ def glob_to_regex(glob: str, target: SearchTarget) -> str:
 
     A path glob that starts with '/' must match the full path. Any other path glob must match the trailing segments of
     the path. A data glob must match a full line.
+
+    Raises:
+        InvalidTopicError: The glob is malformed.
     """
     if target == "path":
         any_character = "[^/]"

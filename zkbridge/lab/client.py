@@ -60,7 +60,11 @@ class LabClient:
         self._timeout_seconds = timeout_seconds
 
     async def call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
-        """Run a command on a new connection, and return its result."""
+        """Run a command on a new connection, and return its result.
+
+        Raises:
+            LabError: The command failed, or got no response. The code is then ``unknown``.
+        """
         try:
             async with asyncio.timeout(self._timeout_seconds), contextlib.AsyncExitStack() as stack:
                 try:

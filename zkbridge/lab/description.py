@@ -73,6 +73,11 @@ def write(run_dir: Path, description: LabDescription) -> None:
 
 
 def read(run_dir: Path | str) -> LabDescription:
+    """Read the description of the lab in ``run_dir``.
+
+    Raises:
+        NoLabError: It is missing or unreadable.
+    """
     path = Path(run_dir, FILE_NAME)
     try:
         return msgspec.json.decode(path.read_bytes(), type=LabDescription)

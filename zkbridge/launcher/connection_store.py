@@ -97,6 +97,11 @@ class ConnectionStore:
         return self._parse(self._read())
 
     def list_entries(self) -> dict[str, Entry]:
+        """Return the clusters as the form shows them.
+
+        Raises:
+            ConfigError: The file cannot be read.
+        """
         return self._list_entries(self._read())
 
     def list_notices(self) -> list[str]:

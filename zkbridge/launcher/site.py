@@ -303,7 +303,11 @@ class Site(ABC):
         self.supervisor.launch(msgspec.structs.replace(program, grace_seconds=BRIDGE_GRACE_SECONDS))
 
     async def start_web(self, *, invites_viewers: bool = False) -> None:
-        """Migrate the database, create the login links, and start daphne. The secret key must exist."""
+        """Migrate the database, create the login links, and start daphne. The secret key must exist.
+
+        Raises:
+            StartupError: A step failed or timed out.
+        """
         roles = []
         if self.link_delivery is not LinkDelivery.COMMAND:
             roles += ["admin", "viewer"] if invites_viewers else ["admin"]
@@ -402,7 +406,11 @@ class Site(ABC):
             raise StartupError(self._format_failure(name, f"was not ready after {STEP_TIMEOUT_SECONDS:g} s"))
 
     async def wait_until_live(self) -> Status:
-        """Wait until the bridge of the first cluster is live, and has checked the servers."""
+        """Wait until the bridge of the first cluster is live, and has checked the servers.
+
+        Raises:
+            StartupError: That takes more than `STEP_TIMEOUT_SECONDS`.
+        """
         first = self.bridges[0]
         try:
             async with asyncio.timeout(STEP_TIMEOUT_SECONDS):

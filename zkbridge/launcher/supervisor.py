@@ -151,6 +151,9 @@ class Supervisor:
         """Send a signal to a running process and return its pid.
 
         SIGTERM is followed by SIGCONT, so that a paused process can exit.
+
+        Raises:
+            CommandError: The process is not running.
         """
         if name not in self._running:
             raise CommandError("invalid-state", f"{name} is not running.")

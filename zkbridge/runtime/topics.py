@@ -76,6 +76,9 @@ class TopicRegistry:
             version: Returns the change count of a dependency that varies with the topic's parameters, such as one
                 znode, and therefore has no signal for ``depends_on``. The count is added to the topic's `revision`.
                 The caller must send the `changed` signal when the count increases.
+
+        Raises:
+            ValueError: The name is already registered.
         """
         if name in self._declarations:
             raise ValueError(f"The topic {name} is already registered.")

@@ -138,6 +138,8 @@ class Directory(NamedTuple):
 class ClusterDirectories:
     """The directories under ``history_root`` and under each ``history_dir`` that has been used with it.
 
+    Each method that reads or changes them raises `StorageError` if a file or directory cannot be used.
+
     The methods raise `StorageError`, with the path, if a directory is in use or cannot be read or moved.
 
     Args:

@@ -155,7 +155,11 @@ class AdminServerClient:
         return zxid, reply.timestamp * 1000.0
 
     async def run_command(self, host: str, port: int, command: str, response_type: type[T]) -> T:
-        """Run an AdminServer command and decode its response."""
+        """Run an AdminServer command and decode its response.
+
+        Raises:
+            AdminServerError: The request failed, or the response is too large or not from AdminServer.
+        """
         reply: T = await self._get(host, port, command, response_type)
         return reply
 

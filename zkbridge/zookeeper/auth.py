@@ -79,6 +79,9 @@ class ClusterCredentials:
 
         The function may return False even though access is granted, because only the server knows some of the client's
         identities, such as its IP address and its certificate name.
+
+        Raises:
+            SettingError: A file with credentials is unusable.
         """
         identities = {("world", "anyone")}
         user, _, password = self._read_digest().partition(":")

@@ -78,7 +78,11 @@ async def connect(
 async def open_session(
     connection: WireConnection, host: str, credentials: ClusterCredentials | DigestCredentials | None
 ) -> int:
-    """Open a short-lived session, and return its ID."""
+    """Open a short-lived session, and return its ID.
+
+    Raises:
+        ProbeSessionError: The server did not open a session.
+    """
     granted = await connection.handshake(
         Connect(
             protocol_version=0,

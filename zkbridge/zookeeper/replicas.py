@@ -56,6 +56,9 @@ class Replicas:
         A single sync is not enough. The leader answers a sync immediately, even if it has yet to apply a transaction
         that is already visible on a follower. The sync is therefore repeated until every server's reply header
         includes that transaction's zxid or a later one.
+
+        Raises:
+            ScanError: A server did not catch up within `CATCH_UP_TIMEOUT_SECONDS`.
         """
         # Skip zxids whose counter is 0. They are not transactions: a new leader reports one, but followers never do.
         zxids = (session.zxid for session in self._sessions.values())

@@ -59,7 +59,11 @@ def encode_string(value: str) -> bytes:
 
 
 def read_string(body: bytes, offset: int) -> tuple[str, int]:
-    """Return the string at ``offset`` and the offset after it. Invalid UTF-8 is replaced."""
+    """Return the string at ``offset`` and the offset after it. Invalid UTF-8 is replaced.
+
+    Raises:
+        MalformedReplyError: The string is truncated.
+    """
     (length,) = _INT.unpack_from(body, offset)
     start = offset + 4
     end = start + max(length, 0)

@@ -155,6 +155,11 @@ def read_acl_id_aversion_and_owner(znode: StoredZnode) -> tuple[int, int, int]:
 
 
 def unpack(layout: struct.Struct, buffer: Buffer, offset: int) -> tuple[Any, ...]:
+    """Unpack fixed-size fields.
+
+    Raises:
+        IncompleteData: The data ends before they do.
+    """
     if offset + layout.size > len(buffer):
         raise IncompleteData
     return layout.unpack_from(buffer, offset)
@@ -168,7 +173,11 @@ def end_offset(buffer: Buffer, start: int, length: int) -> int:
 
 
 def skip_field(buffer: Buffer, offset: int, max_bytes: int) -> int:
-    """Return the offset after a length-prefixed string or buffer."""
+    """Return the offset after a length-prefixed string or buffer.
+
+    Raises:
+        FieldLengthError: The length is impossible.
+    """
     (length,) = unpack(_INT, buffer, offset)
     if not -1 <= length <= max_bytes:
         raise FieldLengthError(length)

@@ -61,7 +61,11 @@ def type_of(record: bytes) -> int:
 
 
 def summarize_transaction(record: bytes) -> tuple[int, int, int, int, Path]:
-    """Return a record's session, cxid, time in ms, type and first path (or ''), without parsing the rest."""
+    """Return a record's session, cxid, time in ms, type and first path (or ''), without parsing the rest.
+
+    Raises:
+        FieldLengthError: The path has an impossible length.
+    """
     session, cxid, _, time_ms, kind = _TXN_HEADER.unpack_from(record)
     body_kind, offset = kind, TXN_HEADER_BYTES
     if kind == _MULTI and _INT.unpack_from(record, offset)[0] > 0:
@@ -88,7 +92,11 @@ def parse_transaction(record: bytes) -> Transaction:
 
 
 def parse_transaction_and_digest(record: bytes) -> tuple[Transaction, int | None]:
-    """Parse one record. Return the transaction, and the leader's digest of the resulting tree (None if absent)."""
+    """Parse one record. Return the transaction, and the leader's digest of the resulting tree (None if absent).
+
+    Raises:
+        MalformedReplyError: The record is truncated.
+    """
     try:
         session, cxid, zxid, time_ms, kind = _TXN_HEADER.unpack_from(record)
         if kind == _CREATE_SESSION:

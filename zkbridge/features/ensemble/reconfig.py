@@ -429,7 +429,11 @@ class ReconfigCommands:
         return parse_config(unpack(reply.value).data.decode(errors="replace"))
 
     async def preview(self, request: Reconfigure) -> ReconfigPreview:
-        """Preview a change, or describe the current state if the request is empty."""
+        """Preview a change, or describe the current state if the request is empty.
+
+        Raises:
+            CommandError: The change is invalid, or the configuration cannot be read.
+        """
         change, preview = await self._plan_and_preview(request)
         is_disabled = await self._is_disabled(change.before)
         refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()

@@ -176,6 +176,9 @@ class FrameRecorder:
         """Summarize the recording for the time bar.
 
         Every page requests this summary, so return an empty one instead of raising an error if recording is disabled.
+
+        Raises:
+            CommandError: The recording cannot be read.
         """
         now = self._clock()
         if not self._config:

@@ -80,6 +80,11 @@ class TreePlaybackCommands:
         dispatcher.register(calls.RECORDING_TREE, self.read)
 
     async def read(self, request: ReadTree) -> RecordedTree:
+        """Return the tree's frames and changes for a recording file.
+
+        Raises:
+            CommandError: The range is too large or unavailable, or read access to its values cannot be checked.
+        """
         first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
         max_value_bytes = znode_topic.MAX_PREVIEW_BYTES if request.include_data else 0
         recording = await self._history.read_tree_and_changes(

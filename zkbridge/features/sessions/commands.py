@@ -89,6 +89,11 @@ class SessionExpiryCommands:
         return self._registry.expiry_preview(format_hex(parse_session_id(request.id)))
 
     async def expire(self, request: ExpireSession) -> ExpiredSession:
+        """Expire another client's session.
+
+        Raises:
+            CommandError: The session may own hidden znodes, or could not be expired.
+        """
         session = parse_session_id(request.id)
         if self._hidden.hidden:
             raise CommandError(

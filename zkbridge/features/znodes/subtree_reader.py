@@ -98,6 +98,11 @@ class PageReader:
         self._absolute = client.session.hosts.to_absolute
 
     async def read_revisions(self, request: ReadRevisions) -> Revisions:
+        """Read the current revision of each requested znode.
+
+        Raises:
+            CommandError: A read failed.
+        """
         # A packed znode or an error code for each path.
         results: dict[str, bytes | int] = {}
         small_paths = await self._select_small(request.paths)
@@ -437,6 +442,11 @@ class SubtreeTotals(msgspec.Struct):
 
 
 def validate_page_request(request: ReadSubtreePage) -> None:
+    """Check the cursor and the size of a requested page.
+
+    Raises:
+        CommandError: One of them is out of range.
+    """
     validate_path(request.path)
     if request.after:
         validate_path(request.after)

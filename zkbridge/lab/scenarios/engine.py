@@ -188,6 +188,11 @@ class ScenarioEngine:
     # Commands
 
     async def run(self, request: RunScenario) -> RunReference:
+        """Start a scenario.
+
+        Raises:
+            CommandError: It is unknown or cannot run now, another one is running, or the cluster hides znodes.
+        """
         scenario = self._scenarios.get(request.name)
         if scenario is None:
             names = ", ".join(self._scenarios)
