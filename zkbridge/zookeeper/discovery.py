@@ -8,6 +8,7 @@ when necessary.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import socket
 import time
@@ -27,9 +28,10 @@ from zkbridge.model.observations import Member, format_address
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.four_letter_words import FourLetterWordError
 from zkbridge.zookeeper.probe_session import ProbeSessionError, close_session, connect, open_session, sample_session
 from zkbridge.zookeeper.session import Session
-from zkbridge.zookeeper.srvr import SrvrReply
+from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.timers import aligned_delay
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -97,7 +99,7 @@ class Discovery:
         monotonic: Callable[[], float] = time.monotonic,
         on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
-        self._config = config
+        self._stored_config = config
         self._hosts = hosts
         self._session = session
         self._tree = tree
@@ -111,6 +113,7 @@ class Discovery:
         # The connect string entry that the session is connected to, and the IP address that this entry resolved to.
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
+        self._is_standalone = False  # As last reported by the server of the session.
         # A server counts as part of the shown installation if its zxid lies between the zxids that the bridge's session
         # sees before and after the sample. Samples are taken one at a time, because concurrent samples would widen
         # that range, and a foreign server's zxid would be more likely to fall within it by chance.
@@ -189,6 +192,12 @@ class Discovery:
         state = self._state(address)
         previous = state.last_reply
         state.last_reply = reply
+        if (
+            self._session_address is not None
+            and self._session_address[0] == address
+            and not self._reaches_foreign(address)
+        ):
+            self._note_session_mode(reply)
         if reply is None or reply.mode not in _SESSION_GRANTING_MODES or not member.has_final_id:
             return member
         if previous is None or not reply.continues(previous):
@@ -216,14 +225,29 @@ class Discovery:
         # agreed to replace the shown tree.
         if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
             self._session_address = (address, ip)
+            reply = self._state(address).last_reply
+            if reply is None or reply.mode not in _SESSION_GRANTING_MODES or self._is_standalone:
+                # The probes follow the configuration, which may not lead them to this address.
+                with contextlib.suppress(FourLetterWordError):
+                    reply = await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0])
+            self._note_session_mode(reply)
             return True
         return False
+
+    def _note_session_mode(self, reply: SrvrReply | None) -> None:
+        if reply is not None and reply.mode in _SESSION_GRANTING_MODES:
+            self._is_standalone = reply.mode == "standalone"
+
+    def _config(self) -> str | None:
+        """Return the configuration in force. A former member that runs standalone still stores that of its ensemble."""
+        config = self._stored_config()
+        return "" if config and self._is_standalone else config
 
     async def _is_same_installation(self, connection: WireConnection, address: Address, ip: str) -> bool:
         is_verified = self._session_address == (address, ip) or ip in self._state(address).verified_ips
         if is_verified and not self._reaches_foreign(address):
             return True
-        config = self._config()
+        config = self._stored_config()
         if config is not None and not await installation.has_same_members(connection, config):
             return False
         if self._is_direct() and not self._reaches_foreign(address):
@@ -339,7 +363,9 @@ class Discovery:
             raise ProbeSessionError("Zooscope's session moved during the comparison")
         # A leader answers a sync without asking its followers, so a deposed one keeps reporting its old zxid until it
         # notices. Zxids of different epochs therefore prove nothing about a server that looks like one of ours.
-        spans_epochs = sample.first_zxid >> 32 != zxid_before >> 32
+        reply = self._state(address).last_reply
+        has_standalone = self._is_standalone or (reply is not None and reply.mode == "standalone")
+        spans_epochs = sample.first_zxid >> 32 != zxid_before >> 32 and not has_standalone
         if not is_same and spans_epochs and await self._has_same_members_and_znodes(address, ip, credentials):
             raise ProbeSessionError("the servers disagree about the current epoch")
         return sample.server_byte if is_same else FOREIGN_SERVER

@@ -37,12 +37,14 @@ class StockEnsemble(RunningEnsemble):
     server, it runs in standalone mode.
     """
 
+    former_member = ""  # It runs standalone from its next start.
+
     def launch(self, server: str) -> None:
         file = self.home(server) / "zoo.cfg"
         lines = [re.sub(r"^(server\.\d+=[^;]*);.*", r"\1", line) for line in file.read_text().splitlines()]
         removed = ["reconfig", "4lw.", "admin.", "clientPort", "standalone"]
-        if len(self.plan.ports) == 1:
-            removed.append("server.")
+        if len(self.plan.ports) == 1 or server == self.former_member:
+            removed += ["server.", "dynamicConfigFile"]
         lines = [line for line in lines if not line.startswith(tuple(removed))]
         lines += [f"clientPort={self.ports[int(server) - 1]}", "admin.enableServer=false"]
         file.write_text("\n".join(lines) + "\n")
@@ -277,10 +279,12 @@ async def test_state_of_every_server_is_unknown_behind_a_load_balancer(start: En
 
 async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Path) -> None:
     class WithObserver(StockEnsemble):
-        def launch(self, server: str) -> None:
-            file = self.home(server) / "zoo.cfg"
-            file.write_text(re.sub(r"(server\.4=.*):participant", r"\1:observer", file.read_text()))
-            super().launch(server)
+        former_member = ""  # It runs standalone from its next start.
+
+    def launch(self, server: str) -> None:
+        file = self.home(server) / "zoo.cfg"
+        file.write_text(re.sub(r"(server\.4=.*):participant", r"\1:observer", file.read_text()))
+        super().launch(server)
 
     with WithObserver(tmp_path, 4) as ensemble:
         async with watch(ensemble.ports[3]) as view:
@@ -289,3 +293,25 @@ async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Pat
             )
             await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
             view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:")
+
+
+async def test_former_member_is_standalone_despite_its_stored_configuration(start: EnsembleFactory) -> None:
+    ensemble = start(3, snapCount="10")
+    ensemble.create("/app", writes=50)  # Only a snapshot stores the configuration.
+    server = ensemble.former_member = ensemble.leader()  # The others then move on to another epoch.
+    ensemble.kill(server)
+    ensemble.launch(server)
+    RunningEnsemble.wait_until_serving(ensemble)
+    members = ensemble.ports
+    port = members.pop(int(server) - 1)
+    with connected(f"{HOST}:{port}") as client:
+        assert client.get("/zookeeper/config")[0].count(b"server.") == 3
+    async with watch(port) as view:
+        await view.until_headline("1 of 1 up: can lose none")
+        await view.until(
+            "it is no longer fault tolerant", lambda: "fault-tolerance" in str(view.values["health"].get("advice"))
+        )
+        view.assert_never_shown("2 of 3")
+    for ports in ([port, *members], [*members, port]):
+        async with watch(*ports) as view:
+            await view.until("the problem is active", lambda: "separate-installations:ensemble" in view.problems)
