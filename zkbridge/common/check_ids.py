@@ -17,6 +17,7 @@ BUILT_IN_CHECKS = frozenset(
         "even-voters",
         "fault-tolerance",
         "file-descriptors",
+        "frequent-restarts",
         "internal-error",
         "jvm-pauses",
         "known-defects",

@@ -291,6 +291,7 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     certificate: CertificateValidity | None = None
     response_bytes: int | None = None  # Since the process started. ZooKeeper 3.6 does not report them.
     paths: dict[Path, PathTraffic] | None = None  # Totals by absolute path, or None if there are too many paths.
+    looking_count: int | None = None  # How often the process has started to look for a leader (QuorumPeer.run).
 
 
 WatchEventKind = Literal["created", "deleted", "data", "children"]

@@ -80,7 +80,12 @@ def _connect(file: str) -> sqlite3.Connection:
 
 # The version also covers the JSON in the tables: the records, the edited rules, the markers and the recorded topics.
 DATABASE_FORMAT = FileFormat(
-    DATABASE_FILE, _connect, SQLITE_COLUMNS_QUERY, _SCHEMA, migrations=(lambda connection: None,), oldest_version=2
+    DATABASE_FILE,
+    _connect,
+    SQLITE_COLUMNS_QUERY,
+    _SCHEMA,
+    migrations=(lambda connection: None, lambda connection: None),
+    oldest_version=2,
 )
 
 

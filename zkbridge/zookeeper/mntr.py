@@ -40,6 +40,7 @@ _COUNTERS = (
     "stale_sessions_expired",
     "throttled_ops",
     "response_bytes",
+    "looking_count",
 )
 _SUMMARIES = (
     "election_time",
@@ -182,6 +183,7 @@ def build_report(server: str, at: Ms, source: Any, metrics: Mapping[str, Any]) -
         session_counters=get_session_counters(),
         connection_requests=get_int("connection_request_count"),
         response_bytes=get_int("response_bytes"),
+        looking_count=get_int("looking_count"),
         paths=metrics.get("paths"),
         faults=FaultCounters(
             fsyncs=get_summary("fsynctime"),

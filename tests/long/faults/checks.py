@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal, NamedTuple
@@ -42,6 +43,7 @@ DATA_LOSS = "data-loss"
 AVAILABILITY_CHECKS = (ENSEMBLE_UNAVAILABLE, SERVER_UNAVAILABLE, DISCONNECTED, DATA_LOSS)
 # A harmless interruption is notified if its subject is flapping: (total of the unreported interruptions, window).
 FLAPPING_SECONDS = {ENSEMBLE_UNAVAILABLE: (12.0, 60.0), SERVER_UNAVAILABLE: (30.0, 150.0)}
+FREQUENT_RESTARTS = "frequent-restarts"
 SESSION_EXPIRIES = "session-expiries"
 SESSION_EXPIRIES_WINDOW_SECONDS = 60
 
@@ -254,6 +256,10 @@ def _is_justified(truth: Truth, sent: Notification) -> bool:
         # The probing client's sessions survive a shorter outage, so those that expired were Zooscope's own.
         long_outages = (outage for outage in truth.outages if outage.seconds > PROBE_SESSION_TIMEOUT_SECONDS)
         return any(outage.overlaps(sent.at - SESSION_EXPIRIES_WINDOW_SECONDS, sent.at) for outage in long_outages)
+    elif problem.check == FREQUENT_RESTARTS:
+        runs = [state for state in truth.record.states if state.condition == "running"]
+        restarts = Counter(run.server for run in runs if truth.record.period.start < run.start <= sent.at)
+        return max(restarts.values(), default=0) >= 3 or restarts.total() >= len(truth.record.addresses) + 2
     else:  # Other warnings, such as of a slow fsync, depend on the machine.
         return True
     is_flapping = _is_flapping(truth, problem, causes, sent.at)

@@ -12,6 +12,7 @@ from zkbridge.features.ensemble.events import EnsembleEvents
 from zkbridge.features.ensemble.evidence import ServerProcess
 from zkbridge.features.ensemble.load import LoadTracker
 from zkbridge.features.ensemble.reconfig import ReconfigCommands
+from zkbridge.features.ensemble.restarts import RestartDetector
 from zkbridge.features.ensemble.rolling_restart import RestartPlan
 from zkbridge.features.ensemble.servers_topic import ServerDetails
 from zkbridge.features.ensemble.state import EnsembleState
@@ -60,6 +61,7 @@ class EnsembleFeature:
         roles_changed: Sent with the ID, the old role and the new role of each server whose role has changed.
         reconfigured: Sent when the membership has changed.
         restart_finished: Sent with the restarted servers and the user when a rolling restart is complete.
+        unplanned_restart: Sent with a server and the time, if it has restarted outside a rolling restart.
         probed: Sent with the ensemble after each round of probes.
         sampled: Sent once per second with the ensemble, or with None before the first probe.
     """
@@ -77,12 +79,14 @@ class EnsembleFeature:
         self.roles_changed: Signal[[Sequence[tuple[str, Role, Role]], Ms]] = Signal()
         self.reconfigured: Signal[[MembershipChange, Ms]] = Signal()
         self.restart_finished: Signal[[Sequence[str], str, Ms]] = Signal()
+        self.unplanned_restart: Signal[[str, Ms]] = Signal()
         self.probed: Signal[[Ensemble, Ms]] = Signal()
         self.sampled: Signal[[Ensemble | None, Ms]] = Signal()
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
         self._history = self._server_details.leader_history
         self._events = EnsembleEvents(self.state, self._history, context.event_observed.send)
+        self._restarts = RestartDetector(self.state.evidence, self.restart_plan.note_rejoin, self._on_restart)
         self._overhead_meter = OverheadMeter()
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
@@ -242,7 +246,8 @@ class EnsembleFeature:
 
     def _finish_probe_round(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         ensemble = self.state.value(now_ms)
-        has_completed = self.restart_plan.update(ensemble, self.state.is_out_of_service, now_ms)
+        self._restarts.update()
+        has_completed = self.restart_plan.update(ensemble, now_ms)
         restart = self.restart_plan.value
         if has_completed and restart is not None:
             restarted = [server_id for server_id, server in restart.servers.items() if server.state == "restarted"]
@@ -262,7 +267,11 @@ class EnsembleFeature:
         self._server_details.add_details(report)
         self.state.add_leader_report(report)
         self.load.add_report(report)
-        self.restart_plan.add_report(report)
+        self._restarts.add_report(report)
+
+    def _on_restart(self, server_id: str, serving_since: Ms) -> None:
+        if not self.restart_plan.note_restart(server_id, serving_since):
+            self.unplanned_restart.send(server_id, serving_since)
 
     def _on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
         formatted = [format_address(*address) for address in addresses]

@@ -1,8 +1,7 @@
 """Track a rolling restart: which server is next, and whether it is safe to restart it now.
 
-Restarts are inferred from polling, so tracking works regardless of who restarts the servers. A server counts as
-restarted when it stops responding and later serves again. Probes can also time out without a restart, so if timeouts
-were the only sign of the outage, the server's uptime must confirm the restart. This module performs no I/O.
+Restarts are inferred from polling (see `restarts`), so tracking works regardless of who restarts the servers. Since
+they are expected here, it is also enough that a server stops responding and then rejoins. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -11,11 +10,11 @@ from collections.abc import Callable, Iterable
 
 import msgspec
 
-from zkbridge.model.observations import ServerMetricsReport
+from zkbridge.features.ensemble.events import REPORTED_TIME_ERROR_MS
 from zkbridge.model.quorum import QuorumRule
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart, Server
+from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart
 from zkbridge.protocol.events import Event
 
 # A server counts as in sync if it is at most this many transactions behind the leader. The leader keeps the same number
@@ -40,10 +39,9 @@ class RestartPlan:
         self.is_automatic = is_automatic
         self.value: RollingRestart | None = None
         self.restarting = set[str]()
-        # The previous entries of the servers that were marked as restarting only because their probes timed out. An
-        # entry is restored if its server turns out not to have restarted.
+        # The previous entries of the servers that have stopped responding, until they rejoin. An entry is restored if
+        # its server turns out to have been serving all along.
         self._unconfirmed: dict[str, RestartedServer] = {}
-        self._reports: dict[str, ServerMetricsReport] = {}
 
     @property
     def in_progress(self) -> bool:
@@ -70,7 +68,6 @@ class RestartPlan:
                 message = "There is only one voter."
             raise CommandError("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
         self._unconfirmed.clear()
-        self._reports.clear()
         servers = {server_id: RestartedServer() for server_id in ensemble.servers}
         self._send_event(Event("rolling-restart-started", now, "user", user=user))
         self.value = self._advance(RollingRestart(user, now, servers, message="", forced=force), ensemble, now)
@@ -86,11 +83,22 @@ class RestartPlan:
         """End the rolling restart with ``message`` as the reason. Raise `CommandError` if none is in progress."""
         self.value = self._finish(self._require_in_progress(), message, now)
 
-    def add_report(self, report: ServerMetricsReport) -> None:
-        if self.in_progress:
-            self._reports[report.server] = report
+    def note_rejoin(self, server_id: str) -> None:
+        self._unconfirmed.pop(server_id, None)
 
-    def update(self, ensemble: Ensemble, is_out_of_service: Callable[[str], bool], now: Ms) -> bool:
+    def note_restart(self, server_id: str, serving_since: Ms) -> bool:
+        """Record a detected restart, and return whether it is part of the rolling restart."""
+        progress = self.value
+        if progress is None or server_id not in progress.servers or serving_since < progress.started_at:
+            return False
+        entry = progress.servers[server_id]
+        if entry.up_at is not None:  # The metrics confirm a restart a few seconds after the probes.
+            return serving_since <= entry.up_at + REPORTED_TIME_ERROR_MS
+        if self.in_progress:
+            self.value = _with_server(progress, server_id, RestartedServer("restarted", entry.down_at, serving_since))
+        return self.in_progress
+
+    def update(self, ensemble: Ensemble, now: Ms) -> bool:
         """Apply the current server states, and return True if the rolling restart has just completed."""
         self.restarting.clear()
         progress = self.value
@@ -105,31 +113,14 @@ class RestartPlan:
                 self._unconfirmed[server_id] = entry
                 progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
             elif server.role in SERVING_ROLES and entry.state == "restarting":
-                progress = _with_server(progress, server_id, self._resolve_restart(server, entry))
+                restarted = RestartedServer("restarted", entry.down_at, server.since)
+                progress = _with_server(progress, server_id, self._unconfirmed.pop(server_id, restarted))
             elif (
                 entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < EXPECTED_DOWNTIME_MS
             ):
                 self.restarting.add(server_id)
-            if is_out_of_service(server_id):
-                self._unconfirmed.pop(server_id, None)
         self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
-
-    def _resolve_restart(self, server: Server, entry: RestartedServer) -> RestartedServer:
-        """Return the new entry for a server that was marked as restarting and is now serving again.
-
-        If the server's uptime is needed to confirm the restart but has not been reported yet, return ``entry`` as is.
-        """
-        restarted = RestartedServer("restarted", entry.down_at, server.since)
-        previous = self._unconfirmed.get(server.id)
-        if previous is None:
-            return restarted
-        if server.contact != "responding":  # Other servers report that this server is still in the quorum.
-            return previous
-        report = self._reports.get(server.id)
-        if report is None or report.at < server.since:
-            return entry
-        return restarted if (report.serving_since or 0) > (entry.down_at or 0) else previous
 
     def _require_in_progress(self) -> RollingRestart:
         if self.value is None or self.value.ended_at is not None:

@@ -287,10 +287,6 @@ class EnsembleState:
     def role(self, server_id: str) -> Role:
         return self._roles[server_id][0] if server_id in self._roles else "unknown"
 
-    def is_out_of_service(self, server_id: str) -> bool:
-        """Return whether there is more than a timeout to show that a server is not serving clients."""
-        return self.role(server_id) in (*NOT_SERVING_ROLES, "down") or self.evidence.servers[server_id].is_refusing
-
     def epoch(self) -> int | None:
         """Return the epoch of the current leader, if it is known."""
         return (self.evidence.epoch or None) if self.leader else None

@@ -25,6 +25,7 @@ from zkbridge.features.health.report import (
     build_report,
     rank_problems,
 )
+from zkbridge.features.health.restarts import RestartMonitor
 from zkbridge.features.health.rules import RuleMonitor
 from zkbridge.features.health.scan_commands import ScanCommands, create_scanners
 from zkbridge.features.health.scans import ScanMonitor
@@ -147,6 +148,7 @@ class HealthFeature:
         self.rule_monitor = RuleMonitor(context, applications, ensemble, sessions, servers.reports, self.tracker)
         self._application_monitor = ApplicationMonitor(context, applications, sessions.ended, self.tracker)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
+        self._restart_monitor = RestartMonitor(ensemble)
         monitors: list[Monitor] = [
             ZooscopeMonitor(context, self.tree_monitor),
             QuorumMonitor(context, ensemble, applications.detector),
@@ -156,6 +158,8 @@ class HealthFeature:
             self.scan_monitor,
             self.rule_monitor,
         ]
+        if not (context.profile.is_managed or is_one_shot):  # The lab restarts its servers on purpose.
+            monitors.append(self._restart_monitor)
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
@@ -226,6 +230,7 @@ class HealthFeature:
         self.tracker.persist(records)
         self._incidents.persist(records)
         self._oversized.persist(records)
+        self._restart_monitor.persist(records)
         self._silences.persist(records)
 
     def silence(self, request: CreateSilence, now_ms: Ms) -> Silence:

@@ -87,7 +87,7 @@ EVEN_VOTERS = Check(
     remedy="Add a voter, or turn one into an observer.",
 )
 
-_UNKNOWN_MEMBERS = "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`."
+UNKNOWN_MEMBERS = "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`."
 _ONLY_COPY_REMEDY = (
     "Stop each server that has not joined, and copy its `version-2` directories before anything else: joining "
     "overwrites its tree. Examine the copy with `zooscope datadir check`."
@@ -117,7 +117,7 @@ class QuorumMonitor:
         if not is_standalone and (state.provisional_ids or not state.has_probes):
             # A problem about an address would resolve and begin again once the server's ID is known.
             for check in (SERVER_UNAVAILABLE, REPLICA_LAG, FAULT_TOLERANCE, EVEN_VOTERS):
-                yield CheckResult(check, skip_reason=_UNKNOWN_MEMBERS)
+                yield CheckResult(check, skip_reason=UNKNOWN_MEMBERS)
             return
         yield self._check_servers(now_ms)
         yield self._check_lag(now_ms)

@@ -221,3 +221,30 @@ async def test_stream_of_a_wiped_ensemble_erases_no_history_until_the_loss_is_ac
             while "new" not in (names := await observer.read_recorded_names()):  # noqa: ASYNC110
                 await asyncio.sleep(0.1)
         assert "lost" not in names
+
+
+@pytest.mark.parametrize("words", ["srvr", "srvr,mntr"])
+async def test_only_crashed_servers_count_as_restarted(tmp_path: Path, words: str) -> None:
+    """Each crash of a leader makes the other servers rejoin, which resets their uptime and statistics too."""
+    with RunningEnsemble(tmp_path, 3, **{"4lw.commands.whitelist": words, "admin.enableServer": "false"}) as ensemble:
+        async with observing(ensemble) as observer:
+            features = observer.bridge.features
+            crashed: list[str] = []
+            detected: list[str] = []
+            features.ensemble.unplanned_restart.connect(lambda server, at: detected.append(server))
+            reports: list[str] = []
+            features.context.inputs.server_metrics.connect(lambda report, now_ms: reports.append(report.server))
+            for server in "32132":
+                await observer.until_live()
+                await until(lambda: len(observer.state.serving()) == 3)
+                reports.clear()
+                await until(lambda: min(map(reports.count, "123")) >= 2)
+                assert (detected, "frequent-restarts" in observer.checks) == (crashed, False)
+                ensemble.kill(server)
+                crashed.append(server)
+                if words == "srvr":  # It cannot tell a leader's unseen restart from an election.
+                    await until(lambda: observer.state.evidence.servers[crashed[-1]].is_refusing)
+                ensemble.launch(server)
+                await until(lambda: len(detected) >= len(crashed))
+            await until(lambda: "frequent-restarts" in observer.checks)
+            assert detected == crashed

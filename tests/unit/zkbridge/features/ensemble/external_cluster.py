@@ -20,6 +20,7 @@ class ExternalCluster(SimulatedCluster):
         can_commit: The result of the commit tests that the bridge asks for.
         outstanding: The number of requests that wait on each server.
         synced_followers: What the leader reports through ``mntr``, or None if that is not allowed.
+        received: The packet counter that each server reports.
         sent_events: The events that the features have sent.
     """
 
@@ -29,6 +30,7 @@ class ExternalCluster(SimulatedCluster):
         self.failure: ProbeFailure = "refused"
         self.can_commit = True
         self.outstanding = 0
+        self.received: dict[str, int] = {}
         self.synced_followers: int | None = None
         self.sent_events: list[Event] = []
         self.context.event_observed.connect(self.sent_events.append)
@@ -47,7 +49,8 @@ class ExternalCluster(SimulatedCluster):
             elif mode == "looking":
                 probes.append(Probe(member, self.now, "looking"))
             else:
-                probes.append(Probe(member, self.now, mode, zxid=(epoch << 32) + 7, outstanding=self.outstanding))  # type: ignore[arg-type]
+                counters = {"outstanding": self.outstanding, "received": self.received.get(server_id)}
+                probes.append(Probe(member, self.now, mode, zxid=(epoch << 32) + 7, **counters))  # type: ignore[arg-type]
         self.inputs.probes.send(tuple(probes), self.now)
         state = self.features.ensemble.state
         if servers := state.evidence.list_servers_to_test(self.now):

@@ -7,7 +7,7 @@ import pytest
 from tests.support.results import numbers_in
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.ensemble.external_cluster import UP, ExternalCluster, start_cluster
-from zkbridge.model.observations import ServerMetricsReport
+from zkbridge.model.observations import ProbeFailure
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import RollingRestart
 
@@ -68,24 +68,19 @@ def test_restart_waits_while_another_server_is_not_serving() -> None:
     assert progress(cluster).ended_at == cluster.now
 
 
-@pytest.mark.parametrize(("uptime_ms", "state"), [(3_600_000, "pending"), (None, "pending"), (500, "restarted")])
-def test_server_that_timed_out_counts_as_restarted_only_if_its_uptime_was_reset(
-    uptime_ms: int | None, state: str
+@pytest.mark.parametrize(("failure", "failed_polls"), [("timeout", 3), ("refused", 3), ("refused", 0)])
+@pytest.mark.parametrize(("received", "expected"), [(1_001, ("pending", "1")), (1, ("restarted", "3"))])
+def test_server_counts_as_restarted_only_if_its_statistics_were_reset(
+    failure: ProbeFailure, failed_polls: int, received: int, expected: tuple[str, str]
 ) -> None:
-    cluster = ExternalCluster()
-    cluster.failure = "timeout"
+    cluster = start_external_restart()
+    cluster.failure = failure
+    cluster.received["1"] = 1_000
     cluster.poll_for(1, **UP)
-    cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=False)
-    cluster.poll_for(3, s2="leader", s3="follower")
+    cluster.poll_for(failed_polls, s2="leader", s3="follower")
+    cluster.received["1"] = received
     cluster.poll_for(1, **UP)
-    assert (progress(cluster).servers["1"].state, progress(cluster).can_restart_next) == ("restarting", False)
-    serving_since = None if uptime_ms is None else cluster.now - uptime_ms
-    cluster.inputs.server_metrics.send(ServerMetricsReport("1", cluster.now, serving_since=serving_since), cluster.now)
-    cluster.poll_for(1, **UP)
-    assert (progress(cluster).servers["1"].state, progress(cluster).next_server) == (
-        state,
-        "1" if state == "pending" else "3",
-    )
+    assert (progress(cluster).servers["1"].state, progress(cluster).next_server) == expected
 
 
 def start_external_restart() -> ExternalCluster:

@@ -1,0 +1,121 @@
+"""Detect the restarts of servers, for the guided rolling restart and the ``frequent-restarts`` check.
+
+ZooKeeper does not report when its process started. The uptime and the counters of ``srvr`` start again whenever a
+server *rejoins* the quorum, as all do after an election. Only the counters of ``mntr`` last as long as the process. A
+failed probe alone proves nothing, because Zooscope may merely have lost contact.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from zkbridge.features.ensemble.evidence import SERVING_MODES, Evidence, ServerRecord
+from zkbridge.model.observations import Probe, ServerMetricsReport
+from zkbridge.protocol.base import Ms
+
+# ``mntr`` counts as available if it had answered this recently when the server was last serving.
+MAX_REPORT_AGE_MS = 15_000
+
+# A restart that takes longer than this leaves a refused probe. A server that was cut off is away for longer.
+MAX_UNSEEN_RESTART_MS = 2_500
+
+
+@dataclass
+class _Sighting:
+    """The last probe that found a server serving, the epoch at that time, and what the probes have shown since."""
+
+    probe: Probe
+    epoch: int
+    has_refused: bool = False
+    was_outside_quorum: bool = False
+
+    def shows_rejoin(self, probe: Probe) -> bool:
+        if self.was_outside_quorum or probe.mode != self.probe.mode:
+            return True
+        if probe.received is None or self.probe.received is None:
+            return self.has_refused
+        return probe.received < self.probe.received
+
+
+class RestartDetector:
+    """Compare each server's figures with its previous ones.
+
+    Args:
+        on_rejoin: Called with the ID of a server that serves again, after a restart, an election or a partition.
+        on_restart: Called with the ID of a restarted server, and the time since which it has been serving.
+    """
+
+    def __init__(
+        self, evidence: Evidence, on_rejoin: Callable[[str], None], on_restart: Callable[[str, Ms], None]
+    ) -> None:
+        self._evidence = evidence
+        self._on_rejoin = on_rejoin
+        self._on_restart = on_restart
+        self._sightings: dict[str, _Sighting] = {}
+        self._reports: dict[str, ServerMetricsReport] = {}
+
+    def update(self) -> None:
+        """Examine the latest round of probes."""
+        servers = self._evidence.servers
+        for server_id in (self._sightings.keys() | self._reports.keys()) - servers.keys():
+            self._sightings.pop(server_id, None)
+            self._reports.pop(server_id, None)
+        for server_id, record in servers.items():
+            if record.probe.member.has_final_id:  # An address can lead to another server each time.
+                self._examine(server_id, record)
+
+    def add_report(self, report: ServerMetricsReport) -> None:
+        record = self._evidence.servers.get(report.server)
+        if record is None or not record.is_serving or report.server not in self._sightings:
+            return
+        if report.serving_since is None or report.looking_count is None:
+            return
+        previous = self._reports.get(report.server)
+        self._reports[report.server] = report
+        if previous is not None and _is_new_process(previous, report):
+            self._on_restart(report.server, report.serving_since)
+
+    def _examine(self, server_id: str, record: ServerRecord) -> None:
+        probe = record.probe
+        last = self._sightings.get(server_id)
+        if probe.mode not in SERVING_MODES:
+            if last is not None:
+                last.has_refused |= record.is_refusing
+                last.was_outside_quorum |= probe.mode in ("looking", "read-only")
+            return
+        if last is not None and last.probe is probe:
+            return
+        self._sightings[server_id] = _Sighting(probe, self._evidence.epoch)
+        if last is None or not last.shows_rejoin(probe):
+            return
+        self._on_rejoin(server_id)
+        report = self._reports.get(server_id)
+        has_metrics = report is not None and last.probe.at - report.at < MAX_REPORT_AGE_MS
+        if not has_metrics and self._is_restart(last, probe):
+            self._reports.pop(server_id, None)  # The next report must not count it again.
+            self._on_restart(server_id, probe.at)
+
+    def _is_restart(self, last: _Sighting, probe: Probe) -> bool:
+        """Judge a rejoin by ``srvr`` alone."""
+        if probe.mode == "standalone" or probe.version != last.probe.version or last.has_refused:
+            return True
+        leader = self._evidence.servers.get(self._evidence.leader)
+        has_same_leader = (
+            leader is not None
+            and leader.latest.mode == "leader"
+            and leader.latest.sent_at > last.probe.at
+            and self._evidence.epoch == last.epoch
+        )
+        return has_same_leader and probe.mode != "leader" and probe.sent_at - last.probe.at <= MAX_UNSEEN_RESTART_MS
+
+
+def _is_new_process(before: ServerMetricsReport, after: ServerMetricsReport) -> bool:
+    """Return whether the uptime has started again, and the counters of the process show no election to explain that.
+
+    Neither is enough by itself, because ``srst`` resets the counters too.
+    """
+    if after.at - (after.serving_since or 0) >= before.at - (before.serving_since or 0):
+        return False
+    has_fewer_requests = bool(before.requests and after.requests and after.requests.count < before.requests.count)
+    return has_fewer_requests or (after.looking_count or 0) <= (before.looking_count or 0)
