@@ -11,6 +11,7 @@ from dashboard.cli import flags, startup
 from dashboard.configuration import Configuration, get_secret_key_file
 from dashboard.core import state_dir
 from zkbridge.launcher import browser, run_dir, site
+from zkbridge.launcher.process_logs import JsonTerminal, LogFiles, LogStream
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.storage.directory import StorageError
 
@@ -49,7 +50,7 @@ def run_site(
     Args:
         kind: The start of the run directory's name.
         create_site: Is called in the event loop before any process starts. It can raise `StorageError`.
-        is_persistent: Whether users and the audit log outlive the run.
+        is_persistent: Whether users, the audit log and the logs outlive the run.
         opens_browser: Whether to open the dashboard if there is a desktop.
     """
     if configuration.prefix:
@@ -60,7 +61,9 @@ def run_site(
     # If the chosen port is taken, don't fall back to the next free one. Links and proxies refer to it.
     is_default_port = click.get_current_context().get_parameter_source("port") is click.ParameterSource.DEFAULT
     allow_next_port = not is_persistent or (is_default_port and not configuration.url)
-    terminal = Terminal()
+    is_json = configuration.general.log_format == "json"
+    stream = LogStream(sys.stderr, is_json=is_json) if is_persistent and not sys.stderr.isatty() else None
+    terminal = JsonTerminal(stream) if stream and is_json else Terminal()
 
     async def main() -> int:
         run, stopped_processes = run_dir.create(configuration.home, kind)
@@ -70,6 +73,8 @@ def run_site(
             # Listen only after create() has stopped leftover processes, which may hold the port.
             address = site.listen(host, port, terminal, configuration.origins, allow_next_port)
             created = create_site(run, address, terminal)
+            if is_persistent:
+                created.logs = stream or LogFiles(run.path.parent / run_dir.LOG_DIRECTORY, terminal)
             state_dir.prepare(run.web, get_secret_key_file(configuration.general, run.web))
         except Exception:
             run.remove()
@@ -88,4 +93,7 @@ def run_site(
     try:
         return asyncio.run(main())
     except (site.StartupError, run_dir.HomeDirectoryError, StorageError) as error:
-        raise click.ClickException(str(error)) from None
+        if not isinstance(terminal, JsonTerminal):
+            raise click.ClickException(str(error)) from None
+        terminal.print_error(str(error))
+        return 1

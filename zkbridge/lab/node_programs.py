@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from pathlib import Path
 
 import msgspec
 
@@ -52,6 +53,7 @@ class NodeFactory:
                 name,
                 *variant_options,
             ]
+            assert isinstance(self._template.log, Path)
             log = self._template.log / f"{name}.log"
             programs.append(msgspec.structs.replace(self._template, name=name, command=command, log=log, group=group))
         return programs

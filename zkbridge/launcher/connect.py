@@ -66,7 +66,7 @@ _decoder: msgspec.msgpack.Decoder[ConnectionRequest] = msgspec.msgpack.Decoder(C
 class RunningBridge(NamedTuple):
     stored: Cluster
     spec: BridgeSpec
-    reporters: list[asyncio.Task[None]]
+    reporter: asyncio.Task[None]
 
 
 class Connect(Serve):
@@ -195,11 +195,10 @@ class Connect(Serve):
                 if wanted[name] != bridge.stored:
                     cluster = msgspec.structs.replace(wanted[name], socket=bridge.spec.cluster.socket)
                     reconfigured.append(BridgeSpec(cluster, bridge.spec.program))
-                    self._running[name] = RunningBridge(wanted[name], reconfigured[-1], bridge.reporters)
+                    self._running[name] = RunningBridge(wanted[name], reconfigured[-1], bridge.reporter)
             else:
                 del self._running[name]
-                for reporter in bridge.reporters:
-                    reporter.cancel()
+                bridge.reporter.cancel()
                 await self.supervisor.remove(bridge.spec.program)
                 self.terminal.print_step(name, "disconnected by an admin")
         started = []
@@ -211,8 +210,9 @@ class Connect(Serve):
                 # A new socket keeps a request that was authorized under the old settings from reaching the new bridge.
                 socket = f"{self.run_dir.sockets}/bridge-{next(self._socket_numbers)}.sock"
                 spec = BridgeSpec(msgspec.structs.replace(cluster, socket=socket), f"bridge-{cluster.name}")
-                reporters = [self.report_status(spec), self.report_erasures(spec)]
-                self._running[cluster.name] = RunningBridge(cluster, spec, list(map(asyncio.create_task, reporters)))
+                self._running[cluster.name] = RunningBridge(
+                    cluster, spec, asyncio.create_task(self.report_status(spec))
+                )
                 started.append(spec)
         self.bridges = tuple(self._running[cluster.name].spec for cluster in clusters)
         write_config(self.run_dir.web, self.bridges)

@@ -4,6 +4,7 @@ A run directory holds the files of one run of Zooscope. The run's supervisor kee
 
     .run/<name>/  lock  processes  orphans  lab.json  records.jsonl[.fifo]  logs/  server-N/  web/  *.sock
     .run/state/  held  web/  history/
+    .run/logs/   The logs of ``serve`` on a terminal.
 
 The lock file contains the supervisor's pid. The operating system releases the lock even if the supervisor crashes, so
 an unlocked directory is abandoned. `remove_abandoned` kills the processes listed in such a directory, then deletes it.
@@ -168,6 +169,7 @@ MAX_SOCKET_PATH_BYTES = 100
 RUN_GLOB = f"*-{'[0-9]' * 8}-{'[0-9]' * 6}-{'[0-9a-f]' * 4}"
 
 STATE_DIRECTORY = "state"
+LOG_DIRECTORY = "logs"
 
 # The lock file in a persistent state directory. It prevents two runs from using the directory at the same time.
 STATE_LOCK_FILE = "held"

@@ -50,6 +50,7 @@ class Serve(Site):
             self.terminal.print_line(f"\n  {note}")
         if DATABASE_VARIABLE not in os.environ:
             self.terminal.print_line(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
+        self.terminal.print_line(f"  Logs go to {self.logs.location}.")
         self.terminal.print_line("\n  Press Ctrl-C to stop.\n")
 
     def start_helpers(self) -> list[str]:

@@ -7,11 +7,11 @@ import contextlib
 import json
 import logging
 import os
-import re
 import signal
 import socket
 import sys
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Sequence
 from enum import Enum, auto
 from pathlib import Path
@@ -23,6 +23,7 @@ from zkbridge.common.clusters import Cluster, list_cluster_variables
 from zkbridge.common.connections import FILE_VARIABLE
 from zkbridge.launcher import browser, readiness
 from zkbridge.launcher.ports import NoFreePortError, listen_from
+from zkbridge.launcher.process_logs import LogFiles, ProcessLogs
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.launcher.run_dir import hold_lock
 from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
@@ -96,16 +97,8 @@ IMPORT_ROOT = Path(__file__).resolve().parents[2]
 WILDCARD_HOSTS = ("0.0.0.0", "::")
 LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "::1")
 
-# The maximum number of warnings about settings that are printed to the terminal. The limit is needed because
-# unauthenticated requests can trigger these warnings.
-MAX_SETTING_WARNINGS = 20
-
-# Matches a warning in the web process's log that names a ZOOSCOPE_ setting. The line can be in text or JSON format, and
-# the second group is the message.
-_SETTING_WARNING = re.compile(r"""( WARNING [\w.]+: |"WARNING", .*"message": ")(.*\bZOOSCOPE_[A-Z].*?)("}|$)""")
-# Likewise for a bridge's reports of what it has erased or set aside, and of what it could adopt.
-_STATE_LOGGER = r"(?:zkbridge\.storage\.(?:erasure|handover|ownership)|dashboard\.cli\.bridge)"
-_STATE_WARNING = re.compile(rf"""(WARNING {_STATE_LOGGER}: |"{_STATE_LOGGER}", .*"message": ")(.*?)("}}|$)""")
+# How much of its output a failure to start a process quotes.
+QUOTED_LINE_COUNT = 8
 
 # This variable may contain a password, so only the web process and database commands inherit it.
 DATABASE_VARIABLE = "DATABASE_URL"
@@ -203,6 +196,8 @@ class Site(ABC):
         self._commands = commands
         self.address = address
         self.terminal = terminal
+        self.logs: ProcessLogs = LogFiles(self.run_dir.logs, terminal)
+        self._last_lines: dict[str, deque[str]] = {}
         self.bridges = plan_bridges(clusters, self.run_dir.sockets)
         self.web_environment = {FILE_VARIABLE: ""}
         # The variables that only a bridge may inherit. They stay secret after their cluster has been removed.
@@ -232,12 +227,7 @@ class Site(ABC):
             loop.add_signal_handler(signal_number, self._quit.set)
         startup = asyncio.create_task(self.start_and_serve())
         quit_requested = asyncio.create_task(self._quit.wait())
-        watchers = asyncio.gather(
-            self._watch_terminal(),
-            self._watch_crashes(),
-            self._print_warnings("web", _SETTING_WARNING),
-            *map(self.report_erasures, self.bridges),
-        )
+        watchers = asyncio.gather(self._watch_terminal(), self._watch_crashes())
         failure = ""
         try:
             await asyncio.wait((startup, quit_requested, self._crash_loop), return_when=asyncio.FIRST_COMPLETED)
@@ -255,11 +245,11 @@ class Site(ABC):
                 task.cancel()
             await asyncio.gather(startup, quit_requested, watchers, return_exceptions=True)
             if failure:
-                self.terminal.print_line(f"\n{failure}")
+                self.terminal.print_error(failure)
             self.terminal.print_line("\nShutting down …")
             await self.supervisor.stop(self.terminal.print_line)
-            self.run_dir.remove(keep_logs=bool(failure))
-            self.terminal.print_line(f"Stopped. Logs are in {self.run_dir.logs}." if failure else "Stopped.")
+            self.run_dir.remove(keep_logs=bool(failure) and self.logs.location == str(self.run_dir.logs))
+            self.terminal.print_line(f"Stopped. Logs are in {self.logs.location}." if failure else "Stopped.")
         return 1 if failure else 0
 
     async def _watch_terminal(self) -> None:
@@ -272,24 +262,6 @@ class Site(ABC):
                 self._quit.set()
             await asyncio.sleep(1)
 
-    async def report_erasures(self, bridge: BridgeSpec) -> None:
-        await self._print_warnings(bridge.program, _STATE_WARNING)
-
-    async def _print_warnings(self, program: str, pattern: re.Pattern[str]) -> None:
-        """Copy the matching warnings from a process's log to the terminal, where users notice them. Skip duplicates."""
-        log = self.run_dir.logs / f"{program}.log"
-        printed: set[str] = set()
-        log.touch()
-        with log.open(errors="replace") as lines:
-            lines.seek(0, os.SEEK_END)  # Skip what an earlier process of this name has logged.
-            while len(printed) < MAX_SETTING_WARNINGS:
-                for match in filter(None, map(pattern.search, lines.readlines())):
-                    warning = match[2]
-                    if warning not in printed:
-                        printed.add(warning)
-                        self.terminal.print_line(f"  {program:<8} {warning}")
-                await asyncio.sleep(1)
-
     async def start_bridges(self, *options: str) -> None:
         """Launch a bridge for each cluster. Do not wait for the bridges to become ready."""
         write_config(self.run_dir.web, self.bridges)
@@ -299,7 +271,9 @@ class Site(ABC):
     def launch_bridge(self, bridge: BridgeSpec, *options: str) -> None:
         history_options = ("--data-dir", str(self.run_dir.history), "--owner", self.owner_kind)
         command = [*self._commands.bridge, "--cluster", bridge.cluster.name, *history_options, *options]
-        program = self._build_helper(bridge.program, command, respawn=True, needed_secrets=bridge.secrets)
+        program = self._build_helper(
+            bridge.program, command, respawn=True, needed_secrets=bridge.secrets, cluster=bridge.cluster.name
+        )
         self.supervisor.launch(msgspec.structs.replace(program, grace_seconds=BRIDGE_GRACE_SECONDS))
 
     async def start_web(self, *, invites_viewers: bool = False) -> None:
@@ -378,26 +352,22 @@ class Site(ABC):
     async def _create_links(self, roles: Sequence[str]) -> dict[str, list[str]]:
         options = ("--migrate", "--connect", self.address.local_origin, *(f"--role={role}" for role in roles))
         command = [*self._commands.links, "--base", self.address.public_origin, *options]
-        program = self._build_helper("links", command)
-        program = msgspec.structs.replace(program, log=self.run_dir.web / "links")
-        program.log.touch(mode=0o600)
-        self.supervisor.launch(program)
+        lines: list[str] = []
+        self.supervisor.launch(msgspec.structs.replace(self._build_helper("links", command), log=lines.append))
         try:
             async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
                 exit_status = await self.supervisor.wait_for_exit("links")
         except TimeoutError:
             raise StartupError(f"Creating the login links timed out after {STEP_TIMEOUT_SECONDS:g} s.") from None
-        text = program.log.read_text(errors="replace")
-        program.log.unlink()
+        await self.supervisor.wait_for_output("links")
         links: dict[str, list[str]] = {}
-        for line in text.splitlines():
+        for line in lines:
             if line.startswith("{"):
                 for role, url in json.loads(line).items():
                     links.setdefault(role, []).append(url)
         if exit_status.code != 0 or not links.keys() >= set(roles):
-            raise StartupError(
-                f"Creating the login links failed with {_format_exit(exit_status)}: {text.strip()[-300:]}"
-            )
+            reason = lines[-1].removeprefix("Error: ") if lines else _format_exit(exit_status)
+            raise StartupError(f"Preparing the database and the login links failed: {reason}")
         return links
 
     async def wait_for(self, name: str, check: readiness.ReadinessCheck) -> None:
@@ -422,7 +392,12 @@ class Site(ABC):
         raise StartupError(self._format_failure(first.program, f"was not live after {STEP_TIMEOUT_SECONDS:g} s"))
 
     def _build_helper(
-        self, name: str, command: list[str], respawn: bool = False, needed_secrets: Sequence[str] = (DATABASE_VARIABLE,)
+        self,
+        name: str,
+        command: list[str],
+        respawn: bool = False,
+        needed_secrets: Sequence[str] = (DATABASE_VARIABLE,),
+        cluster: str = "",
     ) -> Program:
         """Build a program that inherits no secret environment variables other than ``needed_secrets``."""
         environment = {
@@ -430,7 +405,13 @@ class Site(ABC):
             "ZOOSCOPE_CONFIG": str(self.run_dir.web / CONFIG_FILE),
             "ZOOSCOPE_ORIGINS": self.address.origins,
         }
-        log = self.run_dir.logs / f"{name}.log"
+        write = self.logs.open(name, cluster)
+        last_lines = self._last_lines[name] = deque(maxlen=QUOTED_LINE_COUNT)
+
+        def log(line: str) -> None:
+            last_lines.append(line)
+            write(line)
+
         secrets = {DATABASE_VARIABLE, *self.secret_variables}
         # Also exclude the environment variables that define a cluster. Their values are already in the configuration
         # file, and a child process refuses to start if it is given both.
@@ -448,12 +429,10 @@ class Site(ABC):
         )
 
     def _format_failure(self, name: str, reason: str) -> str:
-        log = self.run_dir.logs / f"{name}.log"
-        try:
-            log_tail = "\n".join("    " + line for line in log.read_text(errors="replace").splitlines()[-8:])
-        except OSError:
-            log_tail = ""
-        return f"{name} {reason}.\n{log_tail}".rstrip()
+        lines = list(self._last_lines.get(name, ()))
+        with contextlib.suppress(OSError):  # The lab's processes write to their files directly.
+            lines = lines or (self.run_dir.logs / f"{name}.log").read_text(errors="replace").splitlines()
+        return "\n    ".join([f"{name} {reason}.", *lines[-QUOTED_LINE_COUNT:]])
 
     async def _watch_crashes(self) -> None:
         while True:
@@ -467,7 +446,9 @@ class Site(ABC):
         elif exit_count <= MAX_CRASHES:
             self.terminal.print_line(f"  {program.name:<8} exited with {_format_exit(exit_status)}; restarting")
         elif exit_count == MAX_CRASHES + 1:
-            self.terminal.print_line(f"  {program.name:<8} keeps crashing, and restarts less often; see {program.log}")
+            self.terminal.print_line(
+                f"  {program.name:<8} keeps crashing, and restarts less often; see {self.logs.location}"
+            )
 
 
 def listen(

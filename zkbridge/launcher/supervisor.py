@@ -12,9 +12,10 @@ import logging
 import os
 import signal
 import subprocess
+import threading
 from collections.abc import Callable
 from pathlib import Path
-from typing import Literal
+from typing import IO, Literal
 
 import msgspec
 
@@ -32,6 +33,10 @@ MAX_RESPAWN_DELAY_SECONDS = 30.0
 # Earlier crashes are forgotten once a process has run for this long.
 STABLE_UPTIME_SECONDS = 60.0
 
+# A longer line is split.
+MAX_LINE_BYTES = 100_000
+LAST_OUTPUT_TIMEOUT_SECONDS = 5.0
+
 # These kinds of processes are stopped last, because clients need the servers and the network to close their sessions.
 STOPPED_LAST = ("server", "network")
 
@@ -41,7 +46,7 @@ class Program(msgspec.Struct, frozen=True):
 
     Attributes:
         command: The argument list. It never goes through a shell.
-        log: The file that the output is appended to. Unlike a pipe, a file stays writable if the supervisor exits.
+        log: The file that the output is appended to, or a function that another thread calls with each line.
         env: Variables to add to the supervisor's environment.
         excluded_env: Variables that the process must not inherit, because they hold the secrets of other processes.
         respawn: Whether to restart the process whenever it exits.
@@ -53,7 +58,7 @@ class Program(msgspec.Struct, frozen=True):
     name: str
     kind: Literal["server", "node", "helper", "network"]
     command: list[str]
-    log: Path
+    log: Path | Callable[[str], None]
     env: dict[str, str] = {}
     excluded_env: tuple[str, ...] = ()
     cwd: Path | None = None
@@ -103,6 +108,7 @@ class Supervisor:
         self._programs: dict[str, Program] = {}
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._exit_futures: dict[str, asyncio.Future[ExitStatus]] = {}
+        self._output_readers: dict[str, threading.Thread] = {}
         self._stopping = False
 
     async def start(self) -> None:
@@ -115,7 +121,8 @@ class Supervisor:
         self._restarts.setdefault(program.name, Restarts()).started_at = asyncio.get_running_loop().time()
         inherited = {name: value for name, value in os.environ.items() if name not in program.excluded_env}
         try:
-            with program.log.open("ab") as output:
+            log = program.log
+            with log.open("ab") if isinstance(log, Path) else contextlib.nullcontext(subprocess.PIPE) as output:
                 process = subprocess.Popen(
                     program.command,
                     env=inherited | program.env,
@@ -123,12 +130,16 @@ class Supervisor:
                     start_new_session=True,
                     stdin=subprocess.DEVNULL,
                     stdout=output,
-                    stderr=output,
+                    stderr=subprocess.STDOUT,
                     pass_fds=() if program.listener is None else (program.listener,),
                 )
         except OSError as error:
             logger.warning("%s could not be started: %s", program.name, error)
-            raise CommandError("failed", f"{program.name} could not be started.", f"See {program.log}.") from None
+            raise CommandError("failed", f"{program.name} could not be started: {error.strerror}.") from None
+        if not isinstance(log, Path):
+            reader = threading.Thread(target=_forward_lines, args=(process.stdout, log), daemon=True)
+            self._output_readers[program.name] = reader
+            reader.start()
         self.run_dir.registry.add(program.name, process.pid)
         self._programs[program.name] = program
         self._running[program.name] = process
@@ -138,6 +149,10 @@ class Supervisor:
     async def wait_for_exit(self, name: str) -> ExitStatus:
         """Wait until the most recent process with this name has exited."""
         return await asyncio.shield(self._exit_futures[name])
+
+    async def wait_for_output(self, name: str) -> None:
+        """Wait briefly until the last lines of an exited process have been passed to its ``log`` function."""
+        await asyncio.to_thread(self._output_readers[name].join, LAST_OUTPUT_TIMEOUT_SECONDS)
 
     def is_running(self, name: str) -> bool:
         return name in self._running
@@ -178,6 +193,7 @@ class Supervisor:
             await asyncio.gather(*map(self.terminate, names))
         signal_processes(self.run_dir.registry.list_alive())
         await asyncio.to_thread(self.run_dir.orphans.finish, report)
+        await asyncio.gather(*map(self.wait_for_output, self._output_readers))
         asyncio.get_running_loop().remove_signal_handler(signal.SIGCHLD)
 
     async def terminate(self, name: str) -> None:
@@ -206,6 +222,7 @@ class Supervisor:
         """Forget an exited process, so that it cannot be restarted by name."""
         self._programs.pop(name, None)
         self._restarts.pop(name, None)
+        self._output_readers.pop(name, None)
 
     def reap(self) -> None:
         """Record the processes that have exited. This is the SIGCHLD handler."""
@@ -244,3 +261,9 @@ class Supervisor:
 
     def process_exited(self, status: ExitStatus, pid: int) -> None:
         """Hook for subclasses."""
+
+
+def _forward_lines(pipe: IO[bytes], log: Callable[[str], None]) -> None:
+    with pipe:
+        while line := pipe.readline(MAX_LINE_BYTES):
+            log(line.decode(errors="replace").rstrip("\n"))

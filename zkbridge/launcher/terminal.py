@@ -37,7 +37,10 @@ class Terminal:
 
     def print_line(self, text: str = "") -> None:
         with contextlib.suppress(OSError, ValueError):
-            print(text, file=self._out, flush=True)
+            print(f"{text}\n", end="", file=self._out, flush=True)  # One write, because other threads print too.
 
     def print_notice(self, text: str) -> None:
         self.print_line("  " + text.replace("\n", "\n    "))
+
+    def print_error(self, text: str) -> None:
+        self.print_line(f"\n{text}")
