@@ -34,6 +34,7 @@ from dashboard.accounts.permissions import ADMINS, OPERATORS, load_group_grants
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import clusters, csrf, errors
+from dashboard.core.database import optional_write
 from dashboard.core.errors import RequestError
 from zkbridge.common.clusters import Cluster
 
@@ -155,7 +156,8 @@ def redeem(token: str, roles: Collection[Role]) -> AccessLink:
     elif not viewers.is_current(link):
         raise InvalidLinkError("cluster-changed")
     elif link.last_used_at is None or now - link.last_used_at >= timedelta(minutes=1):
-        AccessLink.objects.filter(pk=link.pk).update(last_used_at=now)
+        with optional_write():
+            AccessLink.objects.filter(pk=link.pk).update(last_used_at=now)
     return link
 
 

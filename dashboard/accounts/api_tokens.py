@@ -22,6 +22,7 @@ from dashboard.accounts.permissions import WRITE_GRANT, WRITE_GRANT_PERMISSIONS,
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import lab, state_dir
+from dashboard.core.database import optional_write
 from zkbridge.protocol.calls import VIEW
 
 TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
@@ -166,9 +167,10 @@ def authenticate(secret: str) -> ApiToken | None:
     if token is None or (_is_local(token.user, token.name) and not _is_in_connection_file(token)):
         return None
     if token.last_used_at is None or now - token.last_used_at >= _LAST_USED_RESOLUTION:
-        ApiToken.objects.filter(
-            Q(last_used_at=None) | Q(last_used_at__lte=now - _LAST_USED_RESOLUTION), pk=token.pk
-        ).update(last_used_at=now)
+        with optional_write():
+            ApiToken.objects.filter(
+                Q(last_used_at=None) | Q(last_used_at__lte=now - _LAST_USED_RESOLUTION), pk=token.pk
+            ).update(last_used_at=now)
     return token
 
 

@@ -15,6 +15,7 @@ from django.http import HttpRequest
 from django.utils import timezone
 
 from dashboard.accounts import revision
+from dashboard.core.database import optional_write
 
 POLL_INTERVAL_SECONDS = 0.5
 
@@ -90,7 +91,8 @@ async def update_last_seen(usernames: Collection[str]) -> None:
     """
     now = timezone.now()
     users = get_user_model().objects.filter(username__in=usernames, last_login__lte=now - timedelta(minutes=1))
-    await users.aupdate(last_login=now)
+    with optional_write():
+        await users.aupdate(last_login=now)
 
 
 def close_session_sockets(request: HttpRequest, session_key: str | None) -> None:

@@ -149,13 +149,9 @@ def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
         raise
     except Exception as error:
         logger.exception("Could not write the audit log entry for %s; the action was not run", entry.action)
-        raise RequestError(
-            errors.make_error(
-                "database-unavailable" if isinstance(error, errors.DATABASE_ERRORS) else "failed",
-                "The action was not run because it could not be written to the audit log in the Zooscope database.",
-                "The web process log has the details.",
-            )
-        ) from None
+        cause = errors.explain_exception(error)
+        message = f"The action was not run because it could not be written to the audit log. {cause.message}"
+        raise RequestError(errors.make_error(cause.code, message, cause.hint)) from None
 
 
 @contextlib.asynccontextmanager

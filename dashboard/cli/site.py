@@ -92,7 +92,7 @@ def run_site(
 
     try:
         return asyncio.run(main())
-    except (site.StartupError, run_dir.HomeDirectoryError, StorageError) as error:
+    except (site.StartupError, run_dir.HomeDirectoryError, StorageError, OSError) as error:
         if not isinstance(terminal, JsonTerminal):
             raise click.ClickException(str(error)) from None
         terminal.print_error(str(error))

@@ -106,7 +106,7 @@ def use_django(configuration: Configuration) -> Iterator[None]:
     import django
     from django.apps import apps
     from django.core.management import CommandError
-    from django.db import InterfaceError, OperationalError, ProgrammingError, connections
+    from django.db import Error, connections
 
     from dashboard.core import database
 
@@ -122,7 +122,7 @@ def use_django(configuration: Configuration) -> Iterator[None]:
         yield
     except (CommandError, database.UnusableDatabaseError) as error:
         raise click.ClickException(str(error)) from None
-    except (InterfaceError, OperationalError, ProgrammingError) as error:
+    except Error as error:
         raise click.ClickException(database.explain_error(error)) from None
 
 

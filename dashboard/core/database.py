@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
-from collections.abc import Iterable
+import logging
+import sqlite3
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from django.apps import apps
-from django.db import Error, connection
+from django.db import Error, OperationalError, connection
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
 from zkbridge.common import RC1_HINT, is_rc1_schema
 from zkbridge.protocol import CLI_COMMAND
+
+POSTGRES_DISK_FULL = "53100"
+
+logger = logging.getLogger(__name__)
 
 
 class UnusableDatabaseError(Exception):
@@ -41,7 +48,7 @@ def check() -> None:
     try:
         applied = MigrationRecorder(connection).applied_migrations()
     except Error as error:
-        raise UnusableDatabaseError(_format_error(error)) from None
+        raise UnusableDatabaseError(format_error(error)) from None
     if not applied:
         raise NotMigratedError(_format_uninitialized())
     reject_newer_schema(applied)
@@ -90,10 +97,42 @@ def explain_error(error: Error) -> str:
         check()
     except UnusableDatabaseError as diagnosis:
         return str(diagnosis)
-    return _format_error(error)
+    return format_error(error)
 
 
-def _format_error(error: Error) -> str:
+def is_disk_full(error: BaseException) -> bool:
+    """Return whether an error of Django's database layer is due to a full disk."""
+    code = getattr(error.__cause__, "sqlite_errorcode", None) or getattr(error.__cause__, "sqlstate", None)
+    # The second is what SQLite reports if it has no room for the index of its write-ahead log.
+    return code in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_SHMSIZE, POSTGRES_DISK_FULL)
+
+
+def is_damaged(error: BaseException) -> bool:
+    """Return whether an error of Django's database layer is due to a damaged SQLite file."""
+    return getattr(error.__cause__, "sqlite_errorcode", 0) & 0xFF in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+
+
+@contextlib.contextmanager
+def optional_write() -> Iterator[None]:
+    """Skip bookkeeping that cannot be stored, such as the time of a token's last use. Use it outside a transaction.
+
+    It is not for anything that security depends on, such as an audit entry or a counted attempt.
+    """
+    try:
+        yield
+    except OperationalError as error:
+        logger.debug("Skipped an optional write: %s", error)
+
+
+def format_error(error: BaseException) -> str:
+    """Describe a database error in one line. It can name the file, so it is only for the terminal and the log."""
+    if is_disk_full(error):
+        return f"The disk of the database {_get_database_name()} is full. Free some space on it."
+    if is_damaged(error):
+        return (
+            f"The database {_get_database_name()} is damaged ({error}). Restore it from a backup, or move it aside to "
+            "start again without its users, API tokens and audit log."
+        )
     return f"Database error: {' '.join(str(error).split())[:500]}"
 
 

@@ -10,7 +10,7 @@ from django.db import InterfaceError, OperationalError
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.shortcuts import render
 
-from dashboard.core import clusters
+from dashboard.core import clusters, database
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo
@@ -158,11 +158,22 @@ def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
     return error_response(request, "not-found")
 
 
+def explain_exception(exception: BaseException) -> ErrorInfo:
+    """Return what anyone may know about an unexpected exception. A database's file is named only in the log."""
+    if database.is_disk_full(exception):
+        message, hint = "The disk of the Zooscope database is full.", "An administrator must free some space."
+    elif database.is_damaged(exception):
+        message, hint = "The Zooscope database is damaged.", "The Zooscope log names the file."
+    else:
+        return make_error("database-unavailable" if isinstance(exception, DATABASE_ERRORS) else "failed")
+    logger.error("%s", database.format_error(exception))
+    return make_error("database-unavailable", message, hint)
+
+
 def server_error(request: HttpRequest) -> HttpResponse:
-    if not isinstance(sys.exception(), DATABASE_ERRORS):
-        return error_response(request, "failed")
-    response = error_response(request, "database-unavailable")
-    if request.method == "GET":
+    error = explain_exception(sys.exception() or Exception())
+    response = error_response(request, error)
+    if request.method == "GET" and error.code == "database-unavailable":
         response["Refresh"] = str(OUTAGE_RELOAD_SECONDS)
     return response
 

@@ -15,7 +15,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.viewers import has_current_invite
 from dashboard.audit import audit_log
 from dashboard.core.clusters import bindings, get_cluster
-from dashboard.core.errors import DATABASE_ERRORS, RequestError, make_error
+from dashboard.core.errors import DATABASE_ERRORS, RequestError, explain_exception, make_error
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.hub import Hub
 from zkbridge.common.clusters import Cluster
@@ -100,7 +100,7 @@ class AuthorizedHub:
             )
         except DATABASE_ERRORS as error:
             message = "These values are not shown, because the access could not be written to the audit log."
-            raise CallError(make_error("database-unavailable", message, "Check the Zooscope database.")) from error
+            raise CallError(make_error("database-unavailable", message, explain_exception(error).message)) from error
 
     async def _call(
         self,

@@ -16,6 +16,7 @@ A home has one such state, whatever the port and the clusters are.
 from __future__ import annotations
 
 import contextlib
+import errno
 import fcntl
 import logging
 import os
@@ -62,7 +63,8 @@ class ProcessRegistry:
         """Record a process right after it has started, unless it has already exited."""
         start = read_start_time(pid)
         if start:
-            with self.path.open("ab") as file:
+            # A full disk must not prevent the restart of a process. The file matters only if the supervisor crashes.
+            with contextlib.suppress(OSError), self.path.open("ab") as file:
                 file.write(msgspec.json.encode(ProcessIdentity(name, pid, start)) + b"\n")
 
     def list_alive(self) -> list[ProcessIdentity]:
@@ -258,7 +260,8 @@ def create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return _create(home, kind)
     except OSError as error:
-        message = f"Cannot use the home directory {home}: {error.strerror}. {HOME_HINT}"
+        hint = "Free some space on its disk." if error.errno in (errno.ENOSPC, errno.EDQUOT) else HOME_HINT
+        message = f"Cannot use the home directory {home}: {error.strerror}. {hint}"
         raise HomeDirectoryError(message) from None
 
 

@@ -235,7 +235,7 @@ class Site(ABC):
                 raise StartupError(self._crash_loop.result())
             if startup.done():
                 startup.result()
-        except (StartupError, CommandError) as error:
+        except (StartupError, CommandError, OSError) as error:
             failure = str(error)
         except Exception as error:
             failure = f"{type(error).__name__}: {error}"

@@ -6,6 +6,7 @@ import contextlib
 import errno
 import fcntl
 import os
+import shutil
 import tempfile
 import time
 from pathlib import Path
@@ -21,6 +22,11 @@ HISTORY_LOCK_FILE = "lock"
 
 # The history process of a stopped bridge may still be writing.
 WRITER_TIMEOUT_SECONDS = 30.0
+
+# Recording leaves this much of a disk free, or a quarter of a small one. The history's last checkpoint takes a part,
+# and the rest is for sign-ins, the audit log, incidents and a restart.
+RESERVED_DISK_BYTES = 100_000_000
+ALMOST_FULL_REASON = "the disk is almost full"
 
 
 class StorageError(Exception):
@@ -101,6 +107,15 @@ def check_writable(history_dir: str, cluster: str) -> None:
     except OSError as error:
         if error.errno not in (errno.ENOSPC, errno.EDQUOT):
             raise StorageError(f"cannot write to the directory {history_dir}: {format_os_error(error)}") from None
+
+
+def is_almost_full(directory: str, margin: float = 1.0) -> bool:
+    """Return whether a directory's disk has less than ``margin`` times the reserve free. This can block."""
+    try:
+        disk = shutil.disk_usage(directory)
+    except OSError:
+        return False  # The next write reports the reason.
+    return disk.free < margin * min(RESERVED_DISK_BYTES, disk.total / 4)
 
 
 def format_os_error(error: OSError) -> str:

@@ -69,9 +69,15 @@ class ZooscopeMonitor:
             yield self._tree_monitor.check_credentials()
         if self._context.has_credentials:
             yield self._check_top_level()
-        # All stores share one directory, so a full disk is one problem.
-        errors = [error for error in self._storage_errors.values() if error is not None]
-        yield CheckResult(STORAGE, [_build_problem(STORAGE, error.message, error.hint) for error in errors[:1]])
+        yield self._check_storage()
+
+    def _check_storage(self) -> CheckResult:
+        """Report the errors of all stores as one problem, because they share a disk."""
+        errors = [error for _, error in sorted(self._storage_errors.items()) if error is not None]
+        message = " ".join(error.message for error in errors)
+        hints = dict.fromkeys(error.hint for error in errors)
+        remedy = " ".join(hint for hint in hints if not any(hint in other for other in hints if other != hint))
+        return CheckResult(STORAGE, [_build_problem(STORAGE, message, remedy)] if errors else [])
 
     def _check_top_level(self) -> CheckResult:
         tree = self._context.tree

@@ -67,7 +67,7 @@ from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
-from zkbridge.storage.directory import STORAGE_HINT
+from zkbridge.storage.directory import ALMOST_FULL_REASON, STORAGE_HINT, StorageError, is_almost_full
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.timers import aligned_delay
 
@@ -115,6 +115,9 @@ NOT_RECORDED_CODE = "not-recorded"
 PROCESS_EXITED_REASON = "the history process exited (see the Zooscope log)"
 ENSEMBLE_BEHIND_REASON = "the ensemble is older than the history"
 NOT_RECORDED_HINT = f"{STORAGE_HINT} Zooscope retries automatically."
+
+# Recording starts only with this multiple of the reserved disk space, so that it does not stop again at once.
+RESUME_DISK_MARGIN = 1.5
 
 logger = logging.getLogger(__name__)
 
@@ -578,7 +581,7 @@ class ChangeRecorder:
         while self._config:
             try:
                 await self._record()
-            except (_ProcessExitedError, OSError) as error:
+            except (_ProcessExitedError, StorageError, OSError) as error:
                 self._report_failure(str(error))
             except Exception:
                 logger.exception("history recording failed")
@@ -630,6 +633,10 @@ class ChangeRecorder:
 
     async def _flush_periodically(self, opened: asyncio.Future[messages.Response | None]) -> None:
         response = await opened
+        # Meanwhile, the history can be read, and old changes expire.
+        while await asyncio.to_thread(is_almost_full, self._config.directory, RESUME_DISK_MARGIN):
+            self._report_failure(ALMOST_FULL_REASON)
+            await asyncio.sleep(RETRY_DELAY_SECONDS)
         if isinstance(response, ResumeInfo) and not self._opened.is_set():
             self._resume_info = response
             self._opened.set()
@@ -644,6 +651,9 @@ class ChangeRecorder:
                 if has_unsent_data or not has_flushed_recently:
                     flushed_at_ms = self._clock()
                     self._flush()
+                is_writing = has_unsent_data or not has_flushed_recently or self._in_flight
+                if is_writing and await asyncio.to_thread(is_almost_full, self._config.directory):
+                    raise StorageError(ALMOST_FULL_REASON)
             reconciler.result()
         finally:
             reconciler.cancel()

@@ -25,7 +25,7 @@ from zkbridge.protocol.recording import (
     RecordingOverview,
 )
 from zkbridge.storage.database import Database
-from zkbridge.storage.directory import StorageError
+from zkbridge.storage.directory import ALMOST_FULL_REASON, StorageError, is_almost_full
 
 # Znode changes are counted in time buckets of each of these sizes. An overview contains a histogram of the changes,
 # which is built from the largest buckets that are no wider than one bar of the histogram.
@@ -79,6 +79,8 @@ class FrameStore:
         """Store the chunks in one transaction."""
         previous_segment = self._open_segment
         try:
+            if is_almost_full(self._config.directory):
+                raise StorageError(ALMOST_FULL_REASON)
             with self._transaction() as database:
                 for chunk in chunks:
                     self._append_chunk(database, chunk)

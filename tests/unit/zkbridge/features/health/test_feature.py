@@ -117,7 +117,9 @@ def test_lost_session_is_a_warning_with_the_diagnosis() -> None:
 def test_storage_errors_are_one_problem_until_every_store_has_recovered() -> None:
     servers = SimulatedServers()
     for store in ("changes", "frames"):
-        servers.inputs.storage_error.send(store, ErrorInfo("not-persisted", "The disk is full."))
+        servers.inputs.storage_error.send(store, ErrorInfo("not-persisted", f"No {store}."))
+    servers.run(1)
+    assert [problem.message for problem in servers.value("health").problems] == ["No changes. No frames."]
     for store in ("changes", "frames"):
         servers.run(12)
         assert servers.outcome("storage") == "warning"
