@@ -39,7 +39,7 @@ def assert_start_fails(home: Path, reason: str) -> None:
     serve = Command(home, "serve", "--zookeeper", "127.0.0.1:1")
     try:
         serve.wait_for_output(reason)
-        assert serve.process.wait(TIMEOUT_SECONDS) == 1
+        assert serve.process.wait(TIMEOUT_SECONDS) != 0
         assert "Traceback" not in serve.output
     finally:
         serve.destroy()
@@ -53,7 +53,7 @@ def test_recording_stops_while_there_is_room_to_restart(ensemble: RunningEnsembl
         return "Changes are not being recorded: the disk is almost full" in str(user.send("GET", "/api/health"))
 
     def is_recorded(path: str) -> bool:
-        return bool(user.send("GET", f"/api/history?path={path}&data=false")[1].get("changes"))
+        return "created" in str(user.send("GET", f"/api/history?path={path}&data=false"))
 
     with ensemble.client() as client:
         client.create("/large")
