@@ -30,7 +30,7 @@ export function errorNote(
   if (!error) return nothing;
   // The code "unknown" means that the request may or may not have taken effect.
   return html`<p
-    ${ref(onAppear)}
+    ${onAppear ? ref(onAppear) : nothing}
     class="note"
     role="alert"
     data-tone=${error.code === "unknown" ? "unknown" : "problem"}
