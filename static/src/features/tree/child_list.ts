@@ -30,6 +30,7 @@ export function getPageOffsets(from: number, to: number): number[] {
 }
 
 const MAX_REMEMBERED_DELETIONS = 50;
+const MAX_UNFOLDED_TOMBSTONES = 3;
 
 /**
  * Lists the tombstones under one parent in the tree.
@@ -183,6 +184,16 @@ export class ChildList implements ChildSource {
     // Every page lists all recent deletions under the parent, so one page is enough.
     const candidates = this.tombstoneCollector.collect(primary?.deleted ?? {}, mentionTimes);
     this.tombstones = placeTombstones(candidates, this.usablePages, this);
+  }
+
+  /** Replaces more than a few tombstones with a note, so that they do not push the existing znodes out of view. */
+  foldTombstones(): void {
+    const [primary] = this.usablePages;
+    const count = Object.keys(primary?.deleted ?? {}).length;
+    if (!primary || count <= MAX_UNFOLDED_TOMBSTONES) return;
+    this.tombstones = [];
+    // The backend limits the number of deletions that it lists.
+    this.note = `${this.getNote(primary)} At least ${count} children were just deleted.`.trim();
   }
 
   /** Records the index of a child whose page is not loaded, so that the tree can scroll to it. */

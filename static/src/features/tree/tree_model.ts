@@ -50,12 +50,12 @@ class ExpandedPaths {
     this.paths.add(path);
   }
 
-  /** Expands the znodes of applications (`groups`), such as elections and locks, unless they were toggled before. */
-  expandNewApplications({ groups, status }: ViewState): void {
+  /** In the lab, expands the znodes of applications, such as elections and locks, unless they were toggled before. */
+  expandNewApplications({ groups }: ViewState): void {
     const applicationPaths = Object.values(groups?.groups ?? {}).map(({ path }) => path);
     for (const path of applicationPaths.sort()) {
       if (this.toggledPaths.size >= MAX_TOGGLES_FOR_AUTO_EXPANSION) return;
-      if (this.toggledPaths.has(path) || (path === CLASSROOM_PATH && status?.lab)) continue;
+      if (this.toggledPaths.has(path) || path === CLASSROOM_PATH) continue;
       this.toggledPaths.add(path);
       this.expandWithAncestors(path);
     }
@@ -121,6 +121,7 @@ export class TreeModel {
   readonly cache: ChildPageCache;
   readonly previews: RowPreviews;
   isOnDemand = false;
+  private isLab = false;
   private applications: ViewState["groups"] | undefined;
 
   constructor(
@@ -135,11 +136,13 @@ export class TreeModel {
     if (parentInUrl) this.expandedPaths.expandWithAncestors(parentInUrl);
   }
 
-  /** Stores the view's applications, and expands the znodes of new ones. Returns whether they have changed. */
+  /** Stores the view's applications. In the lab, expands new ones. Returns whether they have changed. */
   updateApplications(view: ViewState): boolean {
-    if (view.groups === this.applications) return false;
+    const isLab = Boolean(view.status?.lab);
+    if (view.groups === this.applications && isLab === this.isLab) return false;
+    this.isLab = isLab;
     this.applications = view.groups;
-    this.expandedPaths.expandNewApplications(view);
+    if (isLab) this.expandedPaths.expandNewApplications(view);
     return true;
   }
 
@@ -176,9 +179,10 @@ export class TreeModel {
       // A deleted child keeps a row, its tombstone, for a while. It stays longer if the event summary mentions it.
       const childrenInSummary = getSummaryChildren(highlights, path);
       list.refresh(expectedChildCount, childrenInSummary);
-      if (!znodeSelection.size) continue;
       // Deleted znodes must not stay checked for a bulk action.
-      for (const { tombstone } of list.tombstones) znodeSelection.remove(joinPath(path, tombstone.name));
+      if (znodeSelection.size)
+        for (const { tombstone } of list.tombstones) znodeSelection.remove(joinPath(path, tombstone.name));
+      if (!this.isLab) list.foldTombstones();
     }
     this.layout = new TreeLayout(this.cache.lists);
   }

@@ -152,7 +152,7 @@ export class VirtualTree implements RenderableTree {
     this.view = view;
     this.model.isOnDemand = isOnDemand(view);
     if (!this.model.isOnDemand) this.model.childQueries.withdrawRequests(ROOT);
-    // Applications are the elections, locks and so on that were recognized in the tree. New ones are expanded.
+    // Applications are the elections, locks and so on that were recognized in the tree.
     const haveApplicationsChanged = this.model.updateApplications(view);
     const haveHighlightsChanged = this.rowContext.update(view, isSummaryVisible);
     if (haveApplicationsChanged || haveHighlightsChanged) this.renderer.scheduleRender();

@@ -1,0 +1,34 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { sample } from "../../../gallery/samples";
+import { TreeHarness } from "./harness";
+import { clickExpander } from "./panel_dom";
+
+let page: TreeHarness;
+
+beforeEach(() => {
+  page = new TreeHarness();
+  page.tree.add("/election");
+  for (let index = 0; index < 6; index += 1) page.tree.add(`/election/n${index}`);
+});
+
+afterEach(() => page.unmount());
+
+test.each([true, false])("expands applications only in the lab (lab: %s)", async (lab) => {
+  page.view = { ...page.view, status: { ...page.view.status!, lab }, groups: sample("failover").groups };
+  await page.advance();
+  expect(page.services.tree.isExpanded("/election")).toBe(lab);
+});
+
+test.each([
+  { lab: false, deletions: 3, rows: 3, notes: 0 },
+  { lab: false, deletions: 5, rows: 0, notes: 1 },
+  { lab: true, deletions: 5, rows: 5, notes: 0 },
+])("shows $rows rows for $deletions deleted siblings (lab: $lab)", async ({ lab, deletions, rows, notes }) => {
+  page.view = { ...page.view, status: { ...page.view.status!, lab } };
+  await page.advance();
+  clickExpander("/election");
+  for (let index = 0; index < deletions; index += 1) page.tree.remove(`/election/n${index}`);
+  await page.advance();
+  expect(page.root.querySelectorAll(".row.deleted")).toHaveLength(rows);
+  expect(page.root.querySelectorAll(".row-note")).toHaveLength(notes);
+});
