@@ -18,6 +18,9 @@ from dashboard.cli.output import (
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS
 from zkbridge.protocol.application_tables import MAX_PAGE_ROWS
 
+# As `MAX_ROWS_PER_LAYOUT` of the front end.
+MAX_ROWS_PER_TYPE = 12
+
 ROLE_LABELS = {"leading": "leader", "following": "follower", "observing": "observer"}
 APPLICATION_NOTE = "ZooKeeper does not show whether an application works. See 'zooscope docs applications'."
 
@@ -130,19 +133,7 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         ["server", "role", *server_columns],
         [[server["id"], format_role(server), *map(server.get, server_columns)] for server in servers],
     )
-    _write_section(
-        ["application", "path", "status", "leader", "members"],
-        [
-            [
-                app["application"] or app["name"],
-                app["path"],
-                "unconfirmed" if app["is_unconfirmed"] else app["state"],
-                app["leader"],
-                len(app["members"]),
-            ]
-            for app in applications or ()
-        ],
-    )
+    _write_section(["application", "path", "status", "leader", "members"], build_application_rows(applications or []))
     _write_section(
         ["severity", "check", "problem"],
         [
@@ -156,6 +147,28 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
     )
     if omitted_count := cluster.get("omitted_count"):
         write(f"Problems that are not shown: {omitted_count:,}.")
+
+
+def build_application_rows(applications: list[Json]) -> list[list[object]]:
+    """Return a row for each application. Many of one type share a row, unless they have a problem."""
+
+    def get_state(app: Json) -> str:
+        return "unconfirmed" if app["is_unconfirmed"] else str(app["state"])
+
+    rows: list[list[object]] = []
+    similar: dict[tuple[str, str], list[Json]] = {}
+    for app in applications:
+        similar.setdefault((app["application"], get_state(app)), []).append(app)
+    for app in applications:
+        state = get_state(app)
+        instances = similar[app["application"], state]
+        if state in ("warning", "critical") or len(instances) <= MAX_ROWS_PER_TYPE:
+            rows.append([app["application"] or app["name"], app["path"], state, app["leader"], len(app["members"])])
+        elif app is instances[0]:
+            name = app["application"] or "Unrecognized layouts"
+            member_count = sum(len(instance["members"]) for instance in instances)
+            rows.append([name, f"{len(instances):,} instances", state, "", member_count])
+    return rows
 
 
 def format_role(server: Json) -> str:
