@@ -41,33 +41,32 @@ class PathVersions:
     """Keep a cache version for each path, so that a write invalidates only the topics of nearby znodes.
 
     These are unrelated to ZooKeeper's znode versions. The version of a path increases when the path is
-    invalidated. It never decreases.
+    invalidated. It never decreases. Only the paths that were asked for are tracked, because on a busy cluster most
+    writes go to names that nobody looks at.
     """
 
     def __init__(self) -> None:
         self._latest = 0
-        self._untracked_version = 0
         self._versions: OrderedDict[Path, int] = OrderedDict()
 
     def get(self, path: Path) -> int:
-        return self._versions.get(abbreviate_path(path), self._untracked_version)
+        key = abbreviate_path(path)
+        version = self._versions.setdefault(key, self._latest)
+        self._versions.move_to_end(key)
+        if len(self._versions) > MAX_TRACKED_PATHS:
+            self._versions.popitem(last=False)
+        return version
 
     def invalidate(self, path: Path, ancestor_count: int = 0) -> None:
         """Invalidate ``path`` and its nearest ``ancestor_count`` ancestors."""
         self._latest += 1
         for _ in range(ancestor_count + 1):
-            key = abbreviate_path(path)
-            self._versions[key] = self._latest
-            self._versions.move_to_end(key)
+            if (key := abbreviate_path(path)) in self._versions:
+                self._versions[key] = self._latest
             path = parent_of(path)
-        while len(self._versions) > MAX_TRACKED_PATHS:
-            # Evict the least recently invalidated path. Its version becomes the default for all untracked paths, so
-            # that `get` does not return a lower version for the evicted path.
-            _, self._untracked_version = self._versions.popitem(last=False)
 
     def invalidate_all(self) -> None:
         self._latest += 1
-        self._untracked_version = self._latest
         self._versions.clear()
 
 
