@@ -273,6 +273,8 @@ class FrameRecorder:
         """Record the topics whose inputs have changed."""
         self._advance_time(int(self._clock()))
         for topic in list(self._topics.values()):
+            if topic.key not in self._topics:  # Its group has vanished. Nobody would drop its value from the cache.
+                continue
             revision = self._values.revision(topic)
             if self._revisions.get(topic.key) == revision:
                 continue
@@ -299,6 +301,7 @@ class FrameRecorder:
                 self._values.discard_unused(self._topics.pop(key))
                 self._latest.pop(key, None)
                 self._revisions.pop(key, None)
+                self._recorded_at_ms.pop(key, None)
             self._topics |= {key: parse_topic(key) for key in keys - self._topics.keys()}
 
     def _record_value(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
