@@ -76,7 +76,7 @@ class Features:
         self, context: Context, notifications: NotificationConfig | None = None, *, is_one_shot: bool = False
     ) -> None:
         self.context = context
-        self.applications = ApplicationsFeature(context)
+        self.applications = ApplicationsFeature(context, is_one_shot=is_one_shot)
         self.events = EventsFeature(context, self.applications)
         self.znodes = ZnodesFeature(context, self.applications)
         self.ensemble = EnsembleFeature(context)

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from functools import lru_cache
 
+from zkbridge.features.applications.brief_locks import GENERIC_LOCKS, NewContenders
 from zkbridge.features.applications.budget import CpuBudget
 from zkbridge.features.applications.declarations import (
     Declaration,
@@ -75,6 +76,7 @@ class ApplicationDetector:
         pinned: Maps paths to the applications that are known to be there. These are reported even without members.
         cpu_clock: Returns the thread's CPU time in seconds. If this argument is given, `refresh` defers any work that
             exceeds its time slice.
+        lock_wait_ms: How long a contender must exist before a generic lock is examined.
     """
 
     _decode_budget_bytes = MAX_DECODED_BYTES
@@ -86,6 +88,7 @@ class ApplicationDetector:
         declarations: tuple[Declaration, ...] = DECLARATIONS,
         cpu_clock: Callable[[], float] | None = None,
         hidden: PathFilter = NO_FILTER,
+        lock_wait_ms: Ms = 0,
     ) -> None:
         self._tree = tree
         self._index = _build_index(declarations)
@@ -97,6 +100,7 @@ class ApplicationDetector:
         # Maps each empty group to the time at which it became empty. See `_is_empty`.
         self._empty_since: dict[str, Ms] = {}
         self._deferred_since: dict[str, Ms] = {}
+        self._monitored_paths: Set[str] = frozenset()
 
         self.required_znodes = RequiredZnodes()
         self.known = KnownApplications()
@@ -104,6 +108,7 @@ class ApplicationDetector:
         self._budget = CpuBudget(cpu_clock or (lambda: 0.0))
         self._host_names = HostNames()
         self._matches = MatchIndex(tree, self._index, hidden)
+        self._new_contenders = NewContenders(tree, self._matches, lock_wait_ms)
         self._dependencies = DependencyTracker(tree, self._matches.ephemerals, hidden, self._decode_budget_bytes)
         self._tallies = Tallies(
             tree,
@@ -144,6 +149,7 @@ class ApplicationDetector:
         for pattern in self._index.default_roots:
             self._dirty.update(expand_pattern(self._tree, "/", pattern))
         self._dirty |= self._matches.rescan()
+        self._new_contenders.rescan()
         self._evaluated_at.clear()
         self._tallies.clear()
         self._builder.forget_faults()
@@ -175,6 +181,11 @@ class ApplicationDetector:
         """
         self._dirty |= self._host_names.assign(get_host, self._tree.owners)
 
+    def set_monitored_paths(self, paths: Set[str]) -> None:
+        """Examine the locks at these paths without waiting for a contender that lasts."""
+        self._dirty |= paths ^ self._monitored_paths
+        self._monitored_paths = paths
+
     def next_fetches(self, now: Ms, limit: int) -> list[str]:
         """Return the paths of the znodes whose full data is needed. Fetch that data and pass it to `on_full_data`."""
         return self._dependencies.next_fetches(now, limit)
@@ -188,7 +199,11 @@ class ApplicationDetector:
         self._dependencies.evict_data(path)
         self._dirty |= self._matches.update_access(path)
         self._invalidate(path, is_data_change=is_data_change)
-        self._dirty |= self._matches.update(path, is_data_change=is_data_change)
+        was_member = self._matches.is_member(path)
+        affected = self._matches.update(path, is_data_change=is_data_change)
+        if self._new_contenders.update(path, was_member=was_member):
+            affected = {group for group in affected if group in self._groups or group in self._monitored_paths}
+        self._dirty |= affected
         if is_data_change:
             group_paths = self._matches.list_groups_of_member(path)
             self._dirty.update(group_path for group_path in group_paths if path in self.get_data_sources(group_path))
@@ -218,7 +233,9 @@ class ApplicationDetector:
 
     # Results
 
-    def refresh(self, now: Ms, *, is_current: bool = True) -> dict[str, tuple[Group | None, Group | None]]:
+    def refresh(
+        self, now: Ms, *, is_current: bool = True, is_lagging: bool = False
+    ) -> dict[str, tuple[Group | None, Group | None]]:
         """Evaluate the applications whose znodes changed, and return an (old, new) pair for each group that changed.
 
         Evaluation is postponed to a later call if the CPU budget is used up. It is also postponed if an application has
@@ -226,6 +243,7 @@ class ApplicationDetector:
 
         Args:
             is_current: False while the tree is not updated. What it shows has then not lasted any longer.
+            is_lagging: True while the tree is updated, but with a delay.
         """
         previous: dict[str, Group | None] = {}
         expired = {
@@ -237,6 +255,8 @@ class ApplicationDetector:
         self._dirty |= expired
         if is_current:
             self._dirty |= self._builder.list_due(now)
+        for contender in self._new_contenders.pop_lasting(now, is_live=is_current and not is_lagging):
+            self._dirty.update(self._matches.list_groups_of_member(contender))
         due = self._dirty | self._tallies.unfinished
         if not due:
             self._dependencies.decoder.clear()
@@ -286,6 +306,15 @@ class ApplicationDetector:
             return False
         group_paths = {parent_of(path), *(group_path for group_path, _ in self._index.match_member(path, b""))}
         return not group_paths.isdisjoint(self._dirty)
+
+    def is_brief_lock(self, path: str) -> bool:
+        """Return whether there is a generic lock at ``path``, none of whose contenders has lasted yet."""
+        return path not in self._monitored_paths and self._new_contenders.are_alone_at(path)
+
+    def get_detection_delay_ms(self, path: str) -> Ms:
+        """Return how long the group at ``path`` had to exist before it was reported."""
+        has_waited = path not in self._monitored_paths and self.get_declaration(path) in GENERIC_LOCKS
+        return self._new_contenders.wait_ms if has_waited else 0
 
     def get(self, path: str) -> Group | None:
         return self._groups.get(path)
@@ -436,6 +465,8 @@ class ApplicationDetector:
                 self.known.remember(path, group.layout, has_members=bool(group.members))
         else:
             self._groups.pop(path, None)
+            if self._tree.get(path) is None:
+                self._evaluated_at.pop(path, None)
         if group is not None and self._is_empty(path, group):
             self._empty_since.setdefault(path, now)
         else:
@@ -443,6 +474,7 @@ class ApplicationDetector:
 
     def _read_group(self, path: str, previous_group: Group | None, now: Ms) -> Group | None:
         is_excluded = f"{path}/".startswith(_RESERVED_PREFIX) or _is_too_deep(path)
+        is_excluded |= previous_group is None and self.is_brief_lock(path)
         if is_excluded or self._tree.get(path) is None or self.enclosing_application(path):
             self._reader.forget(path, now)
             return None
@@ -458,7 +490,7 @@ class ApplicationDetector:
             return False
         is_recognized = bool(group.kind)
         if is_recognized:
-            return not self._matches.get(path)
+            return not self._matches.get(path) or self.is_brief_lock(path)
         return not _has_several_sessions(group)
 
     def _defer(self, path: str, previous: dict[str, Group | None], now: Ms) -> None:

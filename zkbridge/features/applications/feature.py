@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from zkbridge.features.applications import course
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.detector import ApplicationDetector, OrderedGroupDetector
 from zkbridge.features.applications.history import GroupHistory
 from zkbridge.features.applications.names import ClientNames, find_changed_members
@@ -37,14 +38,19 @@ class ApplicationsFeature:
         tree_reloaded: Sent after the tree has been reread or pruned. The change log does not explain the difference.
     """
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, *, is_one_shot: bool = False) -> None:
         self._context = context
         profile = context.profile
         self._layouts = (
             {} if profile.election is None else {profile.election: course.ELECTION, profile.registry: course.REGISTRY}
         )
+        shows_every_lock = is_one_shot or profile.is_managed or profile.is_data_directory
         self.detector = ApplicationDetector(
-            context.tree, self._layouts, cpu_clock=context.cpu_clock, hidden=context.hidden
+            context.tree,
+            self._layouts,
+            cpu_clock=context.cpu_clock,
+            hidden=context.hidden,
+            lock_wait_ms=0 if shows_every_lock else LOCK_WAIT_MS,
         )
         self.names = ClientNames(self.get_ephemerals)
         self.history = GroupHistory(context, self.detector, self.names)
@@ -111,7 +117,10 @@ class ApplicationsFeature:
         self.tree_reloaded.send()
 
     def _detect_groups(self, now_ms: Ms) -> None:
-        changes = self.detector.refresh(now_ms, is_current=self._context.session.is_serving)
+        session = self._context.session
+        changes = self.detector.refresh(
+            now_ms, is_current=session.is_serving, is_lagging=session.state == "catching-up"
+        )
         for old, new in changes.values():
             if new is not None and not new.analysis_failed:
                 # A client keeps the name that it had when its znode became unreadable.

@@ -279,7 +279,9 @@ class GroupHistory:
         self._changed_at = None
         if not self._context.session.is_serving:
             return
-        pending = self._detector.pending_groups
+        # A lock that an earlier run saw keeps its history until it is known whether its contenders last.
+        undecided = (path for path in self._pending_since if self._detector.get(path) is None)
+        pending = {*self._detector.pending_groups, *filter(self._detector.is_brief_lock, undecided)}
         for path in self._unreadable_since.keys() - pending:
             self.update(path, self._detector.get(path), now_ms)
         for path in self._pending_since.keys() - pending:
@@ -316,10 +318,13 @@ class GroupHistory:
 
     def _build_initial_history(self, group: Group, interval: _Interval) -> _History:
         """Return the history of a newly detected group. It has the members that did not just join."""
+        is_first_read = interval.earliest <= self._context.started_at and not self._changed_at
+        delay_ms = self._detector.get_detection_delay_ms(group.path)
+        if delay_ms and group.leader and interval.is_observed and not is_first_read:
+            return _History(terms=[self._build_term(group, interval.at - delay_ms)])
 
         def is_established(member: Member) -> bool:
             znode = self._context.tree.get(member.path)
-            is_first_read = interval.earliest <= self._context.started_at and not self._changed_at
             return is_first_read or znode is None or znode.ctime < interval.earliest - _MAX_CLOCK_SKEW_MS
 
         established = replace(group, members=[member for member in group.members if is_established(member)])

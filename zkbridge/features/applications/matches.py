@@ -116,6 +116,10 @@ class MatchIndex:
             return []
         return [parent_of(path), *(group_path for group_path, _ in self._matches_by_znode.get(path, ()))]
 
+    def list_declarations(self, path: str) -> list[Declaration]:
+        """Return the declarations that match the znode, as a member or as an anchor."""
+        return [declaration for _, declaration in self._matches_by_znode.get(path, ())]
+
     def count_znodes(self, path: str) -> int:
         """Return roughly how many members and anchors a group at ``path`` would have."""
         return max(sum(map(len, self.get(path).values())), len(self.ephemerals.get(path, ())))

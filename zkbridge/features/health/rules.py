@@ -110,7 +110,7 @@ class RuleMonitor:
         reports: ServerReports,
         tracker: ProblemTracker,
     ) -> None:
-        self.rules: Mapping[str, Rule] = {}
+        self._rules: Mapping[str, Rule] = {}
         self._context = context
         self._detector = applications.detector
         self._ensemble = ensemble.state
@@ -119,6 +119,15 @@ class RuleMonitor:
         self._reports = reports
         self._sessions = sessions
         self._tracker = tracker
+
+    @property
+    def rules(self) -> Mapping[str, Rule]:
+        return self._rules
+
+    @rules.setter
+    def rules(self, rules: Mapping[str, Rule]) -> None:
+        self._rules = rules
+        self._detector.set_monitored_paths({rule.path for rule in rules.values() if rule.path})
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         for name, rule in self.rules.items():

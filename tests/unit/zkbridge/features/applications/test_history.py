@@ -127,10 +127,10 @@ def test_shared_lock_has_neither_a_term_nor_a_vacancy() -> None:
     cluster = SimulatedCluster(lab=False)
     lock = "/lock/0123456789abcdef0123456789abcdef__"
     cluster.put(f"{lock}lock__0000000001", b"writer", owner=1)
-    cluster.advance(1_000).delete(f"{lock}lock__0000000001")
+    cluster.advance(5_000).delete(f"{lock}lock__0000000001")
     cluster.advance(1_000).put(f"{lock}rlock__0000000002", b"reader", owner=2)
     cluster.advance(1_000)
-    assert get_terms(cluster, "/lock") == [("writer", 0, 1_000), ("", 1_000, 2_000)]
+    assert get_terms(cluster, "/lock") == [("writer", 0, 5_000), ("", 5_000, 6_000)]
 
 
 def get_missing(cluster: SimulatedCluster) -> list[tuple[str, float | None]]:

@@ -8,6 +8,7 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.events.support import read_events
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.names import MAX_NAMES, ClientNames
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
@@ -47,7 +48,7 @@ def test_all_topics_use_the_same_name_after_the_session_ends() -> None:
     cluster.put(f"{db}/members/pg1", b'{"role":"primary"}', owner=1)
     cluster.put(f"{db}/leader", b"pg1", owner=1)
     cluster.put("/locks/0123456789abcdef0123456789abcdef__lock__0000000000", b"10.0.0.1", owner=1)
-    cluster.probe()
+    cluster.advance(LOCK_WAIT_MS).probe()
     assert cluster.value("children?path=/service/db").rows["leader"].owner_name == "pg1"
     assert [item.name for item in cluster.value("sessions").sessions.values()] == ["pg1"]
     assert cluster.value("diagram?group=/locks").nodes["0x1"].name == "pg1"

@@ -24,6 +24,7 @@ from tests.unit.zkbridge.features.applications.support import build_tree, start_
 from tests.unit.zkbridge.features.applications.test_states import BY_TITLE, get_group
 from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers, persist_health
 from tests.unit.zkbridge.features.health.test_applications import LEADERLESS, STATE
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.history import UNSTABLE_WINDOW_MS
@@ -232,7 +233,7 @@ def test_only_a_leadership_that_keeps_changing_is_a_warning(
     for number in range(size + handovers):
         if number >= size:
             cluster.delete(f"/app/{latch(number - size, recipe)}")
-        cluster.advance(1_000).put(f"/app/{latch(number, recipe)}", b"localhost", A + number)
+        cluster.advance(LOCK_WAIT_MS).put(f"/app/{latch(number, recipe)}", b"localhost", A + number)
     assert [problem.key for problem in get_group(cluster, "/app").problems] == keys
     cluster.now += UNSTABLE_WINDOW_MS
     assert not get_group(cluster.advance(1_000), "/app").problems

@@ -10,6 +10,7 @@ from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.unit.zkbridge.features.applications.cases import CASES, Case
 from tests.unit.zkbridge.features.applications.support import start_cluster
 from tests.unit.zkbridge.features.events.support import DB, DOWNTIME_MS, Run, read_events
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.events import Event
@@ -101,6 +102,6 @@ def test_busy_lock_has_no_events() -> None:
     cluster = SimulatedCluster(lab=False)
     for number in range(10):
         holder = cluster.create_sequential("/locks/job", f"{number:032x}__lock__", b"worker", 100 + number)
-        cluster.advance(500).delete(holder)
+        cluster.advance(LOCK_WAIT_MS).delete(holder)
     assert cluster.value("groups").leader_history["/locks/job"]
     assert not read_application_events(cluster)

@@ -14,6 +14,7 @@ from tests import ROOT
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.zkbridge.features.health.fake_monitor import OPEN_ACL, FakeMonitor, make_problem
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.history import frame_recorder
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
 from zkbridge.lab.faults_topic import ResourceUsage
@@ -232,7 +233,7 @@ async def test_application_with_a_long_path_does_not_stop_the_recording(tmp_path
     cluster = SimulatedCluster(lab=False)
     for path in ("/a/lock-0000000001", "/b/lock-0000000001", f"/z{name}/lock-0000000001"):
         cluster.put(path, owner=1)
-    harness = Harness(tmp_path, cluster)
+    harness = Harness(tmp_path, cluster.advance(LOCK_WAIT_MS))
     await harness.advance(1_000)
     await harness.advance(1_000)
     frames = await harness.frames(cluster.now)
@@ -252,3 +253,19 @@ async def test_failing_recorder_reports_a_problem_and_a_gap(tmp_path: Path, monk
     assert (await harness.recorder.overview(ReadRecordingOverview())).gaps == [(stopped_at, int(harness.cluster.now))]
     task.cancel()
     await asyncio.wait([task])
+
+
+async def test_nothing_is_kept_of_short_lived_elections(tmp_path: Path) -> None:
+    cluster = SimulatedCluster(lab=False)
+    harness = Harness(tmp_path, cluster)
+    recorder = harness.recorder
+    cluster.put("/a-main/c_0000000000", owner=1)
+    for number in range(3):
+        path = f"/job-{number}"
+        cluster.put(f"{path}/c_0000000000", owner=2)
+        await harness.advance(1_000)
+        await harness.advance(1_000)
+        assert f"diagram?group=%2Fjob-{number}" in recorder._recorded_at_ms
+        cluster.delete(f"{path}/c_0000000000", path)
+        await harness.advance(1_000)
+    assert recorder._values._latest.keys() == recorder._recorded_at_ms.keys() == set(RECORDED_TOPICS)

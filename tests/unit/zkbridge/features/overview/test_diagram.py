@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.overview.slots import TOMBSTONE_RETENTION_MS
 from zkbridge.model.observations import ListedWatches, Member, Probe
 from zkbridge.model.seen_clients import ClientTrace
@@ -17,6 +18,7 @@ LEADER_ZXID = 5 << 32
 def create_shared_lock(cluster: SimulatedCluster) -> None:
     for number, kind in enumerate(("read", "read", "write")):
         cluster.put(f"/rw/{kind}-{number:010d}", owner=number + 7)
+    cluster.advance(LOCK_WAIT_MS)
 
 
 def create_solr_with_last_candidate_leading(cluster: SimulatedCluster) -> None:
@@ -35,7 +37,9 @@ def test_shared_lock_has_no_successor_or_positions() -> None:
 
 
 def create_contenders(cluster: SimulatedCluster, *sessions: int) -> list[str]:
-    return [cluster.create_sequential("/locks", "lock-", b"", session) for session in sessions]
+    paths = [cluster.create_sequential("/locks", "lock-", b"", session) for session in sessions]
+    cluster.advance(LOCK_WAIT_MS)
+    return paths
 
 
 def drawn_watches(cluster: SimulatedCluster) -> dict[str, list[str]]:
@@ -147,7 +151,7 @@ def test_read_write_lock_with_only_writers_has_positions() -> None:
     cluster = SimulatedCluster(lab=False)
     for number in range(2):
         cluster.put(f"/rw/write-{number:010d}", owner=number + 7)
-    diagram = cluster.value("diagram?group=%2Frw")
+    diagram = cluster.advance(LOCK_WAIT_MS).value("diagram?group=%2Frw")
     assert (diagram.leader, diagram.successor) == ("0x7", "0x8")
     assert [node.position for node in diagram.nodes.values()] == [1, 2]
 

@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
+from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.ensemble.state import EnsembleState, Outage
@@ -403,7 +404,7 @@ def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
 def test_preview_names_no_successor_for_a_sole_member_or_a_leader_znode() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/locks/a/lock-0000000001", owner=A)
-    cluster.advance(500)
+    cluster.advance(LOCK_WAIT_MS)
     (only_impact,) = expiry_preview(cluster, A).impacts
     assert only_impact.is_leader
     assert only_impact.successor == ""
