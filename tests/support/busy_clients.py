@@ -1,24 +1,27 @@
-"""Apply a `BusyWorkload` to a real server."""
+"""Apply a `BusyWorkload` to a real server. It uses Zooscope's client, because kazoo is slower than what is measured."""
 
 from __future__ import annotations
 
+import asyncio
 import threading
 import time
-from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
-
-from kazoo.client import KazooClient
-from kazoo.interfaces import IAsyncResult
 
 from tests.support.busy_workload import BusyWorkload, Operation
 from tests.support.ensemble import SESSION_TIMEOUT_SECONDS, ManagedService
-from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.polling import until, wait_for
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.zookeeper.errors import format_error_code
+from zkbridge.zookeeper.requests import CreateRequest, DeleteRequest, SetDataRequest, ZooKeeperRequest
+from zkbridge.zookeeper.session import Session
 
-_MAX_PENDING_REQUESTS = 200
+_MAX_PENDING_REQUESTS = 500
+_OPEN_ACL = [AclEntry("world", "anyone", "cdrwa")]
 
 
 class BusyClients(ManagedService):
-    """Build the workload's tree, and then write at its rate in a thread. `stop` raises the error of a failed request.
+    """Build the workload's tree, and then write at its rate in a thread. `stop` fails if a request has failed.
 
     Attributes:
         change_count: The changes sent since the setup. It shows whether the machine keeps up with the rate.
@@ -26,66 +29,80 @@ class BusyClients(ManagedService):
 
     def __init__(self, hosts: str, workload: BusyWorkload) -> None:
         self.change_count = 0
-        self._hosts = hosts
+        self._hosts = parse_connect_string(hosts)
         self._workload = workload
-        self._clients: dict[int, KazooClient] = {}
-        self._pending: deque[IAsyncResult] = deque()
+        self._sessions: dict[int, tuple[Session, asyncio.Task[None]]] = {}
+        self._pending_count = 0
+        self._failures: list[str] = []
         self._stopping = threading.Event()
         self._executor = ThreadPoolExecutor(1)
-        self._writing: Future[None] | None = None
+        self._running: Future[None]
 
     def start(self) -> None:
-        previous_session = 0
-        for operation in self._workload.setup:
-            if operation.session != previous_session:  # It may need a parent that the other session creates.
-                self._wait_for_replies()
-                previous_session = operation.session
-            self._send(operation)
-        self._wait_for_replies()
-        self._writing = self._executor.submit(self._write)
+        self._running = self._executor.submit(asyncio.run, self._run())
+        wait_for("the workload has built its tree", lambda: self.change_count or self._running.done())
+        if self._running.done():
+            self._running.result()
 
     def stop(self) -> None:
         self._stopping.set()
         self._executor.shutdown()
-        for session in list(self._clients):
-            self._close(session)
-        if self._writing is not None:
-            self._writing.result()
+        self._running.result()
 
-    def _write(self) -> None:
+    async def _run(self) -> None:
+        for operation in self._workload.setup:
+            await self._send(operation)
+            await self._wait_for_replies()  # Another session may need this znode as a parent.
         started_at = time.monotonic()
-        for operation in self._workload:
-            due_at = started_at + self.change_count / self._workload.changes_per_second
-            if self._stopping.wait(due_at - time.monotonic()):
-                break
-            self._send(operation)
+        while not self._stopping.is_set():
+            await asyncio.sleep(started_at + self.change_count / self._workload.changes_per_second - time.monotonic())
+            operation = next(self._workload)
+            await self._send(operation)
+            await self._wait_for_replies(_MAX_PENDING_REQUESTS)
             self.change_count += operation.kind != "close"
-        self._wait_for_replies()
+        for number in list(self._sessions):
+            await self._close(number)
 
-    def _send(self, operation: Operation) -> None:
-        if operation.session not in self._clients:
-            self._clients[operation.session] = KazooClient(self._hosts, timeout=SESSION_TIMEOUT_SECONDS)
-            self._clients[operation.session].start(TIMEOUT_SECONDS)
-        client = self._clients[operation.session]
-        match operation.kind:
-            case "create":
-                self._pending.append(
-                    client.create_async(operation.path, operation.data, ephemeral=operation.is_ephemeral)
-                )
-            case "set":
-                self._pending.append(client.set_async(operation.path, operation.data))
-            case "delete":
-                self._pending.append(client.delete_async(operation.path))
-            case "close":
-                self._wait_for_replies()
-                self._close(operation.session)
-        self._wait_for_replies(_MAX_PENDING_REQUESTS)
+    async def _send(self, operation: Operation) -> None:
+        def on_reply(value: object, error: int) -> None:
+            self._pending_count -= 1
+            if error:
+                self._failures.append(f"{operation.kind} {operation.path}: {format_error_code(error)}")
 
-    def _wait_for_replies(self, max_pending: int = 0) -> None:
-        while len(self._pending) > max_pending:
-            self._pending.popleft().get(timeout=TIMEOUT_SECONDS)
+        if operation.kind == "close":
+            await self._close(operation.session)
+        else:
+            session = await self._connect(operation.session)
+            self._pending_count += 1
+            session.send(_build_request(operation), on_reply)
 
-    def _close(self, session: int) -> None:
-        client = self._clients.pop(session)
-        client.stop()
-        client.close()
+    async def _wait_for_replies(self, max_pending: int = 0) -> None:
+        await until(lambda: self._pending_count <= max_pending)
+        assert not self._failures, self._failures[0]
+
+    async def _connect(self, number: int) -> Session:
+        if number not in self._sessions:
+            session = Session(
+                self._hosts,
+                lambda: time.time() * 1000,
+                timeout_seconds=SESSION_TIMEOUT_SECONDS,
+            )
+            self._sessions[number] = session, asyncio.create_task(session.run())
+            await until(lambda: session.connected)
+        return self._sessions[number][0]
+
+    async def _close(self, number: int) -> None:
+        await self._wait_for_replies()
+        session, task = self._sessions.pop(number)
+        await session.close()
+        task.cancel()
+
+
+def _build_request(operation: Operation) -> ZooKeeperRequest:
+    if operation.kind == "set":
+        return SetDataRequest(operation.path, operation.data, -1)
+    if operation.kind == "delete":
+        return DeleteRequest(operation.path, -1)
+    return CreateRequest(
+        operation.path, operation.data, _OPEN_ACL, "ephemeral" if operation.is_ephemeral else "persistent"
+    )

@@ -11,6 +11,7 @@ import sys
 from tests.tools.benchmarks import (
     backup,
     bulk_load,
+    busy_cluster,
     capacity,
     cleanup,
     command_line,
@@ -36,6 +37,8 @@ PARTS: dict[str, Part] = {
     "a million znodes": large_tree.run_rounds,
     "on-demand browsing": on_demand.run_rounds,
     "bulk load": bulk_load.run_rounds,
+    "busy cluster: CPU time": busy_cluster.run_cpu_rounds,
+    "busy cluster: highest rate": busy_cluster.run_rate_rounds,
     "cleanup of a leak": cleanup.run_rounds,
     "copy and delete": plans.run_speed_rounds,
     "plan memory": plans.run_memory_rounds,
