@@ -15,5 +15,5 @@ jobs:
     with:
       targets: >-
         ["test-all", "test-compatibility", "test-plans", "test-postgres", "test-kerberos", "test-deployment",
-        "test-applications", "test-datadir", "test-faults", "test-application-faults", "fuzz", "soak", "coverage",
-        "audit"]
+        "test-applications", "test-datadir", "test-faults", "test-application-faults", "test-endurance", "fuzz",
+        "soak", "coverage", "audit"]

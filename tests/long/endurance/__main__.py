@@ -1,0 +1,135 @@
+"""Run ``serve`` beside the busy workload, with a tab open on each main page. Exit with 1 if something keeps growing."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import shutil
+import tempfile
+import time
+from collections import Counter
+from contextlib import ExitStack
+from pathlib import Path
+
+import psutil
+from playwright.sync_api import Page, expect, sync_playwright
+
+from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS
+from tests.long.endurance import census
+from tests.long.endurance.growth import SLOW_CACHES, Sample, Trend, compute_trends, format_trends
+from tests.support.busy_clients import BusyClients
+from tests.support.busy_workload import BusyWorkload
+from tests.support.cli import Client, serving
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
+from tests.support.timeouts import TIMEOUT_SECONDS
+
+PAGES = {
+    "Overview": "/",
+    "Change log": "/?changes=shown",
+    "Znodes": "/znodes?children=/entity-locks",
+    "Servers": "/servers",
+    "Sessions": "/sessions",
+    "Health": "/health",
+    "Usage": "/usage",
+}
+SAMPLES_PER_STAGE = 3
+SAMPLE_INTERVAL_MS = 3_000
+
+# Tabs that paint every frame without a GPU would need several cores. They still receive every update.
+ONE_FRAME_PER_SECOND_SCRIPT = "window.requestAnimationFrame = (run) => setTimeout(() => run(performance.now()), 1000)"
+
+# The run proves nothing if the machine could not generate the load.
+MIN_SHARE_OF_RATE = 0.8
+
+
+def measure_process(process: psutil.Process, census_directory: Path) -> dict[str, Counter[str]]:
+    rss_mb = process.memory_info().rss // 1_000_000
+    result = census_directory / f"{process.pid}.json"
+    result.unlink(missing_ok=True)
+    process.send_signal(census.CENSUS_SIGNAL)
+    wait_for("the process has counted its objects", result.exists)
+    objects = Counter[str](json.loads(result.read_text()))
+    cached = Counter({holder: objects[holder] for holder in SLOW_CACHES})
+    return {
+        "objects": objects - cached,
+        "objects in slow caches": cached,
+        "open files": Counter({"": process.num_fds()}),
+        "RSS (MB)": Counter({"": rss_mb}),
+    }
+
+
+def measure_page(page: Page) -> dict[str, Counter[str]]:
+    expect(page.locator(".connection .state-label")).to_have_text("LIVE", timeout=TIMEOUT_SECONDS * 1000)
+    session = page.context.new_cdp_session(page)
+    session.send("HeapProfiler.collectGarbage")
+    figures = {
+        "DOM nodes": Counter({"": session.send("Memory.getDOMCounters")["nodes"]}),  # Includes detached nodes.
+        "JS heap (kB)": Counter({"": session.send("Runtime.getHeapUsage")["usedSize"] // 1_000}),
+    }
+    session.detach()
+    return figures
+
+
+def take_sample(processes: dict[str, psutil.Process], pages: dict[str, Page], census_directory: Path) -> Sample:
+    subjects = {name: measure_page(page) for name, page in pages.items()}
+    subjects |= {name: measure_process(process, census_directory) for name, process in processes.items()}
+    return {(name, measure): value for name, figures in subjects.items() for measure, value in figures.items()}
+
+
+def open_pages(stack: ExitStack, login_link: str) -> dict[str, Page]:
+    browser = stack.enter_context(sync_playwright()).chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+    context = stack.enter_context(browser).new_context(viewport={"width": 1366, "height": 768}, reduced_motion="reduce")
+    context.add_init_script(ONE_FRAME_PER_SECOND_SCRIPT)
+    context.set_default_timeout(TIMEOUT_SECONDS * 1000)
+    with context.new_page() as login_page:
+        login_page.goto(login_link)
+    pages = {name: context.new_page() for name in PAGES}
+    for name, page in pages.items():
+        page.goto(login_link.partition("/login/link/")[0] + PAGES[name])
+    return pages
+
+
+def run(directory: Path, workload: BusyWorkload, seconds: float) -> list[Trend]:
+    census_directory = directory / "census"
+    census_directory.mkdir()
+    shutil.copy(census.__file__, census_directory / "sitecustomize.py")
+    with ExitStack() as stack:
+        hosts = stack.enter_context(RunningEnsemble(directory / "zookeeper", 1)).hosts
+        serve = stack.enter_context(serving(directory / "home", "--zookeeper", hosts, PYTHONPATH=str(census_directory)))
+        Client(serve.home).wait_until_recording()
+        processes = {"launcher": psutil.Process(serve.process.pid)}
+        processes |= {name: psutil.Process(pid) for name, pid in serve.running().items()}
+        (processes["history"],) = processes["bridge"].children()
+        clients = stack.enter_context(BusyClients(hosts, workload))
+        started_at = time.monotonic()
+        pages = open_pages(stack, serve.link("Admin"))
+        stages = []
+        for offset_seconds in (0, seconds / 2, seconds):
+            samples = []
+            for _ in range(SAMPLES_PER_STAGE):
+                remaining_ms = (started_at + offset_seconds - time.monotonic()) * 1000
+                # Unlike time.sleep, this lets Playwright consume the pages' events.
+                pages["Overview"].wait_for_timeout(max(SAMPLE_INTERVAL_MS, remaining_ms))
+                samples.append(take_sample(processes, pages, census_directory))
+            stages.append(samples)
+            print(f"{clients.change_count:,} changes after {time.monotonic() - started_at:.0f} s", flush=True)
+        rate = clients.change_count / (time.monotonic() - started_at)
+    assert rate >= MIN_SHARE_OF_RATE * workload.changes_per_second, f"only {rate:.0f} changes per second were made"
+    return compute_trends(*stages)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=1_800)
+    parser.add_argument("--rate", type=float, default=100, help="changes per second")
+    parser.add_argument("--seed", type=int, default=1)
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        trends = run(Path(directory), BusyWorkload(options.seed, options.rate), options.seconds)
+    print(format_trends(trends))
+    raise SystemExit(any(trend.is_growing for trend in trends))
+
+
+if __name__ == "__main__":
+    main()
