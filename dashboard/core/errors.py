@@ -101,7 +101,7 @@ def make_error(code: str, message: str = "", hint: str = "") -> ErrorInfo:
 
 
 def json_response(error: ErrorInfo, **extra: Any) -> JsonResponse:
-    """Return a problem as JSON, with ``extra`` as additional top-level keys."""
+    """Return an error as JSON, with ``extra`` as additional top-level keys."""
     body = {"code": error.code, "message": error.message, "hint": error.hint}
     return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(error.code, 500))
 
@@ -132,12 +132,12 @@ def render_public_page(
 
 
 def error_response(request: HttpRequest, error: str | ErrorInfo) -> HttpResponse:
-    """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``error`` can also be a problem code."""
+    """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``error`` can also be an error code."""
     if isinstance(error, str):
         error = make_error(error)
     if request.path_info.startswith("/api/"):
         return json_response(error)
-    return render_public_page(request, "error.html", {"problem": error}, status=HTTP_STATUS.get(error.code, 500))
+    return render_public_page(request, "error.html", {"error": error}, status=HTTP_STATUS.get(error.code, 500))
 
 
 def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:

@@ -17,7 +17,7 @@ SLOW = Check(
 OUTAGE = Check("outage", "Outage", "ensemble", "Nothing works.", "Start the servers.", pending_ms=8_000)
 
 
-def make_error(path: str = "/app/big", severity: Severity = "critical", value: float = 900) -> Problem:
+def make_problem(path: str = "/app/big", severity: Severity = "critical", value: float = 900) -> Problem:
     return SIZE.build_problem(severity, path, "It is large.", measurement=Measurement(value, "bytes", 1_000))
 
 
