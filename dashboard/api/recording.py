@@ -245,6 +245,8 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         while has_more:
             # Bypass the cache, because the last segment may have grown since it was cached.
             segment = await query_bridge(request, calls.RECORDING_READ, ReadSegment(at))
+            if segment.end <= at:  # Recording has stopped, and this is the last segment again.
+                break
             yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until)
             at = segment.end
             has_more = segment.complete and segment.end < until

@@ -73,3 +73,12 @@ async def test_download_requires_export_permission_and_limits_size(
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(rejected) == "too-large"
     assert "60 minutes" in rejected.json()["problem"]["hint"]
+
+
+async def test_file_ends_where_the_recording_has_stopped(recording_hub: FakeHub, operator: SignedInUser) -> None:
+    segment = compress({"begin": 10, "end": 15, "complete": True, "frames": []})
+    recording_hub.outcomes["recording.read"] = msgspec.to_builtins(EncodedSegment(10, 15, True, segment))
+    chunks = (await operator.browser.get("/api/recording/file?from=13&to=20")).streaming_content
+    _header, _tree, _segment, end = [await anext(chunks) for _ in range(4)]
+    assert end.decode().startswith(recording_file.END_MARKER)
+    assert [chunk async for chunk in chunks] == []

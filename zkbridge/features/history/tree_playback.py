@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import groupby
 
@@ -121,7 +121,7 @@ class TreePlaybackCommands:
             is_withheld = row.data and values.get_missing_reason(locate_row(row), row.missing)
             return msgspec.structs.replace(row, data=None, missing="not-in-file") if is_withheld else row
 
-        tree = [withhold_value(row) for row in recording.tree if is_shown(row)]
+        tree = [withhold_value(row) for row in _drop_superseded(recording.tree) if is_shown(row)]
         rows = [withhold_value(row) for row in recording.rows if is_shown(row)]
         replayer = _TreeReplayer(self._create_detector, names, recording.counters)
         replayer.start(tree, [entry for entry in recording.preceding_log if is_shown(entry.row)], at_ms)
@@ -130,6 +130,20 @@ class TreePlaybackCommands:
         replayer.expire_deleted(at_ms + END_OF_TIME_MS)
         body = gzip.compress(b'{"frames":[' + b",".join(replayer.frames) + b"]}", mtime=0)
         return RecordedTree(body, [to_past_change(row, row.missing) for row in (*tree, *rows)])
+
+
+def _drop_superseded(tree: Sequence[Row]) -> list[Row]:
+    """Remove the values and ACLs that were replaced before the time range, such as a rotated password."""
+    states: dict[Path, dict[str, Row]] = defaultdict(dict)
+    for row in tree:
+        state = states[_path_of(row)]
+        if row.kind == "created":
+            state.clear()
+        elif "created" in state:
+            replaced = {"acl": ""} if row.kind == "acl" else {"data": None, "missing": "not-in-file"}
+            state["created"] = msgspec.structs.replace(state["created"], **replaced)
+        state[row.kind] = row
+    return sorted((row for state in states.values() for row in state.values()), key=lambda row: (row.zxid, row.number))
 
 
 def _path_of(row: Row) -> Path:

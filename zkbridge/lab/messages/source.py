@@ -76,7 +76,7 @@ class MessageSource:
     async def draw(
         self, since: Ms, calls: Sequence[ClientCall], shows: Collection[str], until: Ms | None = None
     ) -> MessageDiagram:
-        """Draw a scenario's diagram. It is recorded and can be exported, so it takes no path from the capture."""
+        """Draw a scenario's diagram. It is recorded, so it takes no path from the capture."""
         deadline = self._clock() + SETTLE_TIMEOUT_MS
         previous = None
         while True:

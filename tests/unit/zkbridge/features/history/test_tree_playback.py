@@ -94,3 +94,12 @@ async def test_only_selected_and_visible_values_are_exported(
     result = await exporter.playback.read(ReadTree(12, 20, include_data))
     values = {change.path: change.data for change in result.log}
     assert values == {"/": expected, "/secret": None, "/unreadable": None, "/a": expected}
+
+
+async def test_values_that_were_replaced_before_the_range_are_not_exported(tmp_path: Path) -> None:
+    exporter = PastTopics(tmp_path)
+    overwritten = [row(2, "created", "/a", b"old"), row(3, "data", "/a", b"new")]
+    deleted = [row(4, "created", "/b"), row(5, "data", "/b", b"old"), row(6, "deleted", "/b"), row(7, "created", "/b")]
+    exporter.store.writer.append([row(1, "created", "/"), *overwritten, *deleted], 20)
+    result = await exporter.playback.read(ReadTree(10, 20, include_data=True))
+    assert [change.data for change in result.log if change.data] == [b"new"]
