@@ -247,7 +247,7 @@ class EnsembleFeature:
     def _finish_probe_round(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         ensemble = self.state.value(now_ms)
         self._restarts.update()
-        has_completed = self.restart_plan.update(ensemble, now_ms)
+        has_completed = self.restart_plan.update(ensemble, self._restarts.awaiting_metrics, now_ms)
         restart = self.restart_plan.value
         if has_completed and restart is not None:
             restarted = [server_id for server_id, server in restart.servers.items() if server.state == "restarted"]
@@ -269,8 +269,8 @@ class EnsembleFeature:
         self.load.add_report(report)
         self._restarts.add_report(report)
 
-    def _on_restart(self, server_id: str, serving_since: Ms) -> None:
-        if not self.restart_plan.note_restart(server_id, serving_since):
+    def _on_restart(self, server_id: str, serving_since: Ms, is_proven: bool) -> None:
+        if not self.restart_plan.note_restart(server_id, serving_since, is_proven=is_proven):
             self.unplanned_restart.send(server_id, serving_since)
 
     def _on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:

@@ -29,6 +29,7 @@ class _Sighting:
     epoch: int
     has_refused: bool = False
     was_outside_quorum: bool = False
+    was_ensemble_silent: bool = False
 
     def shows_rejoin(self, probe: Probe) -> bool:
         if self.was_outside_quorum or probe.mode != self.probe.mode:
@@ -42,16 +43,21 @@ class RestartDetector:
     """Compare each server's figures with its previous ones.
 
     Args:
-        on_rejoin: Called with the ID of a server that serves again, after a restart, an election or a partition.
-        on_restart: Called with the ID of a restarted server, and the time since which it has been serving.
+        on_rejoin: Called with the ID of a server that has rejoined, unless only its metrics can tell why.
+        on_restart: Called with the ID of a restarted server, the time since which it has been serving, and whether
+            the restart is proven. Otherwise, it is only the likeliest reason for a quick rejoin.
+
+    Attributes:
+        awaiting_metrics: The servers that have rejoined, until their next metrics show whether they restarted.
     """
 
     def __init__(
-        self, evidence: Evidence, on_rejoin: Callable[[str], None], on_restart: Callable[[str, Ms], None]
+        self, evidence: Evidence, on_rejoin: Callable[[str], None], on_restart: Callable[[str, Ms, bool], None]
     ) -> None:
         self._evidence = evidence
         self._on_rejoin = on_rejoin
         self._on_restart = on_restart
+        self.awaiting_metrics = set[str]()
         self._sightings: dict[str, _Sighting] = {}
         self._reports: dict[str, ServerMetricsReport] = {}
 
@@ -61,6 +67,7 @@ class RestartDetector:
         for server_id in (self._sightings.keys() | self._reports.keys()) - servers.keys():
             self._sightings.pop(server_id, None)
             self._reports.pop(server_id, None)
+        self.awaiting_metrics &= servers.keys()
         for server_id, record in servers.items():
             if record.probe.member.has_final_id:  # An address can lead to another server each time.
                 self._examine(server_id, record)
@@ -69,12 +76,14 @@ class RestartDetector:
         record = self._evidence.servers.get(report.server)
         if record is None or not record.is_serving or report.server not in self._sightings:
             return
+        has_rejoined = report.server in self.awaiting_metrics
+        self.awaiting_metrics.discard(report.server)
         if report.serving_since is None or report.looking_count is None:
             return
         previous = self._reports.get(report.server)
         self._reports[report.server] = report
-        if previous is not None and _is_new_process(previous, report):
-            self._on_restart(report.server, report.serving_since)
+        if previous is not None and _is_new_process(previous, report, has_rejoined=has_rejoined):
+            self._on_restart(report.server, report.serving_since, True)
 
     def _examine(self, server_id: str, record: ServerRecord) -> None:
         probe = record.probe
@@ -83,23 +92,28 @@ class RestartDetector:
             if last is not None:
                 last.has_refused |= record.is_refusing
                 last.was_outside_quorum |= probe.mode in ("looking", "read-only")
+                last.was_ensemble_silent |= not any(each.probe.mode for each in self._evidence.servers.values())
             return
         if last is not None and last.probe is probe:
             return
         self._sightings[server_id] = _Sighting(probe, self._evidence.epoch)
         if last is None or not last.shows_rejoin(probe):
             return
-        self._on_rejoin(server_id)
         report = self._reports.get(server_id)
         has_metrics = report is not None and last.probe.at - report.at < MAX_REPORT_AGE_MS
-        if not has_metrics and self._is_restart(last, probe):
+        if last.has_refused or not has_metrics:
+            self._on_rejoin(server_id)
+        if has_metrics:
+            self.awaiting_metrics.add(server_id)
+            return
+        # If no server answered, Zooscope may have been cut off during an election.
+        was_down = last.has_refused and not last.was_ensemble_silent
+        is_proven = was_down or len(self._evidence.servers) == 1 or probe.version != last.probe.version
+        if is_proven or self._has_quickly_rejoined_leader(last, probe):
             self._reports.pop(server_id, None)  # The next report must not count it again.
-            self._on_restart(server_id, probe.at)
+            self._on_restart(server_id, probe.at, is_proven)
 
-    def _is_restart(self, last: _Sighting, probe: Probe) -> bool:
-        """Judge a rejoin by ``srvr`` alone."""
-        if probe.mode == "standalone" or probe.version != last.probe.version or last.has_refused:
-            return True
+    def _has_quickly_rejoined_leader(self, last: _Sighting, probe: Probe) -> bool:
         leader = self._evidence.servers.get(self._evidence.leader)
         has_same_leader = (
             leader is not None
@@ -110,12 +124,14 @@ class RestartDetector:
         return has_same_leader and probe.mode != "leader" and probe.sent_at - last.probe.at <= MAX_UNSEEN_RESTART_MS
 
 
-def _is_new_process(before: ServerMetricsReport, after: ServerMetricsReport) -> bool:
+def _is_new_process(before: ServerMetricsReport, after: ServerMetricsReport, *, has_rejoined: bool) -> bool:
     """Return whether the uptime has started again, and the counters of the process show no election to explain that.
 
     Neither is enough by itself, because ``srst`` resets the counters too.
     """
-    if after.at - (after.serving_since or 0) >= before.at - (before.serving_since or 0):
+    has_less_uptime = after.at - (after.serving_since or 0) < before.at - (before.serving_since or 0)
+    # A step of the clock moves the start time too, so that counts only if the probes agree.
+    if not has_less_uptime and not (has_rejoined and (after.serving_since or 0) > before.at):
         return False
     has_fewer_requests = bool(before.requests and after.requests and after.requests.count < before.requests.count)
     return has_fewer_requests or (after.looking_count or 0) <= (before.looking_count or 0)

@@ -6,7 +6,7 @@ they are expected here, it is also enough that a server stops responding and the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 
 import msgspec
 
@@ -21,6 +21,8 @@ from zkbridge.protocol.events import Event
 # of recent transactions in memory.
 MAX_RESTART_LAG_TXNS = 500
 EXPECTED_DOWNTIME_MS = 120_000.0
+# Later restarts of a server are unplanned again, so that a forgotten rolling restart does not hide crashes.
+RETRY_PERIOD_MS = 3_600_000
 
 
 class RestartPlan:
@@ -86,19 +88,19 @@ class RestartPlan:
     def note_rejoin(self, server_id: str) -> None:
         self._unconfirmed.pop(server_id, None)
 
-    def note_restart(self, server_id: str, serving_since: Ms) -> bool:
+    def note_restart(self, server_id: str, serving_since: Ms, *, is_proven: bool) -> bool:
         """Record a detected restart, and return whether it is part of the rolling restart."""
         progress = self.value
         if progress is None or server_id not in progress.servers or serving_since < progress.started_at:
             return False
         entry = progress.servers[server_id]
         if entry.up_at is not None:  # The metrics confirm a restart a few seconds after the probes.
-            return serving_since <= entry.up_at + REPORTED_TIME_ERROR_MS
-        if self.in_progress:
+            return serving_since - entry.up_at <= (RETRY_PERIOD_MS if self.in_progress else REPORTED_TIME_ERROR_MS)
+        if self.in_progress and (is_proven or server_id == progress.next_server):
             self.value = _with_server(progress, server_id, RestartedServer("restarted", entry.down_at, serving_since))
         return self.in_progress
 
-    def update(self, ensemble: Ensemble, now: Ms) -> bool:
+    def update(self, ensemble: Ensemble, awaiting_metrics: Collection[str], now: Ms) -> bool:
         """Apply the current server states, and return True if the rolling restart has just completed."""
         self.restarting.clear()
         progress = self.value
@@ -113,6 +115,8 @@ class RestartPlan:
                 self._unconfirmed[server_id] = entry
                 progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
             elif server.role in SERVING_ROLES and entry.state == "restarting":
+                if server_id in self._unconfirmed and server_id in awaiting_metrics:
+                    continue
                 restarted = RestartedServer("restarted", entry.down_at, server.since)
                 progress = _with_server(progress, server_id, self._unconfirmed.pop(server_id, restarted))
             elif (

@@ -66,12 +66,26 @@ def test_elections_and_lost_contact_are_no_restarts(servers: Servers) -> None:
     servers.serve()
     servers.poll_for(2, servers.epoch)
     servers.serve()
+    servers.poll_for(2, servers.epoch)
+    servers.elect()
+    servers.serve()
     assert servers.features.ensemble.unplanned_restart.count == 0
 
 
-def test_guided_restart_excuses_one_restart_of_each_server(servers: Servers) -> None:
+def test_guided_restarts_do_not_count(servers: Servers) -> None:
     ensemble = servers.features.ensemble
     ensemble.restart_plan.start(servers.ensemble, "ann", servers.now, force=False)
     for server in "1132":
         servers.restart(server, failed_polls=0 if servers.allows_mntr else 1)
-    assert (ensemble.restart_plan.in_progress, ensemble.unplanned_restart.count) == (False, 1)
+    assert (ensemble.restart_plan.in_progress, ensemble.unplanned_restart.count) == (False, 0)
+
+
+def test_metrics_keep_a_partition_from_advancing_the_guided_restart() -> None:
+    servers = Servers(allows_mntr=True)
+    plan = servers.features.ensemble.restart_plan
+    plan.start(servers.ensemble, "ann", servers.now, force=False)
+    servers.failure = "timeout"
+    servers.poll_for(5, servers.epoch)
+    servers.elect()
+    servers.serve()
+    assert {entry.state for entry in plan.value.servers.values()} == {"pending"}
