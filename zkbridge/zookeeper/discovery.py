@@ -225,12 +225,9 @@ class Discovery:
         # agreed to replace the shown tree.
         if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
             self._session_address = (address, ip)
-            reply = self._state(address).last_reply
-            if reply is None or reply.mode not in _SESSION_GRANTING_MODES or self._is_standalone:
-                # The probes follow the configuration, which may not lead them to this address.
-                with contextlib.suppress(FourLetterWordError):
-                    reply = await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0])
-            self._note_session_mode(reply)
+            # The probes follow the configuration, which may not lead them to this address.
+            with contextlib.suppress(FourLetterWordError):
+                self._note_session_mode(await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0]))
             return True
         return False
 
