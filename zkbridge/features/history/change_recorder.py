@@ -116,7 +116,7 @@ PROCESS_EXITED_REASON = "the history process exited (see the Zooscope log)"
 ENSEMBLE_BEHIND_REASON = "the ensemble is older than the history"
 NOT_RECORDED_HINT = f"{STORAGE_HINT} Zooscope retries automatically."
 
-# Recording starts only with this multiple of the reserved disk space, so that it does not stop again at once.
+# Recording resumes only with this multiple of the reserved disk space, so that it does not stop again at once.
 RESUME_DISK_MARGIN = 1.5
 
 logger = logging.getLogger(__name__)
@@ -393,6 +393,12 @@ class ChangeRecorder:
         self._state = RecordingState.HAS_GAP
         self._coverage.since_ms = int(self._clock())
 
+    def _discard_rows(self) -> None:
+        self._rows = []
+        self._session_events = []
+        self._buffered_bytes = 0
+        self._mark_rows_lost()
+
     def _record_session_event(self, transaction: Transaction) -> None:
         if not self._config or len(self._session_events) == MAX_PENDING_SESSION_EVENTS:
             return
@@ -633,13 +639,16 @@ class ChangeRecorder:
 
     async def _flush_periodically(self, opened: asyncio.Future[messages.Response | None]) -> None:
         response = await opened
-        # Meanwhile, the history can be read, and old changes expire.
-        while await asyncio.to_thread(is_almost_full, self._config.directory, RESUME_DISK_MARGIN):
+        margin = 1.0 if self._error is None else RESUME_DISK_MARGIN
+        lacks_space = await asyncio.to_thread(is_almost_full, self._config.directory, margin)
+        if isinstance(response, ResumeInfo) and not self._opened.is_set():
+            self._resume_info = msgspec.structs.replace(response, resume_state=b"") if lacks_space else response
+            self._opened.set()
+        while lacks_space:  # Meanwhile, the history can be read, and old changes expire.
             self._report_failure(ALMOST_FULL_REASON)
             await asyncio.sleep(RETRY_DELAY_SECONDS)
-        if isinstance(response, ResumeInfo) and not self._opened.is_set():
-            self._resume_info = response
-            self._opened.set()
+            lacks_space = await asyncio.to_thread(is_almost_full, self._config.directory, RESUME_DISK_MARGIN)
+            self._discard_rows()
         self._stored_end_zxid = response.end[0] if isinstance(response, ResumeInfo) and response.end else 0
         reconciler = asyncio.create_task(self._reconcile_when_needed())
         try:
@@ -871,11 +880,8 @@ class ChangeRecorder:
         self._flush()
         self._writer = None
         self._stored_end_zxid = None
-        self._rows = []
-        self._session_events = []
-        self._buffered_bytes = 0
         self._in_flight_bytes = 0
-        self._mark_rows_lost()
+        self._discard_rows()
         for future, _ in (*self._in_flight, *self._in_flight_slow):
             if not future.done():
                 future.set_result(None)
