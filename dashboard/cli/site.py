@@ -8,6 +8,7 @@ from collections.abc import Callable
 import click
 
 from dashboard.cli import flags, startup
+from dashboard.cli.reporting import EXIT_ERROR
 from dashboard.configuration import Configuration, get_secret_key_file
 from dashboard.core import state_dir
 from zkbridge.launcher import browser, run_dir, site
@@ -64,6 +65,8 @@ def run_site(
     is_json = configuration.general.log_format == "json"
     stream = LogStream(sys.stderr, is_json=is_json) if is_persistent and not sys.stderr.isatty() else None
     terminal = JsonTerminal(stream) if stream and is_json else Terminal()
+    if stream:
+        stream.capture_own_records()
 
     async def main() -> int:
         run, stopped_processes = run_dir.create(configuration.home, kind)
@@ -96,4 +99,4 @@ def run_site(
         if not isinstance(terminal, JsonTerminal):
             raise click.ClickException(str(error)) from None
         terminal.print_error(str(error))
-        return 1
+        return EXIT_ERROR

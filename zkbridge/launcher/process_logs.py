@@ -11,6 +11,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from logging.handlers import RotatingFileHandler
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Protocol, TextIO
 
 from zkbridge.launcher.terminal import Terminal
@@ -95,6 +96,14 @@ class LogStream:
                 self._stream.flush()
 
         return write
+
+    def capture_own_records(self) -> None:
+        """Name the launcher as the source of this process's log records."""
+        writer = SimpleNamespace(write=self.open("launcher", ""))
+        for handler in logging.getLogger().handlers:
+            if isinstance(handler, logging.StreamHandler) and handler.stream is self._stream:
+                handler.terminator = ""
+                handler.setStream(writer)
 
 
 class JsonTerminal(Terminal):

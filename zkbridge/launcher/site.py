@@ -366,8 +366,9 @@ class Site(ABC):
                 for role, url in json.loads(line).items():
                     links.setdefault(role, []).append(url)
         if exit_status.code != 0 or not links.keys() >= set(roles):
-            reason = lines[-1].removeprefix("Error: ") if lines else _format_exit(exit_status)
-            raise StartupError(f"Preparing the database and the login links failed: {reason}")
+            output = [line for line in lines if not line.startswith("{")]  # The links are secrets.
+            reason = f"Preparing the database and the login links failed with {_format_exit(exit_status)}."
+            raise StartupError("\n    ".join([reason, *output]))
         return links
 
     async def wait_for(self, name: str, check: readiness.ReadinessCheck) -> None:
