@@ -55,7 +55,7 @@ help:
 	@echo "                            Takes 3.9 from Solr, which needs micromamba, or SOLR_TIP=DIRECTORY"
 	@echo "  make test-plans         Apply 1,000 plans of subtree operations while another client changes the tree"
 	@echo "  make test-faults        Compare events, incidents and notifications with injected faults on ZooKeeper 3.8 and 3.9"
-	@echo "                            FAULTS=18 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
+	@echo "                            FAULTS=20 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
 	@echo "  make test-application-faults"
 	@echo "                          Compare Zooscope's reports with injected faults in real Patroni, Kafka and Solr; needs micromamba"
 	@echo "                            FAULTS=20 (per application) SEED=7 ONLY=kill:two:75 APPLICATIONS=kafka JOBS=3"

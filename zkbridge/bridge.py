@@ -29,6 +29,7 @@ from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.frames import Binding, Hello, UnusedState
+from zkbridge.runtime.clock import Clock, read_system_clock
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -128,15 +129,12 @@ class Extension(Protocol):
     def attach(self, features: Features, services: Services) -> None: ...
 
 
-def read_system_clock() -> Ms:
-    return time.time() * 1000
-
-
 class Bridge:
     def __init__(
         self, config: BridgeConfig, extension: Extension | None = None, clock: Callable[[], Ms] = read_system_clock
     ) -> None:
         self._config = config
+        clock = Clock(clock)
         self._run_id = uuid.uuid4().hex[:12]
         context = Context(
             config.name,
@@ -168,8 +166,10 @@ class Bridge:
             clock=clock,
             remote_settings=config.remote,
         )
+        self.services.tasks.append(partial(clock.run, context.inputs.clock_stepped.send_robust))
         context.topics.changed.connect(self._server.wake)
         context.inputs.tick.connect(lambda now_ms: self._server.tick())
+        context.inputs.clock_stepped.connect(self._server.on_clock_step)
         # Stop publishing first, so that web processes do not see the bridge's own session close.
         self.services.on_shutdown.insert(0, self._server.close)
 

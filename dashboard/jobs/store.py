@@ -8,6 +8,7 @@ jobs marks the job as abandoned.
 from __future__ import annotations
 
 import contextlib
+import time
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
@@ -156,8 +157,27 @@ def save_outcome(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bo
     return updated_count == 1
 
 
+class _ClockWatch:
+    """Notice a step of the wall clock, after which the heartbeats of running jobs look old until they are renewed."""
+
+    def __init__(self) -> None:
+        self._offset_seconds = time.time() - time.monotonic()
+        self._steady_at = 0.0
+
+    def has_just_stepped(self) -> bool:
+        previous, self._offset_seconds = self._offset_seconds, time.time() - time.monotonic()
+        if self._offset_seconds - previous > HEARTBEAT_TIMEOUT.total_seconds() / 2:
+            self._steady_at = time.monotonic() + HEARTBEAT_TIMEOUT.total_seconds()
+        return time.monotonic() < self._steady_at
+
+
+_clock_watch = _ClockWatch()
+
+
 async def close_abandoned() -> None:
     """Find the jobs whose process has exited, set their state to 'unknown', and close their audit log entries."""
+    if _clock_watch.has_just_stepped():
+        return
     for job in await _mark_abandoned_jobs():
         for entry in job.audit_entries:
             response = build_audit_response(job, entry, job.message) | {"problem": msgspec.to_builtins(ABANDONED)}

@@ -77,6 +77,13 @@ class SimulatedCluster:
             self.inputs.tick.send(self.now)
         return self
 
+    def step_clock(self, step_ms: float) -> SimulatedCluster:
+        """Set the wall clock, without letting any time pass."""
+        self.now += step_ms
+        self.last_probe_ms += step_ms if self.last_probe_ms else 0
+        self.inputs.clock_stepped.send(step_ms)
+        return self
+
     def put(
         self, path: str, data: bytes = b"", owner: int = 0, *, at: float | None = None, notify: bool = True
     ) -> ChangeEntry:

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import time
 from collections.abc import Callable, Iterable, Sequence
 
 from msgspec.structs import replace
 
-from zkbridge.bridge import Features, read_system_clock
+from zkbridge.bridge import Features
 from zkbridge.common.clusters import Cluster
 from zkbridge.features.health.applications import APPLICATION, APPLICATION_UNREADABLE
 from zkbridge.features.health.quorum import DATA_LOSS
@@ -24,6 +25,7 @@ from zkbridge.model.text import format_list
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.problems import CheckName, Health, ScanName, SkippedChecks
+from zkbridge.runtime.clock import Clock
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -65,9 +67,10 @@ class Doctor:
     def __init__(self, cluster: Cluster, config: ConnectionConfig, on_progress: ProgressCallback) -> None:
         hidden = PathFilter(cluster.hidden, cluster.redacted)
         limits = ServerLimits.from_cluster(cluster)
+        self._clock = Clock()  # It is never synchronized, so it ignores steps.
         self.context = Context(
             "",
-            read_system_clock(),
+            self._clock(),
             hidden=hidden,
             chroot=config.hosts.chroot,
             limits=limits,
@@ -76,9 +79,7 @@ class Doctor:
         self._on_progress = on_progress
         self._features = Features(self.context, NotificationConfig(rules=cluster.alerts), is_one_shot=True)
         self._health = self._features.health
-        self._connection = Connection(
-            self.context, dataclasses.replace(config, requires_watch=False), read_system_clock
-        )
+        self._connection = Connection(self.context, dataclasses.replace(config, requires_watch=False), self._clock)
         self._services = Services(self._connection, Dispatcher(allow_changes=False))
         self._features.applications.attach(self._services)
 
@@ -106,7 +107,7 @@ class Doctor:
                 await self._scan(name)
             connection_error = await self._wait_for_tree()
         state = self._features.ensemble.state
-        await _wait_until(lambda: state.is_steady(read_system_clock()), SERVER_TIMEOUT_MS)
+        await _wait_until(lambda: state.is_steady(self._clock()), SERVER_TIMEOUT_MS)
         detector = self._features.applications.detector
         await _wait_until(lambda: detector.is_settled, APPLICATION_TIMEOUT_MS)
         if detector.undecided_groups:
@@ -114,7 +115,7 @@ class Doctor:
             await _wait_until(lambda: not detector.undecided_groups, CONFIRMATION_TIMEOUT_MS)
         await _wait_until(lambda: not detector.has_elections, ELECTION_TIMEOUT_MS)
         await self._health.finish_indexing()
-        self._health.evaluate(read_system_clock())
+        self._health.evaluate(self._clock())
         if any(result.skip_reason == INTERNAL_ERROR_REASON for result in self._health.results):
             raise CommandError("failed", "A health check failed with an internal error.", "See the traceback above.")
         health = self._health.report.with_security(self._health.security_report)
@@ -127,18 +128,18 @@ class Doctor:
         """Wait until the tree has been read, or else return why it cannot be. Raise if the settings are at fault."""
         session = self._connection.session
         znodes_read = 0
-        advanced_at = read_system_clock()
+        advanced_at = self._clock()
         while not self.context.session.is_serving:
             if self.context.session.is_connected:  # The checks report on-demand mode.
                 return None
             if self.context.session.znodes_read > znodes_read:
                 znodes_read = self.context.session.znodes_read
-                advanced_at = read_system_clock()
+                advanced_at = self._clock()
                 self._on_progress("Reading the tree", znodes_read, 0)
             if session.error is not None and session.error.code in PRECISE_CODES and not session.connected:
                 raise to_final_error(session.error)
             is_unreachable = session.failed_round_started_at - advanced_at > RETRY_MS
-            if is_unreachable or read_system_clock() - advanced_at > STALL_TIMEOUT_MS:
+            if is_unreachable or self._clock() - advanced_at > STALL_TIMEOUT_MS:
                 return session.error or ErrorInfo("failed", "The servers stopped sending the tree.")
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
         if "/" not in self.context.tree:
@@ -157,8 +158,8 @@ class Doctor:
 
 
 async def _wait_until(condition: Callable[[], bool], timeout_ms: float) -> None:
-    deadline_ms = read_system_clock() + timeout_ms
-    while not condition() and read_system_clock() < deadline_ms:  # noqa: ASYNC110 - No signal reports these conditions.
+    deadline = time.monotonic() + timeout_ms / 1000
+    while not condition() and time.monotonic() < deadline:  # noqa: ASYNC110 - No signal reports these conditions.
         await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
 

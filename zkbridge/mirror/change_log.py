@@ -128,7 +128,7 @@ class ChangeLog:
         if entry.kind in ("created", "deleted") and entry.path != "/":
             parent = parent_of(entry.path)
             parent_changed_at, parent_change_kind = self.get_last_change(parent) or (0.0, None)
-            is_parent_new = parent_change_kind == "created" and entry.at - parent_changed_at <= CREATION_GRACE_MS
+            is_parent_new = parent_change_kind == "created" and 0 <= entry.at - parent_changed_at <= CREATION_GRACE_MS
             if not is_parent_new:
                 self._set_last_change(parent, entry.at, "children")
 

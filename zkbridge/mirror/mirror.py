@@ -50,6 +50,7 @@ from zkbridge.mirror.tree import Difference, FreshTree, Tree
 from zkbridge.mirror.unlisted import UnlistedNames
 from zkbridge.mirror.walk import Walk
 from zkbridge.mirror.watch_source import MAX_EVENTS_PER_BATCH, WatchSource
+from zkbridge.model.clock_steps import shift
 from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import Member, MirrorOverhead, SessionStatus, WatchEvent, format_hex
 from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
@@ -423,6 +424,12 @@ class Mirror:
         if self._uses_stream and not is_continuous:
             self._on_stream_lost()
         self._schedule_flush()
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._last_progress_at = shift(self._last_progress_at, step_ms)
+        self._watches.gap_since = shift(self._watches.gap_since, step_ms)
+        self._stream.on_clock_step(step_ms)
+        self.policy.on_clock_step(step_ms)
 
     def _on_sync_reply(self, value: Any, error: int) -> None:
         if self._check_reply(error):

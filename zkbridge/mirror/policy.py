@@ -144,6 +144,10 @@ class MirrorPolicy:
             self.state = State.DUE
             self._stop_mirroring()
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._since += step_ms
+        self._job_step_at += step_ms
+
     @property
     def _yields_to_job(self) -> bool:
         return self._is_recent(self._job_step_at, JOB_IDLE_MS) and self._is_recent(self._since, MAX_JOB_DELAY_MS)

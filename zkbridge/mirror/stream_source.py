@@ -14,6 +14,7 @@ from enum import Enum, auto
 from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.transactions import UNREACHABLE_ZXID, TransactionBuffer
 from zkbridge.mirror.tree import Tree
+from zkbridge.model.clock_steps import shift
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
 from zkbridge.model.znode import Znode
@@ -185,3 +186,8 @@ class StreamSource:
         if not self.buffer.container_and_ttl_owners:
             return states
         return {path: None if znode is None else self.with_true_kind(path, znode) for path, znode in states.items()}
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._caught_up_at = shift(self._caught_up_at, step_ms)
+        self._announced_at = shift(self._announced_at, step_ms)
+        self._unapplied_times = deque(at + step_ms for at in self._unapplied_times)

@@ -14,6 +14,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
+from zkbridge.model.clock_steps import shift_fields, shift_values
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.protocol.status import READABLE_STATES, SERVED_STATES, DataDirectory
@@ -176,6 +177,14 @@ class Probe(msgspec.Struct, frozen=True):
     def sent_at(self) -> Ms:
         return self.at - self.duration_ms
 
+    def shift(self, step_ms: Ms) -> Probe:
+        """Return the probe with its times on a clock that is ``step_ms`` ahead."""
+        if not step_ms:
+            return self
+        sessions = self.sessions and tuple(shift_fields(session, step_ms, "last_seen") for session in self.sessions)
+        expiries = self.expiries and shift_values(self.expiries, step_ms)
+        return msgspec.structs.replace(self, at=self.at + step_ms, sessions=sessions, expiries=expiries)
+
 
 class CommitTest(msgspec.Struct, frozen=True):
     """Whether opening a session, which is a transaction, succeeded or timed out on each of the tested servers."""
@@ -292,6 +301,11 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     response_bytes: int | None = None  # Since the process started. ZooKeeper 3.6 does not report them.
     paths: dict[Path, PathTraffic] | None = None  # Totals by absolute path, or None if there are too many paths.
     looking_count: int | None = None  # How often the process has started to look for a leader (QuorumPeer.run).
+
+    def shift(self, step_ms: Ms) -> ServerMetricsReport:
+        """Return the report with its times on a clock that is ``step_ms`` ahead."""
+        report = shift_fields(self, step_ms, "at", "serving_since", "leading_since")
+        return msgspec.structs.replace(report, settings=self.settings and shift_fields(self.settings, step_ms, "at"))
 
 
 WatchEventKind = Literal["created", "deleted", "data", "children"]

@@ -122,6 +122,7 @@ class Connection:
             on_session=self._on_session,
             on_protected=self._on_revocation,
         )
+        context.inputs.clock_stepped.connect(self.mirror.on_clock_step)
         self._discovery = Discovery(
             lambda: self.mirror.config,
             self._get_configured_hosts,
@@ -131,15 +132,18 @@ class Connection:
             config.credentials,
             on_probe_session=self.report_probe_session,
         )
+        # A poll can span a step of the wall clock, so its times are converted only when it is reported.
         self._probes = ServerProbes(
             self.get_members,
-            clock,
+            self.read_monotonic_clock,
             needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "on-demand",
             tls=config.tls,
             session=self.session,
             confirm=self._discovery.confirm if self.verifies_servers else None,
         )
-        self._metrics_reader = MetricsReader(lambda: self._probes.responding_modes, clock, tls=config.tls)
+        self._metrics_reader = MetricsReader(
+            lambda: self._probes.responding_modes, self.read_monotonic_clock, tls=config.tls
+        )
         self.watch_reader = WatchReader(
             self.get_members, clock, config.tls, lambda: self.session.zxid, self._on_watches
         )
@@ -175,6 +179,9 @@ class Connection:
         self._on_discovery()
         self._on_probes(await self._probes.probe_all())
         await self._metrics_reader.poll(self._on_server_metrics)
+
+    def read_monotonic_clock(self) -> Ms:
+        return self._context.to_monotonic(self.clock())
 
     def is_streaming(self) -> bool:
         """Return whether the leader is sending its transactions."""
@@ -269,6 +276,7 @@ class Connection:
 
     def _on_probes(self, probes: tuple[Probe, ...]) -> None:
         self._report_certificate()
+        probes = tuple(probe.shift(self._context.clock_steps_ms) for probe in probes)
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
         if counts := [probe.znodes for probe in probes if probe.znodes]:
@@ -276,6 +284,7 @@ class Connection:
             self.mirror.policy.on_server_znode_count(max(counts), is_all_mirrored=is_all_mirrored)
 
     def _on_server_metrics(self, report: ServerMetricsReport) -> None:
+        report = report.shift(self._context.clock_steps_ms)
         if report.observers and self.is_streaming():  # The leader counts the bridge's learner as an observer.
             report = msgspec.structs.replace(report, observers=report.observers - 1)
         self._inputs.server_metrics.send_robust(self._context.hidden.filter_details(report), self.clock())

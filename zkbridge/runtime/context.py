@@ -56,6 +56,7 @@ class Context:
         has_credentials: Whether the bridge authenticates to ZooKeeper.
         event_observed: Features send this signal to report an event.
         session: The latest state of the bridge's own session.
+        clock_steps_ms: The sum of the steps of the wall clock since the start.
     """
 
     name: str
@@ -72,11 +73,21 @@ class Context:
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
     event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)
     session: SessionStatus = field(init=False)
+    clock_steps_ms: Ms = field(default=0, init=False)
 
     def __post_init__(self) -> None:
         self.session = SessionStatus("connecting", self.started_at)
         self.inputs.session.connect(self._on_session, Phase.EARLY)
+        self.inputs.clock_stepped.connect(self._on_clock_step, Phase.EARLY)
+        self.inputs.clock_stepped.connect(lambda step_ms: self.topics.invalidate_all(), Phase.LATE)
         self.inputs.revocation.connect(lambda revocation, now_ms: self.topics.invalidate_all(), Phase.LATE)
+
+    def to_monotonic(self, now_ms: Ms) -> Ms:
+        """Convert the current time to a clock that never steps. Use it for timers whose times nobody sees."""
+        return now_ms - self.clock_steps_ms
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        self.clock_steps_ms += step_ms
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         self.session = status

@@ -27,6 +27,7 @@ from websockets.exceptions import ConnectionClosed
 from websockets.frames import CloseCode
 
 from zkbridge.common.clusters import Bridges, split_host_port
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -205,6 +206,10 @@ class StreamServer:
         self._calls.add(task)
         task.add_done_callback(self._calls.discard)
         return task
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._last_tick_ms = shift(self._last_tick_ms, step_ms)
+        self._responsive_since = shift(self._responsive_since, step_ms)
 
     async def _serve(self, connection: ServerConnection) -> None:
         if self._tls_listener is not None:

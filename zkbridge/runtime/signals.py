@@ -121,5 +121,7 @@ class Inputs:
         self.watches: Signal[[ListedWatches]] = Signal()
         # The cumulative load that Zooscope has put on the ensemble by mirroring the tree.
         self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()
+        # The wall clock has stepped by this many ms. A receiver shifts the timestamps from which it measures intervals.
+        self.clock_stepped: Signal[[float]] = Signal()
         # Sent a few times per second.
         self.tick: Signal[[Ms]] = Signal()

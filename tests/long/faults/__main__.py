@@ -32,7 +32,7 @@ def run(options: argparse.Namespace) -> list[Path]:
 
 
 def main() -> int:
-    parser = build_parser("tests.long.faults", __doc__, faults=18, jobs=len(CONFIGURATIONS))
+    parser = build_parser("tests.long.faults", __doc__, faults=20, jobs=len(CONFIGURATIONS))
     parser.add_argument("--configurations", nargs="+", choices=CONFIGURATIONS, default=CONFIGURATIONS)
     options = parser.parse_args()
     records = [msgspec.json.decode(path.read_bytes(), type=Record) for path in options.records or run(options)]

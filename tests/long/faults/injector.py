@@ -18,6 +18,7 @@ from tests.long.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagr
 from tests.long.faults.ensemble import DIRECT_HOST, Ensemble, becomes_true
 from tests.long.faults.prober import PROBE_PATH, Connection, Prober
 from tests.long.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout, View
+from tests.long.faults.stepped_clock import STEP_SECONDS
 from tests.long.faults.zooscope import Zooscope
 
 # ZooKeeper waits up to a minute between two rounds of an election.
@@ -230,6 +231,26 @@ class Injector:
         await self._compare()
         self._record.end("data-lost", "", time.time())
         await self._post("/api/ensemble/accept")
+
+    async def _clock_back(self, fault: Fault, servers: list[str]) -> None:
+        await self._hang_with_wrong_clock(fault, servers, -STEP_SECONDS)
+
+    async def _clock_forward(self, fault: Fault, servers: list[str]) -> None:
+        await self._hang_with_wrong_clock(fault, servers, STEP_SECONDS)
+
+    async def _hang_with_wrong_clock(self, fault: Fault, servers: list[str], offset_seconds: float) -> None:
+        """Step Zooscope's clock before or during a hang, and correct it once Zooscope has reported the recovery."""
+        clock = self._zooscope.clock
+        if fault.variant == "before":
+            clock.set_offset(offset_seconds)
+            await asyncio.sleep(QUIET_SECONDS)
+        self._ensemble.pause(servers)
+        delay_seconds = self._random.uniform(0, fault.seconds)
+        await asyncio.sleep(delay_seconds)
+        clock.set_offset(offset_seconds)
+        await asyncio.sleep(fault.seconds - delay_seconds)
+        await self.settle()
+        clock.set_offset(0)
 
     async def _zooscope_restart(self, fault: Fault, servers: list[str]) -> None:
         """Restart Zooscope in the middle of an outage of ``servers``, or while the leader changes."""

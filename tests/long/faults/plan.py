@@ -37,6 +37,8 @@ KINDS = {
     "path-black-holed": Kind(2, ("leader", "follower", "two", "all", "all"), variants=("", "", "failover")),
     "restore": Kind(1, ("recent", "old"), (1, 7, 18), ("", "", "zooscope-restart")),
     "zooscope-restart": Kind(2, ("none", "failover", "follower", "two", "all"), (12, 18), ("stop", "crash")),
+    "clock-back": Kind(1, ("leader", "two"), (22,), ("before", "during")),
+    "clock-forward": Kind(1, ("leader", "two"), (4, 22), ("before", "during")),
 }
 
 

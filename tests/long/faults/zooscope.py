@@ -15,6 +15,7 @@ from typing import Any
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.long.faults.record import Event, Incident, Notification, Problem, Record, View
+from tests.long.faults.stepped_clock import SteppedClock, to_true_time
 from tests.long.soak.topic_client import TopicClient
 from tests.support.cli import CHECKOUT, Command
 from tests.support.receiver import Receiver
@@ -40,6 +41,10 @@ def _seconds(milliseconds: float | None) -> float | None:
     return None if milliseconds is None else milliseconds / 1000
 
 
+def _to_optional_time(reported_ms: float | None) -> float | None:
+    return None if reported_ms is None else to_true_time(reported_ms)
+
+
 def _to_problem(problem: dict[str, Any]) -> Problem:
     return Problem(problem["check"], problem["subject"], problem["severity"])
 
@@ -59,6 +64,7 @@ class Zooscope:
         self._directory = directory
         self._record = record
         self._hosts = ",".join(record.addresses)
+        self.clock = SteppedClock(directory / "clock")
         self._receiver = Receiver()
         self._clock_offset = time.time() - time.monotonic()
         (self._port,) = free_ports(1)
@@ -73,6 +79,7 @@ class Zooscope:
             *("serve", "--zookeeper", self._hosts, "--port", str(self._port)),
             program=self.program,
             ZOOSCOPE_WEBHOOK_URL=self._receiver.url,
+            PYTHONPATH=str(self.clock.directory),
         )
         await asyncio.to_thread(self._command.wait_until_ready)
         self._record.begin("zooscope", "", time.time())
@@ -176,8 +183,8 @@ class Zooscope:
         return [
             Event(
                 kind=event["kind"],
-                at=event["at"] / 1000,
-                earliest=_seconds(event.get("earliest")),
+                at=to_true_time(event["at"]),
+                earliest=_to_optional_time(event.get("earliest")),
                 server=event.get("server", ""),
                 role=event.get("role", ""),
                 epoch=event.get("epoch"),
@@ -193,8 +200,8 @@ class Zooscope:
             Incident(
                 incident["id"],
                 _to_problem(incident["problem"]),
-                incident["since"] / 1000,
-                _seconds(incident.get("until")),
+                to_true_time(incident["since"]),
+                _to_optional_time(incident.get("until")),
                 incident["problem"]["message"],
                 incident["problem"].get("expected_effects", []),
             )

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from dashboard.accounts import access_links, rate_limit
+from dashboard.jobs import store
 from tests.unit.dashboard.support import Browser, FakeHub, SignedInUser, configure_cluster
 
 
@@ -47,3 +48,9 @@ async def operator(database: None, hub: FakeHub) -> SignedInUser:
 @pytest.fixture
 async def viewer(database: None, hub: FakeHub) -> SignedInUser:
     return await SignedInUser.from_link(hub, access_links.Role.VIEWER)
+
+
+@pytest.fixture(autouse=True)
+def forget_clock_steps(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a test that changes the time from delaying the detection of abandoned jobs in later ones."""
+    monkeypatch.setattr(store, "_clock_watch", store._ClockWatch())

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.groups import ApplicationProblem
 
@@ -51,6 +52,10 @@ class Deadlines:
             result.append(replace(condition, after_ms=earliest))
         self._deadlines = deadlines
         return result
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for subject, (due_at, paused_at) in self._deadlines.items():
+            self._deadlines[subject] = _Deadline(shift(due_at, step_ms), shift(paused_at, step_ms))
 
     def _get_due_at(self, subject: str, now_ms: Ms) -> Ms | None:
         if subject not in self._deadlines:

@@ -77,6 +77,7 @@ class ApplicationDetector:
         cpu_clock: Returns the thread's CPU time in seconds. If this argument is given, `refresh` defers any work that
             exceeds its time slice.
         lock_wait_ms: How long a contender must exist before a generic lock is examined.
+        to_monotonic: Converts the current time for the throttles and the retention of empty groups.
     """
 
     _decode_budget_bytes = MAX_DECODED_BYTES
@@ -89,8 +90,10 @@ class ApplicationDetector:
         cpu_clock: Callable[[], float] | None = None,
         hidden: PathFilter = NO_FILTER,
         lock_wait_ms: Ms = 0,
+        to_monotonic: Callable[[Ms], Ms] = lambda now: now,
     ) -> None:
         self._tree = tree
+        self._to_monotonic = to_monotonic
         self._index = _build_index(declarations)
         self._pinned = dict(pinned or {})
         self._groups: dict[str, Group] = {}
@@ -168,6 +171,11 @@ class ApplicationDetector:
             self._on_change(path, is_data_change=False)
         self._evaluated_at.clear()
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._builder.on_clock_step(step_ms)
+        self.required_znodes.on_clock_step(step_ms)
+        self._dirty.update(self._groups)  # The ages of their znodes have changed.
+
     def on_full_data(self, path: str, mzxid: int, data: bytes) -> None:
         """Store the full data of a znode, which the caller fetched because `next_fetches` asked for it."""
         self._dependencies.store_data(path, mzxid, data)
@@ -188,7 +196,7 @@ class ApplicationDetector:
 
     def next_fetches(self, now: Ms, limit: int) -> list[str]:
         """Return the paths of the znodes whose full data is needed. Fetch that data and pass it to `on_full_data`."""
-        return self._dependencies.next_fetches(now, limit)
+        return self._dependencies.next_fetches(self._to_monotonic(now), limit)
 
     def get_data_sources(self, path: str) -> set[str]:
         """Return the znodes whose data appears in the names and messages of the group at ``path``."""
@@ -246,10 +254,11 @@ class ApplicationDetector:
             is_lagging: True while the tree is updated, but with a delay.
         """
         previous: dict[str, Group | None] = {}
+        monotonic_ms = self._to_monotonic(now)
         expired = {
             path
             for path, since in self._empty_since.items()
-            if now - since >= (EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS)
+            if monotonic_ms - since >= (EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS)
         }
         self._tallies.start_refresh()
         self._dirty |= expired
@@ -261,7 +270,7 @@ class ApplicationDetector:
         if not due:
             self._dependencies.decoder.clear()
             return {}
-        with self._budget.run_slice(now):
+        with self._budget.run_slice(monotonic_ms):
             while due:
                 changed_roots = self._evaluate(due, expired, previous, now)
                 # When an application appears or disappears, the znodes under it may belong to different groups than
@@ -430,7 +439,7 @@ class ApplicationDetector:
                 if not self._budget.admits(path):
                     if path not in existing:
                         break
-                    self._defer(path, previous, now)
+                    self._defer(path, previous, self._to_monotonic(now))
                     continue
                 self._deferred_since.pop(path, None)
                 previous.setdefault(path, self._groups.get(path))
@@ -453,7 +462,7 @@ class ApplicationDetector:
         if has_expired:
             del self._empty_since[path]
             self._reader.forget_declaration(path)
-        elif path not in self._dirty or self._is_throttled(path, now):
+        elif path not in self._dirty or self._is_throttled(path, self._to_monotonic(now)):
             return
         self._dirty.discard(path)
         group = self._read_group(path, None if has_expired else self._groups.get(path), now)
@@ -468,7 +477,7 @@ class ApplicationDetector:
             if self._tree.get(path) is None:
                 self._evaluated_at.pop(path, None)
         if group is not None and self._is_empty(path, group):
-            self._empty_since.setdefault(path, now)
+            self._empty_since.setdefault(path, self._to_monotonic(now))
         else:
             self._empty_since.pop(path, None)
 

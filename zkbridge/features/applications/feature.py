@@ -51,6 +51,7 @@ class ApplicationsFeature:
             cpu_clock=context.cpu_clock,
             hidden=context.hidden,
             lock_wait_ms=0 if shows_every_lock else LOCK_WAIT_MS,
+            to_monotonic=context.to_monotonic,
         )
         self.names = ClientNames(self.get_ephemerals)
         self.history = GroupHistory(context, self.detector, self.names)
@@ -63,6 +64,7 @@ class ApplicationsFeature:
         inputs.changes.connect(self._on_changes)
         inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
+        inputs.clock_stepped.connect(self.detector.on_clock_step)
         inputs.tick.connect(self._detect_groups)  # Detection may have been postponed.
 
     def attach(self, services: Services) -> None:

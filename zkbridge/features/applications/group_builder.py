@@ -23,6 +23,7 @@ from zkbridge.features.applications.required_znodes import RequiredZnodes
 from zkbridge.features.applications.roles import CONTESTED_REASON, CONTESTED_REMEDY, Role
 from zkbridge.features.applications.tallies import Tallies
 from zkbridge.mirror.tree import TreeReader
+from zkbridge.model.clock_steps import shift_values
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
@@ -234,6 +235,14 @@ class GroupBuilder:
         )
         state = _get_state(group, is_partial=bool(skip_reason), is_changing=bool(transitions))
         return msgspec.structs.replace(group, state=state)
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._electing_since = shift_values(self._electing_since, step_ms)
+        self._faults = {path: shift_values(faults, step_ms) for path, faults in self._faults.items()}
+        for path, roles in self._roles.items():
+            self._roles[path] = {name: role.shift(step_ms) for name, role in roles.items()}
+        for deadlines in self._deadlines.values():
+            deadlines.on_clock_step(step_ms)
 
     def _check_access(self, path: str, declaration: Declaration, members: list[Member], context: ReadContext) -> bool:
         """Return whether all members are visible. Note in ``context`` if an ACL conceals some."""

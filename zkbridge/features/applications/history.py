@@ -17,6 +17,7 @@ from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.applications.zooscope import ZOOSCOPE
+from zkbridge.model.clock_steps import shift, shift_values
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.text import capitalize_name, format_count, format_list, format_names, sanitize_name
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -119,12 +120,14 @@ class GroupHistory:
         self._unreadable_since: dict[Path, Ms] = {}
         # When the last period ended in which changes could be missed.
         self._observed_since = context.started_at
+        self._started_at = context.started_at
         self._has_read_tree = False
         # The groups whose leadership keeps changing hands.
         self._unstable: set[Path] = set()
 
         inputs = context.inputs
         inputs.tick.connect(self._on_tick)
+        inputs.clock_stepped.connect(self._on_clock_step)
         inputs.changes.connect(self._on_changes, Phase.EARLY)
         inputs.session.connect(self._on_session, Phase.EARLY)
         for signal in (inputs.changes, inputs.session, inputs.tick):
@@ -318,7 +321,7 @@ class GroupHistory:
 
     def _build_initial_history(self, group: Group, interval: _Interval) -> _History:
         """Return the history of a newly detected group. It has the members that did not just join."""
-        is_first_read = interval.earliest <= self._context.started_at and not self._changed_at
+        is_first_read = interval.earliest <= self._started_at and not self._changed_at
         delay_ms = self._detector.get_detection_delay_ms(group.path)
         if delay_ms and group.leader and interval.is_observed and not is_first_read:
             return _History(terms=[self._build_term(group, interval.at - delay_ms)])
@@ -365,7 +368,7 @@ class GroupHistory:
         # Locks are meant to change hands, and so is the lab's election.
         if group is None or group.kind != "election" or group.path == self._context.profile.election:
             return False
-        recent = [term for term in terms[1:] if term.leader and term.since > now_ms - UNSTABLE_WINDOW_MS]
+        recent = [term for term in terms[1:] if term.leader and 0 <= now_ms - term.since < UNSTABLE_WINDOW_MS]
         if len(recent) < UNSTABLE_TAKEOVERS:
             return False
         count = max(Counter(term.leader for term in recent).values())
@@ -493,6 +496,13 @@ class GroupHistory:
         if not self._has_read_tree:  # If the database was unusable until now, this run has its own histories.
             self._histories.update(histories)
             self._pending_since = dict.fromkeys(histories, stopped_at)
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        self._changed_since = shift(self._changed_since, step_ms)
+        self._observed_since = shift(self._observed_since, step_ms)
+        self._started_at = shift(self._started_at, step_ms)
+        self._pending_since = shift_values(self._pending_since, step_ms)
+        self._unreadable_since = shift_values(self._unreadable_since, step_ms)
 
 
 def _add_problem(group: Group, warning: ApplicationProblem) -> Group:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Set
 
 from zkbridge.features.applications.declarations import ReadContext
+from zkbridge.model.clock_steps import shift_values
 from zkbridge.model.text import format_list, sanitize_name
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import ApplicationProblem
@@ -117,3 +118,8 @@ class RequiredZnodes:
             key=MISSING_ZNODE_KEY,
             after_ms=min(missing.values()) + MAX_ABSENCE_MS,
         )
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for application, missing in self._missing.items():
+            self._missing[application] = {counted: shift_values(paths, step_ms) for counted, paths in missing.items()}
+        self._version += 1

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import NamedTuple
 
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Ms
 
 MIN_TERM_MS = 10_000
@@ -57,3 +58,8 @@ class Role(NamedTuple):
         takeovers = (*role.takeovers, name)
         is_repeating = takeovers.count(name) >= _MIN_TAKEOVERS_OF_ONE or len(takeovers) >= count + _MIN_EXCESS_TAKEOVERS
         return role._replace(takeovers=takeovers, is_repeating=is_repeating)
+
+    def shift(self, step_ms: Ms) -> Role:
+        return self._replace(
+            changed_at=self.changed_at + step_ms, first_changed_at=shift(self.first_changed_at, step_ms)
+        )

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.mirror.data_loss import find_lost_changes
 from zkbridge.mirror.tree import Difference
+from zkbridge.model.clock_steps import shift
 from zkbridge.model.observations import ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Ms, Path
@@ -84,6 +85,7 @@ class DataLossTracker:
         context.inputs.session.connect(self._on_session)
         context.inputs.changes.connect(self._on_changes)
         context.inputs.tick.connect(self._on_tick)
+        context.inputs.clock_stepped.connect(self._on_clock_step)
         context.inputs.server_metrics.connect(self._on_server_metrics)
 
     @property
@@ -232,3 +234,7 @@ class DataLossTracker:
             self._expiring_since = None
             detail = evidence[0].lower() + evidence[1:]
             self._context.event_observed.send(Event("data-lost", now_ms, "tree", earliest, detail=detail))
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        self._expiring_since = shift(self._expiring_since, step_ms)
+        self._last_live_at = shift(self._last_live_at, step_ms)

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from zkbridge.features.ensemble.evidence import ServerRecord
 from zkbridge.features.ensemble.state import MIN_INTERRUPTION_MS, EnsembleState, Outage
 from zkbridge.features.ensemble.terms import LeaderHistory
+from zkbridge.model.clock_steps import shift_values
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.text import format_list
@@ -76,6 +77,10 @@ class EnsembleEvents:
             self._failures.setdefault(subject, event)
             self._last_failing_at.setdefault(subject, max(event.earliest or 0, observed_until_ms - MIN_INTERRUPTION_MS))
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._failing_since = shift_values(self._failing_since, step_ms)
+        self._last_failing_at = shift_values(self._last_failing_at, step_ms)
+
     def _compare_server(self, server_id: str, record: ServerRecord, now: Ms) -> None:
         probe = record.probe
         role = self._state.role(server_id)
@@ -127,7 +132,11 @@ class EnsembleEvents:
         if self._state.verdict == "holds":
             election = self._history.election
             last_lost_at = self._last_failing_at.get(_QUORUM, now)
-            if election is not None and election.observed_at > last_lost_at and self._history.follows_previous_epoch:
+            if (
+                election is not None
+                and last_lost_at < election.observed_at <= now
+                and self._history.follows_previous_epoch
+            ):
                 # There was only one election, so the quorum cannot have returned before it.
                 self._last_failing_at[_QUORUM] = max(last_lost_at, election.earliest or 0)
             self._recover(_QUORUM, Event("quorum-restored", now, "probe"))

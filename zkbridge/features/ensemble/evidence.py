@@ -19,6 +19,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.model.observations import CommitTest, Member, Probe
 from zkbridge.model.quorum import QuorumRule
 from zkbridge.protocol.base import Ms
@@ -155,6 +156,17 @@ class ServerRecord:
         is_waiting = is_comparable and not progress and bool(probe.outstanding)
         self.stalled_probe_count = self.stalled_probe_count + 1 if is_waiting else 0
         return reply.sent_at if reply is previous and progress > 0 else None
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        is_latest_answered = self.reply is self.latest
+        self.probe = self.probe.shift(step_ms)
+        self.latest = self.latest.shift(step_ms)
+        self.reply = self.latest if is_latest_answered else self.reply and self.reply.shift(step_ms)
+        self.mode_since = shift(self.mode_since, step_ms)
+        self.silent_since = shift(self.silent_since, step_ms)
+        self.mode_earliest = shift(self.mode_earliest, step_ms)
+        self.resumed_at = shift(self.resumed_at, step_ms)
+        self.failed_tests = [at + step_ms for at in self.failed_tests]
 
 
 class _LeaderReport(msgspec.Struct, frozen=True):
@@ -317,6 +329,16 @@ class Evidence:
         self.leader = leader
         self.last_leader = leader or self.last_leader
         return roles
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for record in self.servers.values():
+            record.on_clock_step(step_ms)
+        self.committed_at = shift(self.committed_at, step_ms)
+        self.working_at = shift(self.working_at, step_ms)
+        self._modes_changed_at = shift(self._modes_changed_at, step_ms)
+        self._retest_stall_at = shift(self._retest_stall_at, step_ms)
+        self._last_test_at = shift(self._last_test_at, step_ms)
+        self._report = self._report and shift_fields(self._report, step_ms, "at")
 
     def _rank(self, server_id: str, now: Ms) -> Role:
         record = self.servers[server_id]

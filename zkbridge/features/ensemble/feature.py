@@ -103,6 +103,7 @@ class EnsembleFeature:
         inputs.server_metrics.connect(self._on_server_metrics)
         inputs.foreign_addresses.connect(self._on_foreign_addresses)
         inputs.overhead.connect(self._on_overhead)
+        inputs.clock_stepped.connect(self._on_clock_step)
         inputs.probes.connect(self._finish_probe_round, Phase.LATE)
         inputs.tick.connect(self._sample, Phase.LATE)
 
@@ -152,12 +153,13 @@ class EnsembleFeature:
         while True:
             await has_changed.wait()
             has_changed.clear()
-            started_at = services.clock()
-            if servers := self.state.evidence.list_servers_to_test(started_at):
+            started_at = connection.read_monotonic_clock()
+            if servers := self.state.evidence.list_servers_to_test(services.clock()):
                 results = await try_commits(servers, connection.config.tls)
                 for _ in filter(None, results.values()):
                     connection.report_probe_session()
-                self._context.inputs.commit_test.send_robust(CommitTest(started_at, results), services.clock())
+                test = CommitTest(started_at + self._context.clock_steps_ms, results)
+                self._context.inputs.commit_test.send_robust(test, services.clock())
                 await asyncio.sleep(COMMIT_TEST_INTERVAL_SECONDS if results else INCONCLUSIVE_TEST_INTERVAL_SECONDS)
 
     def persist(self, records: RecordStore) -> None:
@@ -280,7 +282,7 @@ class EnsembleFeature:
             self.changed.send()
 
     def _on_overhead(self, overhead: MirrorOverhead, now_ms: Ms) -> None:
-        if self._overhead_meter.update(overhead, now_ms):
+        if self._overhead_meter.update(overhead, self._context.to_monotonic(now_ms)):
             self._status_changed.send()
 
     def _update_roles(self, now_ms: Ms) -> None:
@@ -288,7 +290,7 @@ class EnsembleFeature:
             self._report(role_changes, now_ms)
 
     def _sample(self, now_ms: Ms) -> None:
-        second = int(now_ms // 1000)
+        second = int(self._context.to_monotonic(now_ms) // 1000)
         if second == self._sampled_second:
             return
         self._sampled_second = second
@@ -302,3 +304,11 @@ class EnsembleFeature:
         if role_changes:
             self.roles_changed.send(role_changes, now_ms)
         self.changed.send()
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        self.state.on_clock_step(step_ms)
+        self.restart_plan.on_clock_step(step_ms)
+        self.change_rates.on_clock_step(step_ms)
+        self._server_details.on_clock_step(step_ms)
+        self._events.on_clock_step(step_ms)
+        self._restarts.on_clock_step(step_ms)

@@ -85,6 +85,11 @@ class RestartDetector:
         if previous is not None and _is_new_process(previous, report, has_rejoined=has_rejoined):
             self._on_restart(report.server, report.serving_since, True)
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._reports = {server: report.shift(step_ms) for server, report in self._reports.items()}
+        for sighting in self._sightings.values():
+            sighting.probe = sighting.probe.shift(step_ms)
+
     def _examine(self, server_id: str, record: ServerRecord) -> None:
         probe = record.probe
         last = self._sightings.get(server_id)
@@ -94,7 +99,7 @@ class RestartDetector:
                 last.was_outside_quorum |= probe.mode in ("looking", "read-only")
                 last.was_ensemble_silent |= not any(each.probe.mode for each in self._evidence.servers.values())
             return
-        if last is not None and last.probe is probe:
+        if last is not None and last.probe == probe:
             return
         self._sightings[server_id] = _Sighting(probe, self._evidence.epoch)
         if last is None or not last.shows_rejoin(probe):

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterable
 import msgspec
 
 from zkbridge.features.ensemble.events import REPORTED_TIME_ERROR_MS
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.model.quorum import QuorumRule
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
@@ -125,6 +126,14 @@ class RestartPlan:
                 self.restarting.add(server_id)
         self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        if self.value is not None:
+            servers = {
+                key: shift_fields(entry, step_ms, "down_at", "up_at") for key, entry in self.value.servers.items()
+            }
+            progress = shift_fields(self.value, step_ms, "started_at", "ended_at")
+            self.value = msgspec.structs.replace(progress, servers=servers)
 
     def _require_in_progress(self) -> RollingRestart:
         if self.value is None or self.value.ended_at is not None:

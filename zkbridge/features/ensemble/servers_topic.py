@@ -79,6 +79,10 @@ class ServerDetails:
             },
         )
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._details = {server: report.shift(step_ms) for server, report in self._details.items()}
+        self.leader_history.on_clock_step(step_ms)
+
     def _detail(self, server_id: str, latency_min: float | None, latency_max: float | None, now: Ms) -> ServerDetail:
         details = self._details.get(server_id)
         if details is None or now - details.at > MAX_DETAILS_AGE_MS:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from zkbridge.features.ensemble.evidence import MAX_PROBE_AGE_MS, SERVING_MODES, Evidence, ServerProcess
 from zkbridge.features.ensemble.last_seen import LastSeenZxids
 from zkbridge.features.ensemble.latency import LatencyTracker
+from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.model.members import MembershipChange, diff_membership, voter_flags
 from zkbridge.model.observations import Probe, ServerMetricsReport, format_hex
 from zkbridge.model.quorum import QuorumRule, compute_quorum, format_requirement
@@ -60,6 +61,9 @@ class Outage(msgspec.Struct, frozen=True):
     is_start_observed: bool = True
     lost_at: Ms | None = None
     last_lost_at: Ms = 0
+
+    def shift(self, step_ms: Ms) -> Outage:
+        return shift_fields(self, step_ms, "since", "earliest", "lost_at", "last_lost_at")
 
 
 class EnsembleState:
@@ -333,6 +337,12 @@ class EnsembleState:
         if server_id not in self.evidence.servers:
             return "it was removed from the ensemble" if self.has_probes else ""
         return self._explain_role(server_id, now) or _LEADER_LOSS_REASONS.get(self.role(server_id), "")
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self.evidence.on_clock_step(step_ms)
+        self.outage = self.outage and self.outage.shift(step_ms)
+        self.quorum_regained_at = shift(self.quorum_regained_at, step_ms)
+        self._roles = {server_id: (role, since + step_ms) for server_id, (role, since) in self._roles.items()}
 
     def _explain_role(self, server_id: str, now: Ms) -> str:
         """Explain a role that is not simply what the server reports."""

@@ -38,6 +38,9 @@ class ChangeRates:
         counts = [self._counts.get(bucket, 0) for bucket in range(second - RATE_WINDOW_SECONDS, second)]
         return counts if any(counts) else []
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._counts = {second + round(step_ms / 1000): count for second, count in self._counts.items()}
+
 
 def build_status(
     session_status: SessionStatus,

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from zkbridge.features.ensemble.evidence import ServerProcess
 from zkbridge.features.ensemble.state import EnsembleState, Outage
+from zkbridge.model.clock_steps import shift
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import LeaderTerm
@@ -140,6 +141,12 @@ class LeaderHistory:
     def list_records(self) -> dict[str, Record[LeaderTerm]]:
         return {str(number): Record(term.until, term) for number, term in self.terms.items()}
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._last_seen_at = shift(self._last_seen_at, step_ms)
+        self._loss = self._loss and self._loss.shift(step_ms)
+        if self.election is not None:
+            self.election.claimed_at += step_ms
+
     def _is_leading(self, term: LeaderTerm, election: Election) -> bool:
         state = self._state
         record = state.evidence.servers.get(state.leader)
@@ -162,7 +169,7 @@ class LeaderHistory:
         if exited_at is not None and exited_at >= self._last_seen_at - TOLERANCE_MS:
             self._exited_at = exited_at
         reason = self._state.leader_loss_reason(term.leader, now) or term.reason or "it was reelected"
-        self._change_term(until=term.until or now, reason=reason)
+        self._change_term(until=term.until or max(now, term.since), reason=reason)
 
     def _start_term(self, now: Ms) -> None:
         state = self._state

@@ -192,7 +192,9 @@ class ApplicationMonitor:
             if new is not None and new.members:
                 self._emptied.pop(path, None)
             elif new is not None and new.kind == "registry" and old is not None and old.members:
-                self._emptied[path] = _EmptiedRegistry(new, [member.session for member in old.members], now_ms)
+                self._emptied[path] = _EmptiedRegistry(
+                    new, [member.session for member in old.members], self._context.to_monotonic(now_ms)
+                )
 
     def _list_dead_registries(self, now_ms: Ms) -> Iterator[Group]:
         """Yield the registries whose last member has just expired, until their problem is active.
@@ -201,7 +203,8 @@ class ApplicationMonitor:
         ended tells that from a service that was removed on purpose.
         """
         for path, (group, sessions, at_ms) in list(self._emptied.items()):
-            if now_ms - at_ms > _EMPTIED_RETENTION_MS or self._tracker.get_active(APPLICATION.get_problem_id(path)):
+            age_ms = self._context.to_monotonic(now_ms) - at_ms
+            if age_ms > _EMPTIED_RETENTION_MS or self._tracker.get_active(APPLICATION.get_problem_id(path)):
                 del self._emptied[path]
             elif any(ended is not None and ended.cause == "expired" for ended in map(self._ended.get, sessions)):
                 yield group

@@ -85,7 +85,7 @@ class ServerChecks:
 
         def on_report(report: ServerMetricsReport, now_ms: Ms) -> None:
             reports.add(report)
-            faults.add_report(report)
+            faults.add_report(report.shift(-context.clock_steps_ms))  # It only measures the time between reports.
             resources.add_report(report)
             churn.add_report(report)
 
@@ -95,6 +95,9 @@ class ServerChecks:
 
         inputs = context.inputs
         inputs.tick.connect(on_tick)
+        inputs.clock_stepped.connect(reports.on_clock_step)
+        inputs.clock_stepped.connect(resources.on_clock_step)
+        inputs.clock_stepped.connect(churn.on_clock_step)
         inputs.server_metrics.connect(on_report)
         inputs.commit_test.connect(churn.add_commit_test)
         inputs.client_certificate.connect(resources.set_client_certificate)
@@ -161,6 +164,9 @@ class HealthFeature:
         if not (context.profile.is_managed or is_one_shot):  # The lab restarts its servers on purpose.
             monitors.append(self._restart_monitor)
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
+
+        for part in (self.tracker, self._incidents, self._trends, self._holds, self._oversized, self._restart_monitor):
+            context.inputs.clock_stepped.connect(part.on_clock_step)
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
         second_passed: Signal[[Ms]] = Signal()

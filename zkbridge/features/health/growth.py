@@ -137,10 +137,10 @@ class GrowthTracker:
 
     def sample(self, now_ms: Ms) -> None:
         """Take a sample if one is due. Call this only while the tree is current."""
-        is_due = self._first_sample_at is None or not 0 <= now_ms - self._last_sample_at < SAMPLE_INTERVAL_MS
+        is_due = self._first_sample_at is None or now_ms - self._last_sample_at >= SAMPLE_INTERVAL_MS
         if not is_due or self._pending:
             return
-        if self._first_sample_at is None or now_ms < self._last_sample_at:
+        if self._first_sample_at is None:
             self._first_sample_at = now_ms
         self._last_sample_at = now_ms
         added = self._added_since_sample

@@ -9,6 +9,7 @@ from zkbridge.features.health.check import ENSEMBLE, CheckResult
 from zkbridge.features.health.quorum import SEPARATE_INSTALLATIONS
 from zkbridge.features.health.scans import ScanMonitor
 from zkbridge.features.health.tracker import ProblemTracker
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Ms
 
 RESTORED_SESSIONS_REASON = (
@@ -40,3 +41,7 @@ class RecoveryHolds:
             elif is_open and self._scans.replicas_agreed_at_ms <= self._last_separate_at_ms:
                 return replace(result, hold_reason=NOT_COMPARED_REASON)
         return result
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._last_separate_at_ms = shift(self._last_separate_at_ms, step_ms)
+        self._scans.replicas_agreed_at_ms = shift(self._scans.replicas_agreed_at_ms, step_ms)

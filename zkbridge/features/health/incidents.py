@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from msgspec.structs import replace
 
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.problems import SEVERITIES, Incident, Incidents, Problem, ReadIncidents
@@ -119,6 +120,11 @@ class IncidentLog:
         excess = set(_find_excess(incidents, MAX_LATEST_INCIDENTS))
         latest = [incident for incident in incidents if incident.id not in excess]
         return Incidents(latest, has_more=len(latest) < len(incidents))
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        """Move the start of the open incidents, so that they end with their true duration."""
+        for key in self._open.values():
+            self._store(shift_fields(self._incidents[key], step_ms, "since"))
 
     def _store(self, incident: Incident) -> None:
         self._incidents[incident.id] = incident

@@ -15,6 +15,7 @@ from zkbridge.features.health.server_reports import ServerReports
 from zkbridge.features.health.tree_checks import SESSION_CLOSE_SIZE
 from zkbridge.features.health.tree_monitor import TreeMonitor
 from zkbridge.features.sessions.registry import SessionRegistry
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.model.observations import parse_hex
 from zkbridge.protocol.base import Hex, Ms
 from zkbridge.protocol.problems import Measurement, Problem
@@ -79,6 +80,9 @@ class OversizedSessionMonitor:
             self._extend(result, now_ms) if result.check is SESSION_CLOSE_SIZE else result
             for result in self._tree_monitor.evaluate(now_ms)
         ]
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._sessions = {key: shift_fields(session, step_ms, "at_ms") for key, session in self._sessions.items()}
 
     def _extend(self, result: CheckResult, now_ms: Ms) -> CheckResult:
         limit = self._context.limits.transaction_bytes

@@ -11,6 +11,7 @@ from zkbridge.features.ensemble.feature import EnsembleFeature
 from zkbridge.features.health.check import ENSEMBLE, Check, CheckResult
 from zkbridge.features.health.quorum import UNKNOWN_MEMBERS
 from zkbridge.features.health.server_reports import format_servers
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.model.text import capitalize_name, format_count
 from zkbridge.protocol.base import Ms
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -76,3 +77,6 @@ class RestartMonitor:
             "warning", ENSEMBLE, message, evidence=evidence if len(counts) > 1 else ""
         )
         yield CheckResult(FREQUENT_RESTARTS, [problem])
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._restarts = deque((shift_fields(item, step_ms, "at") for item in self._restarts), MAX_REMEMBERED_RESTARTS)

@@ -144,6 +144,10 @@ class ServerReports:
             unchecked_subjects=unchecked,
         )
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self.latest = {server: report.shift(step_ms) for server, report in self.latest.items()}
+        self.metrics = {server: report.shift(step_ms) for server, report in self.metrics.items()}
+
     def _explain_gap(self, probe: Probe, explain: Callable[[ServerMetricsReport], str], now_ms: Ms) -> str:
         if not probe.mode:
             return f"Not reachable: {probe.reason}."

@@ -200,6 +200,11 @@ class ServerResourcesMonitor:
             problems = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ZOOSCOPE, self._client_certificate, now_ms)
             yield CheckResult(CLIENT_CERTIFICATE_EXPIRY, problems)
 
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for server in self._servers.values():
+            if server.directory is not None:
+                server.directory.baseline_at_ms += step_ms
+
     def _check_directories(self, now_ms: Ms) -> CheckResult:
         directories = {server_id: server.directory for server_id, server in self._servers.items() if server.directory}
         problems = [

@@ -9,6 +9,7 @@ from zkbridge.features.health.check import ENSEMBLE, NEEDS_MNTR, Check, CheckRes
 from zkbridge.features.health.server_reports import ServerReports, explain_missing_mntr
 from zkbridge.features.sessions.churn import WINDOW_MS, ChurnTracker
 from zkbridge.features.sessions.registry import SessionRegistry
+from zkbridge.model.clock_steps import shift
 from zkbridge.model.observations import CommitTest, ServerMetricsReport
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
@@ -73,6 +74,10 @@ class _ExpiryCounter:
         recent = sum(count for second, count in self._counts.items() if now_ms - second * 1000 <= WINDOW_MS)
         baseline = (self._counts.total() - recent) / BASELINE_MINUTES
         return recent if recent >= max(MIN_BURST_SESSIONS, BURST_FACTOR * baseline) else 0
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._own_until_ms = shift(self._own_until_ms, step_ms)
+        self._counts = Counter({second + round(step_ms / 1000): count for second, count in self._counts.items()})
 
 
 class SessionChurnMonitor:
@@ -139,6 +144,12 @@ class SessionChurnMonitor:
             yield CheckResult(SESSION_EXPIRIES, [problem])
         else:
             yield CheckResult(SESSION_EXPIRIES, skip_reason=skip_reason)
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._expiries_in_metrics.on_clock_step(step_ms)
+        self._expiries_in_transactions.on_clock_step(step_ms)
+        self._sampled_until_ms = shift(self._sampled_until_ms, step_ms)
+        self._ended_hosts = deque((at + step_ms, host) for at, host in self._ended_hosts)
 
     def _sample_hosts(self, now_ms: Ms) -> None:
         newly_ended = [

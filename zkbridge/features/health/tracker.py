@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from zkbridge.features.health.check import Check, CheckResult
 from zkbridge.features.health.incidents import IncidentLog
+from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, DismissProblem, Problem
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -157,6 +158,16 @@ class ProblemTracker:
         for problem in resolved:
             self._incidents.resolve(problem)
         return resolved
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for entry in self._entries.values():
+            entry.problem = shift_fields(
+                entry.problem, step_ms, "since", "resolved_at", "unconfirmed_since", "closes_at"
+            )
+            entry.worse_since_ms = shift(entry.worse_since_ms, step_ms)
+            entry.changed_at_ms = shift(entry.changed_at_ms, step_ms)
+            entry.explained_at_ms = shift(entry.explained_at_ms, step_ms)
+        self._occurrences = [item._replace(expires_at_ms=item.expires_at_ms + step_ms) for item in self._occurrences]
 
     def _observe(self, entry: _Entry, observed: Problem | None, check: Check, now_ms: Ms) -> bool:
         """Apply what the check has found about the entry's subject. Return whether the problem has ended."""

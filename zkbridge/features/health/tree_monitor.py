@@ -301,7 +301,7 @@ class TreeMonitor:
             )
 
     def _check_growth(self, now_ms: Ms) -> CheckResult:
-        self._growth.sample(now_ms)
+        self._growth.sample(self._context.to_monotonic(now_ms))
         skip_reason = "" if self._growth.has_enough_samples else TOO_EARLY_REASON
         return CheckResult(SUBTREE_GROWTH, list(self._list_growing_subtrees()), skip_reason)
 

@@ -226,7 +226,7 @@ class FrameRecorder:
                 polled_at = time.monotonic()
                 self._has_changes.clear()
                 await self._record_topics()
-                needs_flush = self._has_urgent_data() or self._clock() - flushed_at_ms > HEARTBEAT_INTERVAL_MS
+                needs_flush = self._has_urgent_data() or abs(self._clock() - flushed_at_ms) > HEARTBEAT_INTERVAL_MS
                 has_flushed_recently = 0 <= self._clock() - flushed_at_ms < FLUSH_INTERVAL_SECONDS * 1000
                 if needs_flush and not has_flushed_recently:
                     await self._flush()

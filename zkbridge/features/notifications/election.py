@@ -77,7 +77,7 @@ class SenderElection:
         if candidates:
             self.role = Role.ELECTED if self._is_own(candidates[0]) else Role.STANDBY
             self._known_at_ms = now_ms
-        elif self.role.sends or not 0 <= now_ms - self._known_at_ms < MAX_WAIT_MS:
+        elif self.role.sends or now_ms - self._known_at_ms >= MAX_WAIT_MS:
             self.role = Role.IN_DOUBT
         else:
             self.role = Role.WAITING

@@ -106,6 +106,7 @@ class NotificationsFeature:
         self._heartbeat = self._create_heartbeat(config.heartbeat_url)
         self._is_reconfigured = asyncio.Event()
 
+        context.inputs.clock_stepped.connect(self.notifier.on_clock_step)
         health.evaluated.connect(self._on_evaluated)
         context.topics.register("alerts", self._build_topic, depends_on=[self._changed, self.notifier.changed])
 
@@ -117,7 +118,7 @@ class NotificationsFeature:
         if path := self._config.election_path:
             connection = services.connection
             self._election = SenderElection(
-                path, connection.session, connection.mirror, self._context.tree, services.clock()
+                path, connection.session, connection.mirror, self._context.tree, connection.read_monotonic_clock()
             )
             services.tasks.append(self._election.run)
         if database.config.directory:
@@ -167,11 +168,11 @@ class NotificationsFeature:
 
     def _on_evaluated(self, problems: Sequence[Problem], now_ms: Ms) -> None:
         election = self._election
-        if election is not None and election.update(now_ms):
+        if election is not None and election.update(self._context.to_monotonic(now_ms)):
             self._changed.send()
         self.notifier.update(problems, self._monitor.rules, election is not None and not election.role.sends, now_ms)
         if self._heartbeat is not None:
-            self._heartbeat.note_evaluation(now_ms)
+            self._heartbeat.note_evaluation(self._context.to_monotonic(now_ms))
 
     def _build_topic(self, topic: Topic, now_ms: Ms) -> Alerts:
         return Alerts(

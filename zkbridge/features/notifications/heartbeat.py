@@ -26,7 +26,7 @@ class Heartbeat:
 
     def note_evaluation(self, now_ms: Ms) -> None:
         interval_ms = RETRY_INTERVAL_MS if self.delivery.state == "failing" else INTERVAL_MS
-        if not 0 <= now_ms - self._last_due_ms < interval_ms:  # The clock can step back.
+        if now_ms - self._last_due_ms >= interval_ms:
             self._last_due_ms = now_ms
             self._is_due.set()
 

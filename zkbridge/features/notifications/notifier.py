@@ -10,6 +10,7 @@ from zkbridge.common.alert_rules import Rule
 from zkbridge.features.notifications.messages import build_notification
 from zkbridge.features.notifications.outbox import Alert, Outbox
 from zkbridge.features.notifications.receivers import Receiver
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
@@ -114,6 +115,9 @@ class Notifier:
                 if (text := routing[problem.check, problem.severity].get(name)) is not None
             }
             outbox.update(problems_by_id, wanted, is_standby, now_ms)
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        self._started_at_ms = shift(self._started_at_ms, step_ms)
 
 
 def _create_collection(outbox: Outbox) -> Collection[Alert]:

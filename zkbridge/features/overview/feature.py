@@ -10,6 +10,7 @@ from zkbridge.features.overview.groups_topic import GroupsTopic
 from zkbridge.features.overview.slots import SlotTracker
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.features.tracing.feature import TracingFeature
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.base import Ms
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -43,6 +44,7 @@ class OverviewFeature:
         inputs.revocation.connect(lambda revocation, now_ms: self.slots.forget(set(revocation.pruned)))
         inputs.watches.connect(self._diagram.on_listed_watches)
         inputs.tick.connect(self._on_tick)
+        inputs.clock_stepped.connect(self._on_clock_step)
 
         GroupsTopic(context, applications, sessions.ended, ensemble.data_loss, health)
         context.topics.register(
@@ -63,3 +65,8 @@ class OverviewFeature:
         removed_count = sum(group_slots.remove_tombstones(now_ms) for group_slots in self.slots)
         if removed_count or now_ms - self._diagram.listed_watches.at < WATCH_LIST_TTL_MS + _REFRESH_MARGIN_MS:
             self.diagram_aged.send()
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        for group_slots in self.slots:
+            group_slots.on_clock_step(step_ms)
+        self._diagram.listed_watches = shift_fields(self._diagram.listed_watches, step_ms, "at")

@@ -12,6 +12,7 @@ import msgspec
 
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.names import ClientNames
+from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, Member
 
@@ -112,6 +113,10 @@ class GroupSlots:
         for _, member_id in removed:
             self.dismiss(member_id)
         return bool(removed)
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for slot in self.slots.values():
+            slot.departed_at = shift(slot.departed_at, step_ms)
 
 
 class SlotTracker:

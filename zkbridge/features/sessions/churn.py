@@ -58,7 +58,7 @@ class _Interval(NamedTuple):
 class ChurnTracker:
     """Count ended sessions from the leader's transactions and the servers' counters.
 
-    The result is in `value`, which is None if neither source is available.
+    The result is in `value`, which is None if neither source is available. All times are monotonic.
     """
 
     def __init__(self) -> None:

@@ -7,6 +7,7 @@ server did not close the session.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable
 
 from zkbridge.features.sessions.topics import (
@@ -197,7 +198,7 @@ class SessionExpiryCommands:
 
         problems: list[str] = []
         had_ephemerals = session in self._tree.owners
-        started_ms = self._client.clock()
+        started_at = time.monotonic()
         is_unknown_to_a_server = False
         unchecked_home_servers = self._home_servers(session, server_id)
         for host, port in dict.fromkeys([*self._servers_to_try(session, server_id), *unchecked_home_servers]):
@@ -223,7 +224,7 @@ class SessionExpiryCommands:
                 problems.append(f"{format_address(host, port)}: {error}")
             except CloseUnconfirmedError as error:
                 if await self._wait_until_gone(session, had_ephemerals):
-                    return CloseResult(format_address(host, port), round(self._client.clock() - started_ms, 1))
+                    return CloseResult(format_address(host, port), round((time.monotonic() - started_at) * 1000, 1))
                 raise CommandError(
                     "unknown",
                     f"{format_address(host, port)}: {error}. The session may or may not have been expired.",

@@ -64,7 +64,7 @@ class EndedSessionLog:
         recent = [
             ended
             for sessions in self._categories.values()
-            for ended in takewhile(lambda ended: now_ms - ended.at <= RECENT_MS, reversed(sessions.values()))
+            for ended in takewhile(lambda ended: abs(now_ms - ended.at) <= RECENT_MS, reversed(sessions.values()))
         ]
         recent.sort(key=lambda ended: ended.at)
         return recent[-MAX_RECENT_SESSIONS:]

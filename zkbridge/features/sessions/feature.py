@@ -62,9 +62,12 @@ class SessionsFeature:
         inputs.session.connect(self._on_session)
         inputs.probes.connect(self._on_probes)
         inputs.tick.connect(self.topics.tick)
-        inputs.server_metrics.connect(lambda report, now_ms: self.churn.add_counters(report))
+        inputs.clock_stepped.connect(self.registry.on_clock_step)
+        inputs.server_metrics.connect(
+            lambda report, now_ms: self.churn.add_counters(report.shift(-context.clock_steps_ms))
+        )
         inputs.transactions.connect(self._on_transactions)
-        inputs.probe_session.connect(self.churn.add_probe_session)
+        inputs.probe_session.connect(lambda now_ms: self.churn.add_probe_session(context.to_monotonic(now_ms)))
         applications.names.managed_changed.connect(self._mark_dirty)
         applications.tree_reloaded.connect(self._mark_dirty)
         applications.groups_changed.connect(self._on_groups)
@@ -121,7 +124,7 @@ class SessionsFeature:
         )
 
     def _on_transactions(self, transactions: Sequence[Transaction | TransactionGap], chroot: Path, now_ms: Ms) -> None:
-        self.churn.add_transactions(transactions, now_ms)
+        self.churn.add_transactions(transactions, self._context.to_monotonic(now_ms))
         self.registry.add_transactions(transactions, now_ms)
 
     def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
@@ -146,7 +149,9 @@ class SessionsFeature:
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         self.topics.on_session(status)
-        self.churn.set_streaming(status.uses_transaction_stream and status.is_serving, now_ms)
+        self.churn.set_streaming(
+            status.uses_transaction_stream and status.is_serving, self._context.to_monotonic(now_ms)
+        )
 
     def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         self.topics.on_probes(probes, now_ms)
@@ -156,4 +161,7 @@ class SessionsFeature:
     def _update_churn(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
         # The "sessions" topic picks up the new churn figures the next time the servers are polled.
         servers = ensemble.servers.values() if ensemble is not None else ()
-        self.churn.update([server.id for server in servers if server.role not in ("down", "looking")], now_ms)
+        self.churn.update(
+            [server.id for server in servers if server.role not in ("down", "looking")],
+            self._context.to_monotonic(now_ms),
+        )

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from zkbridge.features.applications.names import ClientNames, put_bounded
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.features.sessions.ended import EndedSessionLog
+from zkbridge.model.clock_steps import shift, shift_fields, shift_values
 from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
@@ -253,6 +254,22 @@ class SessionRegistry:
                 put_bounded(self._opened_timeouts_ms, format_hex(transaction.session), timeout_ms, _MAX_OPENED_SESSIONS)
             elif transaction.closes_session:
                 self._handle_closure(transaction, now)
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for tracked in self.sessions.values():
+            tracked.since = shift(tracked.since, step_ms)
+            tracked.last_seen_at = shift(tracked.last_seen_at, step_ms)
+            tracked.last_known_contact_at = shift(tracked.last_known_contact_at, step_ms)
+            tracked.expires_at = shift(tracked.expires_at, step_ms)
+            tracked.deleted_at = shift(tracked.deleted_at, step_ms)
+            tracked.confirmed_at = shift(tracked.confirmed_at, step_ms)
+            tracked.rate = tracked.rate and shift_fields(tracked.rate, step_ms, "since")
+        for server_id, (at, connections) in self._connections_by_server.items():
+            shifted = tuple(shift_fields(connection, step_ms, "last_seen") for connection in connections)
+            self._connections_by_server[server_id] = (at + step_ms, shifted)
+        self._expiries = self._expiries and shift_values(self._expiries, step_ms)
+        self._expiries_reported_at = shift(self._expiries_reported_at, step_ms)
+        self._expiry_requests = {key: (user, at + step_ms) for key, (user, at) in self._expiry_requests.items()}
 
     def _store_reports(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self.server_ids_by_address = {probe.member.address: probe.member.id for probe in probes}

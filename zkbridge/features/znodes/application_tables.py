@@ -142,7 +142,7 @@ class ApplicationTableCommand:
                     partial(self._applications.detector.create_context, path),
                 )
             )
-        entry.used_at = self._clock()
+        entry.used_at = self._context.to_monotonic(self._clock())
         self._entries[path] = entry
         return entry
 
@@ -160,7 +160,7 @@ class ApplicationTableCommand:
         total_bytes = 0
         for rank, (path, entry) in enumerate([*reversed(self._entries.items())]):
             total_bytes += entry.cache.size_bytes
-            is_idle = now_ms - entry.used_at > IDLE_EXPIRY_MS
+            is_idle = self._context.to_monotonic(now_ms) - entry.used_at > IDLE_EXPIRY_MS
             if is_idle or rank >= MAX_CACHED_APPLICATIONS or total_bytes > MAX_CACHE_BYTES:
                 self._drop(path)
 

@@ -97,6 +97,7 @@ class ZnodesFeature:
         )
         inputs.stream_error.connect(self._on_stream_error)
         inputs.tick.connect(self._on_tick)
+        inputs.clock_stepped.connect(self._on_clock_step)
         applications.tree_reloaded.connect(self._on_tree_reloaded)
         applications.names.managed_changed.connect(self._on_client_changed)
 
@@ -202,3 +203,7 @@ class ZnodesFeature:
     def _on_tick(self, now_ms: Ms) -> None:
         for parent in self._children.expire_deleted(now_ms):
             self._versions.invalidate(parent)
+
+    def _on_clock_step(self, step_ms: Ms) -> None:
+        self._children.reset()  # The tombstones expire by their time of deletion.
+        self._versions.invalidate_all()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import io
 import json
+import time
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
@@ -228,6 +229,18 @@ async def test_interrupted_job_reports_its_writes_and_temporary_acl_entries(
     assert "nothing" not in json.dumps(job).lower()
     assert "temporary ACL entry" in job["message"]
     assert job["message"].count("/copy") == 2
+
+
+async def test_running_job_is_not_abandoned_when_the_clock_is_set_forward(
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await apply_job(operator, "/api/jobs/copy", COPY)
+    step = 2 * store.HEARTBEAT_TIMEOUT
+    await Job.objects.aupdate(state="running", last_seen_at=timezone.now() - step)
+    later = time.time() + step.total_seconds()
+    monkeypatch.setattr(time, "time", lambda: later)
+    await store.close_abandoned()
+    assert {job.state async for job in Job.objects.all()} == {"running"}
 
 
 async def test_abandoned_copy_warns_about_temporary_acl_entries(operator: SignedInUser, hub: FakeTree) -> None:

@@ -18,12 +18,13 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.bridge import Bridge, BridgeConfig, read_system_clock
+from zkbridge.bridge import Bridge, BridgeConfig
 from zkbridge.features.history.messages import ReadChanges
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.events import Event, ReadEvents
 from zkbridge.protocol.frames import Call
 from zkbridge.protocol.problems import Problem
+from zkbridge.runtime.clock import read_system_clock
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.storage.config import HistoryConfig
 

@@ -9,12 +9,13 @@ from typing import Any
 
 from tests.support.ensemble import ManagedService
 from tests.support.polling import wait_for
-from zkbridge.bridge import Features, read_system_clock
+from zkbridge.bridge import Features
 from zkbridge.common.alert_rules import Rule
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.charts import MetricSeries
 from zkbridge.protocol.problems import Health, Problem, Severity
+from zkbridge.runtime.clock import read_system_clock
 from zkbridge.runtime.connection import Connection, ConnectionConfig
 from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.tls import TlsContext
