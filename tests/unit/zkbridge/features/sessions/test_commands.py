@@ -110,13 +110,13 @@ class ExpiryHarness:
         remaining = list(outcomes)
 
         async def fake_close(
-            session: int, host: str, port: int, timeout_ms: int, clock: Any, before: Any, *params: Any
+            session: int, host: str, port: int, timeout_ms: int, before_close: Any, **options: Any
         ) -> CloseResult:
             self.attempts.append((session, f"{host}:{port}", timeout_ms))
             outcome = remaining.pop(0) if remaining else None
             if isinstance(outcome, SessionNotClosedError):
                 raise outcome
-            await before([])
+            await before_close([])
             if isinstance(outcome, Exception):
                 raise outcome
             return CloseResult(f"{host}:{port}", 12.0)
