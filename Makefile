@@ -214,6 +214,9 @@ test-endurance: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
 test-plans: .venv/.zooscope-test .venv/.java $(DIST)
 	PLANS=$(or $(PLANS),1000) SEED=$(SEED) .venv/bin/python -m pytest --capture=no --timeout=0 tests/integration/dashboard/test_plans.py
 
+test-retention: .venv/.zooscope-test
+	SIZE_MB=$(SIZE_MB) .venv/bin/python -m pytest --capture=no --timeout=0 tests/long/retention
+
 # Building the image needs root.
 RELEASE_NEEDS = buildah chromium curl nginx pipx postgres prometheus systemd
 test-release: NEEDS += $(RELEASE_NEEDS)

@@ -74,12 +74,15 @@ class RecordedChange(Struct):
     # For a gap, this is when the gap started, or 0 if nothing was recorded before it. The field is also set for a
     # change that was detected only after a gap. Such a change happened between `from` and `at`.
     since: float | None = msgspec.field(name="from")
+    # Whether the change precedes the complete history, so that changes around it may be missing.
+    is_archived: bool = False
 
 
 @router.get("", summary="List recorded changes, oldest first")
 async def list_changes(request: ApiRequest, query: ReadHistory) -> list[RecordedChange]:
     """Requires read access to the cluster. Data that has become unreadable also requires `history.restricted`."""
     validate_path(query.path)
+    query = replace(query, include_archive=not query.session)
     return [serialize_change(change) for change in await _read_changes(request, query)]
 
 

@@ -20,7 +20,7 @@ from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.viewers import get_quota_owner
 from dashboard.api import actions
-from dashboard.api.point_in_time import At, check_not_set_aside, explain_set_aside, find_position
+from dashboard.api.point_in_time import At, check_not_set_aside, explain_reach, explain_set_aside, find_position
 from dashboard.api.routing import Router
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import (
@@ -523,7 +523,7 @@ async def upload_zip(
 
 @router.post("/restore", status=202, summary="Restore a subtree from the history")
 async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
-    """Equivalent to importing the result of `GET /api/export?before=`."""
+    """Equivalent to importing the result of `GET /api/export?before=`, but it also reads the archive."""
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     to = validate_path(body.to or body.path)
     await permissions.check(request.auth, "subtree.import", to, recursive=True)
@@ -548,11 +548,11 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
 
 
 async def _find_last_deletion(request: ApiRequest, path: str) -> str:
-    query = ReadHistory(path, kind="deleted", latest=True, limit=1, data=False)
+    query = ReadHistory(path, kind="deleted", latest=True, limit=1, data=False, include_archive=True)
     if changes := (await actions.query_bridge(request, calls.HISTORY_READ, query)).changes:
         return changes[0].id
     hint = "Check the path. To restore an earlier state instead, specify a time."
-    hint = f"{hint} {await explain_set_aside(request)}".rstrip()
+    hint = f"{await explain_reach(request)} {hint} {await explain_set_aside(request)}".strip()
     raise RequestError(errors.make_error("no-znode", f"The history has no deletion of {path}.", hint))
 
 

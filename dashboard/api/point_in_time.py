@@ -34,6 +34,8 @@ At = Annotated[UnixMs | None, Meta(description="answer from the history, as of t
 # A position in the history consists of a zxid and a number. This number sorts after all changes of a transaction.
 END_OF_TRANSACTION = "ffffffff"
 
+_BEFORE_HISTORY_HINT = "Choose a later time. An earlier change can be undone if the znode's history still lists it."
+
 NOT_IN_HISTORY = make_error(
     "no-znode", "The history has no znode at this path at that time.", "It may be older than the history."
 )
@@ -103,6 +105,15 @@ async def explain_set_aside(request: ApiRequest, since: float | None = None) -> 
     )
 
 
+async def explain_reach(request: ApiRequest) -> str:
+    """Return a sentence that says how far back the history reaches, or "" if that is unknown."""
+    reach = (await read_topic(request, "status", Status)).history
+    if reach is None:
+        return ""
+    rare = f", and for rare changes to {format_utc(reach.archived_since)}" if reach.archived_since else ""
+    return f"The history reaches back to {format_utc(reach.complete_since)}{rare}."
+
+
 async def check_not_set_aside(request: ApiRequest, at: float) -> None:
     """Raise `RequestError` if the history begins after this time (Unix ms), and a data loss was accepted since."""
     if await explain_set_aside(request, at):
@@ -119,11 +130,13 @@ async def _find_recorded_position(request: ApiRequest, at: float, *, allows_gap:
     )
     for gap in (change for change in around.changes if change.kind == "gap"):
         if not gap.since:
-            hint = await explain_set_aside(request, at) or "Choose another time."
+            hint = await explain_set_aside(request, at) or _BEFORE_HISTORY_HINT
             raise RequestError(make_error("no-recording", f"The history begins at {format_utc(gap.at)}.", hint))
         if not allows_gap:
             message = f"Zooscope recorded no history from {format_utc(gap.since)} to {format_utc(gap.at)}."
             raise RequestError(make_error("no-recording", message, "Choose another time."))
     last_change = ReadHistory("/", recursive=True, until=at, latest=True, limit=1, data=False)
-    changes = (await query_bridge(request, calls.HISTORY_READ, last_change)).changes
-    return f"{int(changes[0].zxid, 16) if changes else 0:x}-{END_OF_TRANSACTION}"
+    page = await query_bridge(request, calls.HISTORY_READ, last_change)
+    # Retention may have removed the last change before that time.
+    zxid = max(int(zxid, 16) for zxid in (page.horizon, *(change.zxid for change in page.changes)))
+    return f"{zxid:x}-{END_OF_TRANSACTION}"

@@ -155,13 +155,15 @@ class BridgeClient:
                 yield item
 
     async def iterate_past_pages(
-        self, path: str, before: str
+        self, path: str, before: str, *, include_archive: bool = False
     ) -> AsyncIterator[tuple[list[ZnodeItem], PastSubtreePage]]:
         """Yield the pages of a subtree as it was just before a change. See `ReadPastSubtree`."""
         last_path = None
         after = ""
         while True:
-            page = await self._read(calls.HISTORY_SUBTREE, ReadPastSubtree(path, before, after))
+            page = await self._read(
+                calls.HISTORY_SUBTREE, ReadPastSubtree(path, before, after, include_archive=include_archive)
+            )
             items = list[ZnodeItem]()
             entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
             for entry in entries:

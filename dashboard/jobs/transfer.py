@@ -217,6 +217,11 @@ RESTRICTED_DATA_WARNING = (
     "clients and users may be able to read the restored data. Set the ACL again afterward."
 )
 
+ARCHIVED_DATA_WARNING = (
+    "This state is older than the complete history, and comes from the archive of rare changes. "
+    "Descendants that changed often may be missing."
+)
+
 # The reasons for skipping a znode, other than the user's choice to keep existing ones.
 SKIP_REASON_LABELS = {
     "ephemeral": "ephemeral",
@@ -314,6 +319,8 @@ class Transfer(SubtreeOperation):
         counters.finish()
         if isinstance(self._source, HistorySource) and self._source.has_restricted_data:
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
+        if isinstance(self._source, HistorySource) and self._source.is_archived:
+            self._warnings.messages.append(ARCHIVED_DATA_WARNING)
         if largest_op := self._largest_op[1]:
             await self._check_operation_size(largest_op)
         self._report.fields |= counters.report()

@@ -57,6 +57,7 @@ class ReadHistory(ReadValues, frozen=True):
     """If set, list only changes by this session."""
     data: bool = True
     """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
+    include_archive: Annotated[bool, INTERNAL] = False
 
 
 class PastChange(Message, frozen=True):
@@ -91,12 +92,16 @@ class PastChange(Message, frozen=True):
     """
     client: str = ""
     """The address of the session's client. Empty if it is unknown."""
+    is_archived: bool = False
+    """Whether the change precedes the complete history, so that changes around it may be missing."""
 
 
 class History(PastValues, frozen=True):
     """A page of changes, oldest first. If the values are large, even a page that is not the last can be short."""
 
     changes: list[PastChange]
+    horizon: Hex = "0x0"
+    """The zxid after which retention has removed no change."""
 
 
 class ReadDiff(ReadValues, frozen=True):
@@ -142,6 +147,8 @@ class ReadPastSubtree(ReadValues, frozen=True):
     after: Path = ""
     depth: int | None = None
     """Read at most this many levels below ``path``."""
+    include_archive: bool = False
+    """Whether to return what is left of a subtree from before the complete history, instead of an error."""
 
 
 class PastSubtreePage(PastValues, frozen=True):
@@ -155,6 +162,8 @@ class PastSubtreePage(PastValues, frozen=True):
     entries: list[SubtreeEntry]
     before: str
     next: Path = ""
+    is_incomplete: bool = False
+    """Whether the subtree comes from the archive, so that znodes may be missing."""
 
 
 class ReadTopic(ReadValues, frozen=True):

@@ -89,6 +89,15 @@ class DataDirectory(Message, frozen=True):
     """Damaged files and missing transactions."""
 
 
+class HistoryReach(Message, frozen=True):
+    """How far back the change history reaches. It is updated once a minute."""
+
+    complete_since: Ms
+    """Retention has removed no change after this time. The history can still have gaps, and lack large values."""
+    archived_since: Ms | None = None
+    """The oldest overwrite or deletion that the archive of rare changes can undo."""
+
+
 class Status(Message, frozen=True):
     """The connection state.
 
@@ -146,6 +155,8 @@ class Status(Message, frozen=True):
     """
     health: HealthStatus = "unknown"
     """The ``status`` of the ``health`` topic."""
+    history: HistoryReach | None = None
+    """Absent while the history is disabled, empty or unavailable."""
     data_directory: DataDirectory | None = None
     """Set by ``zooscope datadir open``."""
     on_demand: ErrorInfo | None = None

@@ -40,7 +40,7 @@ from zkbridge.protocol.ensemble import (
 )
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import HealthStatus
-from zkbridge.protocol.status import Status
+from zkbridge.protocol.status import HistoryReach, Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
@@ -88,6 +88,7 @@ class EnsembleFeature:
         self._events = EnsembleEvents(self.state, self._history, context.event_observed.send)
         self._restarts = RestartDetector(self.state.evidence, self.restart_plan.note_rejoin, self._on_restart)
         self._overhead_meter = OverheadMeter()
+        self._history_reach: HistoryReach | None = None
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
         self._sampled_second = 0
@@ -190,6 +191,11 @@ class EnsembleFeature:
         self._history_end = (zxid, at)
         self._status_changed.send()
 
+    def set_history_reach(self, reach: HistoryReach | None) -> None:
+        if reach != self._history_reach:
+            self._history_reach = reach
+            self._status_changed.send()
+
     def set_health(self, health: HealthStatus) -> None:
         if health != self._health:
             self._health = health
@@ -224,6 +230,7 @@ class EnsembleFeature:
             mark_stale(status, context.session, self._history_end),
             chroot=context.chroot,
             health=self._health,
+            history=self._history_reach,
         )
 
     def _note_response(self, status: SessionStatus, now_ms: Ms) -> None:

@@ -7,6 +7,7 @@ from typing import Any
 import duckdb
 import msgspec
 
+from zkbridge.features.history import lifetimes
 from zkbridge.features.history.messages import (
     PastSession,
     ReadSessions,
@@ -18,9 +19,13 @@ from zkbridge.features.history.messages import (
 )
 from zkbridge.features.history.values import DATA_LENGTH
 from zkbridge.model.subtree_sizes import HEAVY_FRACTION, SubtreeSizes
-from zkbridge.model.znode import parent_of
+from zkbridge.model.znode import join
+from zkbridge.protocol import prefixes
 
 MAX_WRITERS_PER_SUBTREE = 5
+
+# The busiest subtrees are chosen from a sample of about this many rows. Their figures are then counted exactly.
+SAMPLE_ROWS = 50_000
 
 # Selects the time at which the history begins. Rows with earlier timestamps describe the initial state of the tree and
 # must not be counted as writes.
@@ -44,17 +49,18 @@ _IS_SESSION_CLOSE = "zxid IN (SELECT zxid FROM session_events WHERE closed)"
 _SUMS = f"""{_UNIQUE_AUTHOR} AS author, coalesce(sum(writes) FILTER (NOT is_session_close), 0)::BIGINT AS writes,
     count(*) FILTER (kind = 'created') AS created, count(*) FILTER (kind = 'deleted') AS deleted"""
 
-_CREATE_CHILD_WRITES = f"""CREATE OR REPLACE TEMP TABLE child_writes AS
-    SELECT parent, session, {_SUMS}
-    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{in_range}})
-    GROUP BY parent, session"""
+# Assigns each row to the innermost of the reported subtrees. There can be millions of parents, but only few of these.
+_CREATE_SUBTREE_WRITES = f"""CREATE OR REPLACE TEMP TABLE subtree_writes AS
+    SELECT CASE {{cases}} END AS subtree, session, {_SUMS} FROM (
+        SELECT *, path(parent, name) || '/' AS prefix, {_IS_SESSION_CLOSE} AS is_session_close
+        FROM changes WHERE {{in_range}}
+    ) GROUP BY subtree, session"""
 
-_CREATE_ZNODE_WRITES = f"""CREATE OR REPLACE TEMP TABLE znode_writes AS
-    SELECT path(parent, name) AS path, session, {_SUMS}
-    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes
-        WHERE {{in_range}} AND path_hash IN (SELECT hash_path(unnest($paths))))
-    GROUP BY parent, name, session"""
-
+# A row is sampled in proportion to the writes that it stands for.
+_SELECT_SAMPLE = f"""
+SELECT parent, if(kind = 'data', path(parent, name), NULL), sum(greatest(writes, $step))::BIGINT FROM changes
+WHERE {{in_range}} AND hash(zxid, path_hash) % $step < writes AND NOT {_IS_SESSION_CLOSE} GROUP BY ALL
+"""
 
 # Computes growth in bytes: each znode's size at the end of the time range, minus its size at the start.
 _SELECT_GROWTH = f"""
@@ -78,24 +84,19 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
     since_ms = max(request.first_ms, _query_int(database, _SELECT_HISTORY_START))
     values: dict[str, Any] = {"first": since_ms, "last": request.last_ms}
     in_range = f"{_IN_RANGE} AND session = {request.session:d}" if request.session else _IN_RANGE
-    database.execute(_CREATE_CHILD_WRITES.format(in_range=in_range), values)
-    writes = SubtreeSizes()
+    writes = _sample_writes(database, in_range, values)
     znode_growth = SubtreeSizes()
     byte_growth = SubtreeSizes()
-    query = "SELECT parent, sum(writes)::BIGINT, sum(created - deleted)::BIGINT FROM child_writes GROUP BY parent"
-    for parent, write_count, delta in database.execute(query).fetchall():
-        writes.add(parent, write_count)
+    # Only a znode that existed at either end of the range contributes to the growth.
+    ends = (lifetimes.select_existing_at(database, time_ms) for time_ms in (since_ms - 1, request.last_ms))
+    existed = f"path_hash IN ({' UNION ALL '.join(ends)})"
+    query = f"""SELECT parent, count(*) FILTER (kind = 'created') - count(*) FILTER (kind = 'deleted') AS delta
+        FROM changes WHERE {in_range} AND {existed} GROUP BY parent HAVING delta <> 0"""
+    for parent, delta in database.execute(query, values).fetchall():
         znode_growth.add(parent, delta)
-    # A frequently written znode is reported separately from its parent.
-    query = f"""SELECT any_value(path(parent, name)), sum(writes)::BIGINT AS writes FROM changes
-        WHERE {in_range} AND kind = 'data' GROUP BY path_hash HAVING sum(writes) >= $min_writes"""
-    min_writes = max(1.0, sum(writes.totals.values()) * HEAVY_FRACTION)
-    for path, write_count in database.execute(query, values | {"min_writes": min_writes}).fetchall():
-        writes.add(path, write_count)
-        writes.add(parent_of(path), -write_count)
     growth_values = values | {"overhead": request.znode_overhead_bytes}
     if request.znode_overhead_bytes:
-        query = _SELECT_GROWTH.format(by="parent", where="true")
+        query = _SELECT_GROWTH.format(by="parent", where=existed)
         for parent, delta in database.execute(query, growth_values).fetchall():
             byte_growth.add(parent, delta)
     # `aggregate` is a generator that does its work in steps. Nothing else runs on this thread, so run all steps at
@@ -105,7 +106,10 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
             pass
     reported_paths = {*writes.heavy_paths, *znode_growth.heavy_paths, *byte_growth.heavy_paths, *request.paths}
     paths = {"paths": list(reported_paths)}
-    database.execute(_CREATE_ZNODE_WRITES.format(in_range=in_range), values | paths)
+    innermost_first = sorted(reported_paths | {"/"}, key=len, reverse=True)
+    cases = " ".join(f"WHEN starts_with(prefix, $prefix{index}) THEN {index}" for index in range(len(innermost_first)))
+    case_values = {f"prefix{index}": join(path, "") for index, path in enumerate(innermost_first)}
+    database.execute(_CREATE_SUBTREE_WRITES.format(cases=cases, in_range=in_range), values | case_values)
     growth_by_path = dict[str, int]()
     if request.znode_overhead_bytes:
         query = _SELECT_GROWTH.format(by="path(parent, name)", where="path_hash IN (SELECT hash_path(unnest($paths)))")
@@ -115,28 +119,37 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
         growth_bytes = byte_growth.totals.get(path, 0)
         if path != "/":
             growth_bytes += growth_by_path.get(path, 0)
-        return msgspec.structs.replace(_sum_subtree(database, path), growth_bytes=growth_bytes)
+        parts = [index for index, other in enumerate(innermost_first) if prefixes.covers(path, other)]
+        return msgspec.structs.replace(_sum_subtree(database, path, parts), growth_bytes=growth_bytes)
 
     total = summarize("/")
     subtrees = [summarize(path) for path in sorted(reported_paths)]
     return WriteStats(since_ms, total, subtrees)
 
 
-def _sum_subtree(database: duckdb.DuckDBPyConnection, path: str) -> SubtreeWrites:
-    where = "true" if path == "/" else "parent = $path OR starts_with(parent, $path || '/')"
-    is_root_of_subtree = "false" if path == "/" else "path = $path"
-    rows = (
-        f"SELECT * EXCLUDE parent FROM child_writes WHERE {where} "
-        f"UNION ALL SELECT * EXCLUDE path FROM znode_writes WHERE {is_root_of_subtree}"
+def _sample_writes(database: duckdb.DuckDBPyConnection, in_range: str, values: dict[str, Any]) -> SubtreeSizes:
+    """Estimate the writes under each parent. A frequently written znode is counted separately from its parent."""
+    step = (
+        1
+        + _query_int(database, f"SELECT coalesce(sum(writes), 0) FROM changes WHERE {in_range}", values) // SAMPLE_ROWS
     )
-    query = f"""SELECT session, {_UNIQUE_AUTHOR} AS author, sum(writes)::BIGINT, sum(created)::BIGINT,
-        sum(deleted)::BIGINT
-        FROM ({rows}) GROUP BY session ORDER BY 3 DESC, session"""
-    records = database.execute(query, {} if path == "/" else {"path": path}).fetchall()
-    writes, created, deleted = (sum(row[column] for row in records) for column in (2, 3, 4))
+    sample = database.execute(_SELECT_SAMPLE.format(in_range=in_range), values | {"step": step}).fetchall()
+    min_writes = sum(write_count for _, _, write_count in sample) * HEAVY_FRACTION
+    writes = SubtreeSizes()
+    for parent, path, write_count in sample:
+        writes.add(path if path and write_count >= min_writes else parent, write_count)
+    return writes
+
+
+def _sum_subtree(database: duckdb.DuckDBPyConnection, path: str, parts: list[int]) -> SubtreeWrites:
+    rows = f"FROM subtree_writes WHERE subtree IN ({', '.join(map(str, parts))})"
+    query = f"SELECT coalesce(sum(COLUMNS(['writes', 'created', 'deleted'])), 0) {rows}"
+    ((writes, created, deleted),) = database.execute(query).fetchall()
+    query = f"""SELECT session, {_UNIQUE_AUTHOR}, sum(writes) {rows}
+        GROUP BY session ORDER BY 3 DESC, session LIMIT {MAX_WRITERS_PER_SUBTREE}"""
     writers = [
         SessionWrites(session, _read_session_name(database, session) or author or "", write_count)
-        for session, author, write_count, *_ in records[:MAX_WRITERS_PER_SUBTREE]
+        for session, author, write_count in database.execute(query).fetchall()
         if write_count
     ]
     return SubtreeWrites(path, writes, created, deleted, writers)

@@ -54,7 +54,7 @@ async def find_before(history: VisibleHistory, text: str) -> Position | None:
     if not text:
         return None
     cursor = _parse(text, 0)
-    if await _read_ties(history, cursor) is None:
+    if await _read_ties(history, cursor, include_archive=True) is None:
         message = "The history has no change with this ID. It came from another bridge, or the change has been removed."
         raise CommandError("no-recording", message, "Reload the history, and use the change's new ID.")
     return cursor.position
@@ -67,7 +67,7 @@ async def resume_after(history: VisibleHistory, query: ReadChanges, text: str) -
         CommandError: The ID is invalid.
     """
     cursor = _parse(text, GAP_NUMBER)
-    ties = await _read_ties(history, cursor)
+    ties = await _read_ties(history, cursor, include_archive=query.include_archive)
     if ties is not None:
         gaps = [row for row in ties if row.kind == "gap" and query.include_gaps]
         return cursor.position, [
@@ -82,7 +82,7 @@ async def resume_after(history: VisibleHistory, query: ReadChanges, text: str) -
     return position, [_build_marker(marker_id, position[0], since_ms, int(time.time() * 1000))]
 
 
-async def _read_ties(history: VisibleHistory, cursor: Cursor) -> list[Row] | None:
+async def _read_ties(history: VisibleHistory, cursor: Cursor, *, include_archive: bool) -> list[Row] | None:
     """Return the later rows at the cursor's position, or None if the history lacks the cursor's row.
 
     Two gaps share a position if no transaction separates them.
@@ -90,7 +90,9 @@ async def _read_ties(history: VisibleHistory, cursor: Cursor) -> list[Row] | Non
     if not cursor.row_id:
         return []
     zxid, number = cursor.position
-    query = ReadChanges("/", recursive=True, after=(zxid, number - 1), before=(zxid, number + 1))
+    query = ReadChanges(
+        "/", recursive=True, after=(zxid, number - 1), before=(zxid, number + 1), include_archive=include_archive
+    )
     rows = (await history.read(replace(query, include_gaps=True, include_data=False))).rows
     if cursor.row_id not in map(format_change_id, rows):
         return None

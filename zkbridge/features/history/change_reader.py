@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
-from zkbridge.features.history import aggregates, past_access
+from zkbridge.features.history import aggregates, lifetimes, past_access
 from zkbridge.features.history.change_tables import (
     IN_SUBTREE,
     IS_GAP,
@@ -17,9 +17,11 @@ from zkbridge.features.history.change_tables import (
     ChangeTables,
     bind_path,
     query_int,
+    transaction,
     translate_errors,
 )
 from zkbridge.features.history.messages import (
+    GAP_NUMBER,
     PAGE_DATA_BYTES,
     AccessList,
     ChangePage,
@@ -30,12 +32,14 @@ from zkbridge.features.history.messages import (
     PastSubtree,
     PastZnode,
     Position,
+    Reach,
     ReadAccess,
     ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLatestStates,
     ReadLog,
+    ReadReach,
     ReadSessions,
     ReadSubtree,
     ReadTreeAndChanges,
@@ -45,15 +49,17 @@ from zkbridge.features.history.messages import (
     TreeAndChanges,
     WriteStats,
 )
+from zkbridge.features.history.past_access import to_key, to_position
 from zkbridge.features.history.tree_at import PastTreeReader
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 from zkbridge.model.znode import join
 from zkbridge.protocol.znodes import MissingValue
+from zkbridge.storage.expiry import MAX_STEP_MS
 
 # Consecutive deletions are treated as one recursive delete unless the pause between them is longer than this.
 MAX_DELETION_PAUSE_MS = 10_000
 
-LOAD_BATCH_ZNODES = 50
+LOAD_BATCH_ZNODES = 500
 
 # To find the latest N rows, a query first tries the latest N * EXPECTED_ZXIDS_PER_ROW transactions. It scans the whole
 # history only if those contain too few rows.
@@ -61,26 +67,55 @@ EXPECTED_ZXIDS_PER_ROW = 10
 
 # Lists the znodes that existed at a position in the history, each with the sort key of its last write. In the paths,
 # '/' is replaced with U+0001 so that each subtree sorts directly after its root. No real path contains that character.
+#
+# $first is that position. If a recursive delete began there, $last is its end, and writes until then count too.
+# Before the horizon, a remaining row is known to be valid only if it was still the last one there. `source` names the
+# table that has the value, and is '' if none has.
 _CREATE_PAST_SUBTREE = """
 CREATE OR REPLACE TEMP TABLE past_subtree AS
-SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, kind) FROM (
-    SELECT parent, name, parent_hash, max(sort_key) FILTER (kind <> 'acl') AS sort_key,
-        arg_max(kind, sort_key) FILTER (kind <> 'acl') AS kind,
-        coalesce(arg_max(znode_kind, sort_key) FILTER (kind = 'created'), '') AS znode_kind,
-        coalesce(arg_max(session, sort_key) FILTER (kind = 'created'), 0) AS owner,
-        coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl')), '') AS acl,
-        coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created'), 0) AS ttl_ms
-    FROM (SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {earlier}) GROUP BY parent, name, parent_hash
-) WHERE kind <> 'deleted' ORDER BY path
+WITH recorded AS (
+    SELECT parent, name, parent_hash, max(key) FILTER (is_earlier AND kind <> 'acl') AS sort_key,
+        coalesce(arg_max(znode_kind, key) FILTER (is_earlier AND kind = 'created'), '') AS znode_kind,
+        coalesce(arg_max(session, key) FILTER (is_earlier AND kind = 'created'), 0) AS owner,
+        coalesce(arg_max(if(is_earlier, acl, ''), key) FILTER (kind IN ('created', 'acl')), '') AS acl,
+        coalesce(arg_max(ttl_ms, key) FILTER (is_earlier AND kind = 'created'), 0) AS ttl_ms,
+        if(bool_and(is_earlier OR kind = 'acl'), 'changes', '') AS source
+    FROM (
+        SELECT *, sort_key(zxid, number) AS key, key < if(kind = 'data', $last, $first) AS is_earlier FROM changes
+        WHERE {where} AND zxid <= greatest(($last >> 32)::BIGINT, $horizon) AND path_hash IN {existing}
+    ) WHERE is_earlier OR zxid <= $horizon
+    GROUP BY parent, name, parent_hash HAVING arg_max(kind, key) FILTER (is_earlier AND kind <> 'acl') <> 'deleted'
+), archived AS (
+    SELECT parent, name, parent_hash, sort_key(zxid, number) AS key, znode_kind, owner, if(acl_key < $first, acl, ''),
+        ttl_ms, 'archive'
+    FROM archive WHERE {where} AND end_zxid <= $horizon AND key < $last
+        AND sort_key(end_zxid, end_number) >= if(is_deleted, $first, $last)
+)
+SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name)
+FROM (FROM recorded ANTI JOIN archived USING (parent, name) UNION ALL FROM archived) ORDER BY path
 """
+
+# The archive's versions as the rows of their writes and deletions.
+_ARCHIVED_CHANGES = f"""(
+    FROM (
+        SELECT * REPLACE (if(acl_key = sort_key(zxid, number), acl, '') AS acl)
+        FROM (SELECT parent_hash, path_hash, acl_key, {", ".join(ROW_COLUMNS)} FROM archive)
+        UNION ALL BY NAME
+        SELECT parent_hash, path_hash, zxid: end_zxid, number: end_number, time_ms: end_ms, kind: 'deleted', parent,
+            name, version: -1, writes: 1, session: end_session, author: end_author, is_exact: end_is_exact, missing: '',
+            acl: '', since_ms: end_since_ms, znode_kind: '', size: -1, leader_time_ms: 0, ttl_ms: 0
+        FROM archive WHERE is_deleted
+    ) WHERE zxid <= (SELECT zxid FROM pruned)
+)"""
 
 # Computes a lower bound for the next sequence number under each of the given parents. The bound is derived from the
 # names of all recorded children, including deleted ones.
 _SELECT_SEQUENCE_COUNTERS = """
-SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
-WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
-    AND zxid <= ? AND kind = 'created'
-    AND regexp_matches(name, '[0-9]{10}$')
+SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM (
+    SELECT parent_hash, parent, name, zxid FROM changes WHERE kind = 'created'
+    UNION ALL SELECT parent_hash, parent, name, zxid FROM archive
+) WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
+    AND zxid <= ? AND regexp_matches(name, '[0-9]{10}$')
 GROUP BY parent
 """
 
@@ -90,7 +125,7 @@ CREATE OR REPLACE TEMP TABLE diff AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, parent_hash, {states} FROM (
     SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {where} AND kind <> 'gap' AND zxid <= {last:d}
         AND path_hash IN (SELECT path_hash FROM changes WHERE {where} AND kind <> 'gap'
-            AND zxid > {first:d} AND zxid <= {last:d})
+            AND zxid > {first:d} AND zxid <= {last:d} AND path_hash IN ({existing}))
 ) GROUP BY parent, name, parent_hash
 HAVING old_kind <> 'deleted' OR new_kind <> 'deleted' ORDER BY path
 """
@@ -104,13 +139,25 @@ coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl') AND zxid <= {
 coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_ttl_ms
 """
 
-# Selects the sort key of the last change before the final series of consecutive deletions.
-_SELECT_BEFORE_DELETIONS = """
-SELECT coalesce(max(sort_key), -1) FROM (
-    SELECT kind, sort_key(zxid, number) AS sort_key, lead(time_ms) OVER (ORDER BY zxid, number) - time_ms AS pause
-    FROM changes WHERE {until}
-) WHERE kind <> 'deleted' OR pause > {pause:d}
+# Selects the sort key and the time of the first deletion in the series that ends at $last, and the sort key of the
+# change before that series.
+_SELECT_FIRST_DELETION = f"""
+WITH events AS NOT MATERIALIZED (
+    FROM (
+        SELECT sort_key(zxid, number) AS key, time_ms, kind = 'deleted' AS is_deletion FROM changes
+        WHERE {IN_SUBTREE} AND kind <> 'data' AND zxid <= ($last >> 32)::BIGINT
+        UNION ALL SELECT unnest([created_key, acl_key, if(is_deleted, sort_key(end_zxid, end_number), NULL)]), end_ms,
+            unnest([false, false, true])
+        FROM archive WHERE {IN_SUBTREE} AND end_zxid <= $horizon
+    ) WHERE key <= $last
+), other AS (SELECT coalesce(max(key), -1) AS key FROM events WHERE NOT is_deletion)
+SELECT key, time_ms, coalesce(lag(key) OVER by_key, (FROM other)) FROM events WHERE key > (FROM other)
+WINDOW by_key AS (ORDER BY key)
+QUALIFY coalesce(time_ms - lag(time_ms) OVER by_key NOT BETWEEN -{MAX_STEP_MS} AND $pause, true)
+ORDER BY key DESC LIMIT 1
 """
+
+_SELECT_HISTORY_START = f"SELECT max(time_ms) FROM changes WHERE {IS_GAP} AND since_ms = 0"
 
 # Matches the rows that `ReadChanges.excluded` omits. `in_range` matches all rows of one range.
 _IS_EXCLUDED = """
@@ -118,10 +165,18 @@ _IS_EXCLUDED = """
     SELECT unnest([
         if(arg_min(kind, key) FILTER (kind <> 'data') = 'deleted', min(key) FILTER (kind <> 'data'), -1),
         if({is_lifted} AND arg_max(kind, key) <> 'deleted', max(key), -1)
-    ]) FROM (SELECT *, sort_key(zxid, number) AS key FROM changes WHERE {in_range} AND kind <> 'acl')
+    ]) FROM (SELECT *, sort_key(zxid, number) AS key FROM {source} WHERE {in_range} AND kind <> 'acl')
     GROUP BY parent, name
 )
 """
+
+
+class _Moment(NamedTuple):
+    """Where a subtree is read: just before ``first``. If a recursive delete began there, ``last`` is its end."""
+
+    first: Position
+    last: Position
+    is_incomplete: bool
 
 
 class ChangeReader:
@@ -135,13 +190,35 @@ class ChangeReader:
         self._database = tables.database
         self._values = tables.values
         self._past_trees = past_trees
-        # Maps the path and position that the table `past_subtree` was requested for to the position that it shows.
-        self._cached_subtree: dict[tuple[str, Position], Position] = {}
+        # Maps the path, position and horizon that the table `past_subtree` was built for to what it shows.
+        self._cached_subtree: dict[tuple[str, Position, int], _Moment] = {}
         # The path and the two times that the table `diff` was built for.
         self._cached_diff: tuple[str, int, int] | None = None
 
     def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of the rows that match the request."""
+        with translate_errors(), transaction(self._database):
+            horizon_zxid = query_int(self._database, "FROM pruned")
+            rows = self._read_rows(request, "changes")
+            if request.include_archive and horizon_zxid and (request.after or (0, 0))[0] <= horizon_zxid:
+                archived = self._read_rows(msgspec.structs.replace(request, include_gaps=False), _ARCHIVED_CHANGES)
+                # An existing znode keeps the row of its creation, but only the archive has that value.
+                rows = list(
+                    {
+                        (row.zxid, row.number, row.time_ms, row.parent, row.name, row.since_ms): row
+                        for row in rows + archived
+                    }.values()
+                )
+            rows.sort(key=lambda row: (row.zxid, row.number, row.time_ms))
+            rows = rows[-request.limit :] if request.latest else rows[: request.limit]
+            rows = self._load_page(rows, request)
+            query = """SELECT session, max(client) FROM session_events
+                WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
+            clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
+            return ChangePage(rows, dict(clients), horizon_zxid)
+
+    def _read_rows(self, request: ReadChanges, source: str) -> list[Row]:
+        """Read up to a page of changes and a page of gaps from a table or subquery."""
         # Exclude rows with the timestamp 0, because they are not changes. They describe either a znode that ZooKeeper
         # creates itself, or a znode whose Stat is unreadable.
         range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
@@ -176,31 +253,25 @@ class ChangeReader:
                 f"name <> '' AND starts_with(path(parent, name), $prefix{index}) "
                 f"AND sort_key(zxid, number) BETWEEN sort_key{excluded.start} AND sort_key{excluded.end}"
             )
-            where += f" AND NOT ({_IS_EXCLUDED.format(in_range=in_excluded_range, is_lifted=excluded.is_lifted)})"
+            is_excluded = _IS_EXCLUDED.format(source=source, in_range=in_excluded_range, is_lifted=excluded.is_lifted)
+            where += f" AND NOT ({is_excluded})"
             filter_values = filter_values | {f"prefix{index}": join(excluded.path, "")}
         order = "zxid DESC, number DESC, time_ms DESC" if request.latest else "zxid, number, time_ms"
         rows = []
         gap = f"{IS_GAP} AND {in_range} AND since_ms <= $last"
         where += f" AND {in_range} AND time_ms <= $last"
-        with translate_errors():
-            if request.recursive:
-                # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
-                min_zxid, max_zxid = self._find_zxid_range(request, where, range_values | filter_values)
-                where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
-            filters = [(where, range_values | filter_values)]
-            if request.include_gaps:
-                filters.append((gap, range_values))
-            for condition, parameters in filters:
-                query = f"""SELECT {", ".join(ROW_COLUMNS)} FROM changes
-                    WHERE {condition} ORDER BY {order} LIMIT {request.limit:d}"""
-                rows += [Row(*row) for row in self._database.execute(query, parameters).fetchall()]
-            rows.sort(key=lambda row: (row.zxid, row.number, row.time_ms))
-            rows = rows[-request.limit :] if request.latest else rows[: request.limit]
-            rows = self._load_page(rows, request)
-            query = """SELECT session, max(client) FROM session_events
-                WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
-            clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
-            return ChangePage(rows, dict(clients))
+        if request.recursive:
+            # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
+            min_zxid, max_zxid = self._find_zxid_range(request, source, where, range_values | filter_values)
+            where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
+        filters = [(where, range_values | filter_values)]
+        if request.include_gaps:
+            filters.append((gap, range_values))
+        for condition, parameters in filters:
+            query = f"""SELECT {", ".join(ROW_COLUMNS)} FROM {source}
+                WHERE {condition} ORDER BY {order} LIMIT {request.limit:d}"""
+            rows += [Row(*row) for row in self._database.execute(query, parameters).fetchall()]
+        return rows
 
     def _load_page(self, rows: list[Row], request: ReadChanges) -> list[Row]:
         """Load the rows' values until their total size reaches `PAGE_DATA_BYTES`, and drop the remaining rows."""
@@ -222,7 +293,9 @@ class ChangeReader:
         value = self._values.resolve(row.data, row.size)
         return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
 
-    def _find_zxid_range(self, request: ReadChanges, where: str, values: dict[str, Any]) -> tuple[int, int]:
+    def _find_zxid_range(
+        self, request: ReadChanges, source: str, where: str, values: dict[str, Any]
+    ) -> tuple[int, int]:
         """Return the lowest and the highest zxid on the requested page."""
         from_zxid = 0
         if request.latest and request.path == "/":  # Try the most recent transactions before scanning everything.
@@ -231,7 +304,7 @@ class ChangeReader:
             from_zxid = max(0, newest_zxid - EXPECTED_ZXIDS_PER_ROW * request.limit)
         order = "DESC" if request.latest else ""
         while True:
-            matches = f"SELECT zxid FROM changes WHERE {where} AND zxid >= {from_zxid:d} ORDER BY zxid {order}"
+            matches = f"SELECT zxid FROM {source} WHERE {where} AND zxid >= {from_zxid:d} ORDER BY zxid {order}"
             range_query = f"SELECT count(*), min(zxid), max(zxid) FROM ({matches} LIMIT {request.limit:d})"
             ((count, min_zxid, max_zxid),) = self._database.execute(range_query, values).fetchall()
             if count == request.limit or not from_zxid:
@@ -243,24 +316,19 @@ class ChangeReader:
 
         A recursive delete removes the leaves first, so the subtree is empty just before its root is deleted. If the
         requested change deleted the root, the subtree is therefore read as it was before the whole recursive delete.
-        Deletions belong to one recursive delete if there is no other change to the subtree between them, and no pause
-        longer than `MAX_DELETION_PAUSE_MS`.
+        Deletions belong to one recursive delete if there is no creation or ACL change in the subtree between them, and
+        no pause longer than `MAX_DELETION_PAUSE_MS`. A znode that was still being written gets its last value.
         """
         path = request.path
-        before = request.before
-        with translate_errors():
-            if not request.after or (path, before) not in self._cached_subtree:
-                where = "kind <> 'gap'"
-                values: dict[str, Any] = {}
-                if path != "/":
-                    where = IN_SUBTREE
-                    values = bind_path(path)
-                    before = self._rewind_past_deletions(path, before)
-                zxid, number = before
-                earlier = f"{where} AND zxid <= {zxid:d} AND sort_key(zxid, number) < sort_key({zxid:d}, {number:d})"
-                self._database.execute(_CREATE_PAST_SUBTREE.format(earlier=earlier), values)
-                self._cached_subtree = {(path, request.before): before}
-            before = self._cached_subtree[path, request.before]
+        with translate_errors(), transaction(self._database):
+            key = path, request.before, query_int(self._database, "FROM pruned")
+            # An error rolls the table back, so it counts as cached only once the page has been read.
+            moment = self._cached_subtree.get(key) if request.after else None
+            self._cached_subtree = {}
+            moment = moment or self._build_past_subtree(*key)
+            before = moment.first
+            if moment.is_incomplete and not request.include_archive:
+                return PastSubtree([], before, has_more=False, is_incomplete=True)
             on_page = "path > ?"
             if request.depth is not None:
                 max_segments = path.rstrip("/").count("/") + request.depth
@@ -279,7 +347,22 @@ class ChangeReader:
             paths = [znode.path for znode in znodes]
             counters = dict(self._database.execute(_SELECT_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
-            return PastSubtree(znodes, before, has_more or len(znodes) < len(records))
+            self._cached_subtree = {key: moment}
+            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete)
+
+    def _build_past_subtree(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
+        moment = self._find_moment(path, before, horizon_zxid)
+        where, values = ("kind <> 'gap'", {}) if path == "/" else (IN_SUBTREE, bind_path(path))
+        existing = lifetimes.select_existing(max(moment.first[0], horizon_zxid))
+        values |= {"first": to_key(moment.first), "last": to_key(moment.last), "horizon": horizon_zxid or -1}
+        self._database.execute(_CREATE_PAST_SUBTREE.format(where=where, existing=existing), values)
+        return moment
+
+    def read_reach(self, request: ReadReach) -> Reach:
+        """Return how far back the history reaches."""
+        with translate_errors():
+            oldest = "SELECT arg_min(end_ms, end_zxid) FROM archive WHERE end_zxid <= (SELECT zxid FROM pruned)"
+            return Reach(query_int(self._database, _SELECT_HISTORY_START), query_int(self._database, oldest))
 
     def read_latest(self, request: ReadLatestStates) -> LatestStates:
         """Read the last recorded state of znodes."""
@@ -332,13 +415,17 @@ class ChangeReader:
             # For a small number of rows, DuckDB is much faster with a list of literals than with a join.
             parent_hashes = ", ".join({f"{parent_hash:d}" for _, parent_hash, *_ in batch})
             zxids = ", ".join({f"{position >> 32:d}" for _, _, position, *_ in batch})
-            query = f"""SELECT sort_key(zxid, number), version, data, size, missing FROM changes
-                WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
-            writes = {position: write for position, *write in self._database.execute(query).fetchall()}
-            for path, _, position, kind, owner, acl, ttl in batch:
+            writes = {}
+            for source in {state[-1] for state in batch} - {""}:
+                query = f"""SELECT path(parent, name), sort_key(zxid, number), version, data, size, missing
+                    FROM {source}
+                    WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind IN ('created', 'data')"""
+                for path, position, *write in self._database.execute(query).fetchall():
+                    writes[source, path.replace("/", "\1"), position] = write
+            for path, _, position, kind, owner, acl, ttl, source in batch:
                 # Retention may have removed the row or its value since the table was built.
                 missing: MissingValue
-                version, data, size, missing = writes.get(position, (-1, None, -1, "expired"))
+                version, data, size, missing = writes.get((source, path, position), (-1, None, -1, "expired"))
                 value = self._values.resolve(data, size)
                 if value is None and data is not None:
                     missing = "expired"
@@ -372,7 +459,10 @@ class ChangeReader:
                     _DIFF_STATE_COLUMNS.format(side=side, zxid=zxid)
                     for side, zxid in zip(("old", "new"), zxids, strict=True)
                 ]
-                query = _CREATE_DIFF.format(states=",".join(states), where=where, first=zxids[0], last=zxids[1])
+                existing = " UNION ALL ".join(map(lifetimes.select_existing, zxids))
+                query = _CREATE_DIFF.format(
+                    existing=existing, states=",".join(states), where=where, first=zxids[0], last=zxids[1]
+                )
                 self._database.execute(query, values)
                 self._cached_diff = path, first_ms, last_ms
             query = f"FROM diff WHERE path > ? ORDER BY path LIMIT {request.limit + 1:d}"
@@ -394,7 +484,7 @@ class ChangeReader:
                 page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
-            since_ms = query_int(self._database, f"SELECT max(time_ms) FROM changes WHERE {IS_GAP} AND since_ms = 0")
+            since_ms = query_int(self._database, _SELECT_HISTORY_START)
             contains_either_time = (
                 f"{first_ms:d} BETWEEN since_ms AND time_ms OR {last_ms:d} BETWEEN since_ms AND time_ms"
             )
@@ -404,30 +494,28 @@ class ChangeReader:
             gaps = self._database.execute(query).fetchall()
             return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps)
 
-    def _rewind_past_deletions(self, path: str, before: Position) -> Position:
-        """Return the position at which the recursive delete of ``path`` began.
-
-        If the change at ``before`` did not delete ``path``, return ``before`` unchanged.
-        """
+    def _find_moment(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
+        """Go back to the start of the recursive delete of ``path``, if the change at ``before`` deleted it."""
         zxid, number = before
-        root_deletion = f"SELECT min(number) FROM changes WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d}"
-        ((root_number,),) = self._database.execute(
-            f"{root_deletion} AND number >= {number:d}", bind_path(path)
-        ).fetchall()
-        if root_number is None:
-            return before
-        condition = (
-            f"{IN_SUBTREE} AND kind <> 'gap' AND zxid <= {zxid:d} "
-            f"AND sort_key(zxid, number) <= sort_key({zxid:d}, {root_number:d})"
+        horizon = (horizon_zxid, GAP_NUMBER) if horizon_zxid else (-1, 0)
+        query = f"""SELECT min(number) FROM {_ARCHIVED_CHANGES if before < horizon else "changes"}
+            WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND number >= {number:d}"""
+        ((root_number,),) = self._database.execute(query, bind_path(path)).fetchall()
+        if root_number is None or path == "/":
+            return _Moment(before, before, is_incomplete=before < horizon)
+        last = zxid, root_number
+        values = bind_path(path) | {"last": to_key(last), "horizon": horizon_zxid, "pause": MAX_DELETION_PAUSE_MS}
+        series = self._database.execute(_SELECT_FIRST_DELETION, values).fetchall()
+        first_key, first_ms, previous_key = series[0] if series else (to_key(last), 0, to_key(last))
+        first = to_position(first_key)
+        # The series may have begun before the horizon, with deletions that the archive lacks.
+        is_cut_off = (
+            previous_key < to_key(horizon)
+            and first_ms <= query_int(self._database, _SELECT_HISTORY_START) + MAX_DELETION_PAUSE_MS
         )
-        ((boundary,),) = self._database.execute(
-            _SELECT_BEFORE_DELETIONS.format(until=condition, pause=MAX_DELETION_PAUSE_MS), bind_path(path)
-        ).fetchall()
-        first_deletion = (
-            f"SELECT zxid, number FROM changes WHERE {condition} "
-            f"AND sort_key(zxid, number) > {boundary:d} ORDER BY ALL LIMIT 1"
-        )
-        return min(before, *self._database.execute(first_deletion, bind_path(path)).fetchall())
+        if before < first:  # The transaction did more than delete, so show the tree before all of it.
+            first = last = before
+        return _Moment(first, last, is_incomplete=first < horizon or is_cut_off)
 
     def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
         """Aggregate the writes in a time range by subtree."""
@@ -441,7 +529,7 @@ class ChangeReader:
 
     def read_access(self, request: ReadAccess) -> AccessList:
         """Return what may be shown of some rows."""
-        with translate_errors():
+        with translate_errors(), transaction(self._database):
             return past_access.read_access(self._database, request)
 
 
@@ -451,4 +539,4 @@ def _extract_diff_state(record: tuple[Any, ...], state_columns: tuple[Any, ...])
     sort_key, kind, *attributes = state_columns
     if kind == "deleted":
         return None
-    return (path, parent_hash, sort_key, *attributes)
+    return (path, parent_hash, sort_key, *attributes, "changes")

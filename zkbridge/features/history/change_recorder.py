@@ -538,6 +538,12 @@ class ChangeRecorder:
         assert isinstance(response, SessionList)
         return response
 
+    async def read_reach(self, request: messages.ReadReach) -> messages.Reach:
+        """Return how far back the history reaches."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.Reach)
+        return response
+
     async def read_access(self, request: messages.ReadAccess) -> messages.AccessList:
         """Return what may be shown of some rows."""
         response = await self._query(request, QUERY_TIMEOUT_SECONDS)

@@ -32,12 +32,18 @@ class ChangeStore:
     reader: ChangeReader
 
     def __init__(
-        self, directory: Path, max_bytes: int, retention_days: int, clock: Callable[[], float] = time.time
+        self,
+        directory: Path,
+        max_bytes: int,
+        retention_days: int,
+        clock: Callable[[], float] = time.time,
+        monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._directory = StorageDirectory(directory)
         self._max_bytes = max_bytes
         self._retention_days = retention_days
         self._clock = clock
+        self._monotonic = monotonic
         self._tables: ChangeTables
 
     def open(self, hidden: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
@@ -48,7 +54,9 @@ class ChangeStore:
         past_trees = PastTreeReader(tables.database, tables.values, ROW_COLUMNS)
         self.writer = ChangeWriter(tables, past_trees.invalidate)
         self.reconciler = Reconciler(tables, self._max_bytes, past_trees.invalidate)
-        self.retention = Retention(tables, self.writer, self._max_bytes, self._retention_days, self._clock)
+        self.retention = Retention(
+            tables, self.writer, self._max_bytes, self._retention_days, clock=self._clock, monotonic=self._monotonic
+        )
         self.reader = ChangeReader(tables, past_trees)
 
     def close(self) -> None:

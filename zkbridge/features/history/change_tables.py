@@ -18,6 +18,7 @@ from typing import Any
 
 import duckdb
 
+from zkbridge.features.history import lifetimes
 from zkbridge.features.history.messages import (
     Row,
     SessionEvent,
@@ -26,6 +27,7 @@ from zkbridge.features.history.purge import open_purged
 from zkbridge.features.history.values import HAS_DIGEST, VALUES_FILE, ValueStore
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.storage.directory import StorageError
+from zkbridge.storage.expiry import MAX_STEP_MS
 from zkbridge.storage.file_format import FileFormat, FormatError
 
 CHANGES_FILE = "changes.duckdb"
@@ -118,9 +120,32 @@ COUNTER_COLUMNS = {
 
 _CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER DEFAULT 0", **ROW_COLUMNS}
 
-# Three tables have a single row:
+# See `zkbridge.features.history.archive`. `znode_kind`, `ttl_ms` and `owner` come from the znode's creation, and `acl`
+# is the one in force from `acl_key` to the version's end. A key is a `sort_key`.
+_ARCHIVE_COLUMNS = {name: kind.partition(" ")[0] for name, kind in _CHANGE_COLUMNS.items()} | {
+    "owner": "BIGINT",
+    "created_key": "HUGEINT",
+    "created_ms": "BIGINT",
+    "acl_key": "HUGEINT",
+    # The overwrite or deletion.
+    "is_deleted": "BOOLEAN",
+    "end_zxid": "BIGINT",
+    "end_number": "UINTEGER",
+    "end_ms": "BIGINT",
+    "end_session": "BIGINT",
+    "end_author": "VARCHAR",
+    "end_is_exact": "BOOLEAN",
+    "end_since_ms": "BIGINT",
+    # What pruned ACL changes imply: the value is for admins only, or an ancestor concealed it until this position.
+    "is_restricted": "BOOLEAN",
+    "listable_key": "HUGEINT",
+}
+
+# `progress` holds the zxid that the history had reached at each hour, in order, while the clock could be trusted.
+# Four tables have a single row:
 # - `watermark` holds the zxid and the time up to which the history is complete.
-# - `pruned` holds the zxid up to which retention has removed rows.
+# - `pruned` holds the zxid up to which retention has removed rows: the horizon.
+# - `retention` holds the zxid up to which versions have been archived, and the `ClockState` as JSON.
 # - `stream` holds the position from which the learner can resume the leader's transaction stream.
 _SCHEMA = f"""
 CREATE TABLE {format_table("sorted", _CHANGE_COLUMNS)};
@@ -131,9 +156,26 @@ CREATE TABLE watermark (zxid BIGINT, until_ms BIGINT);
 CREATE TABLE pruned (zxid BIGINT);
 CREATE TABLE stream (resume_state BLOB, since_ms BIGINT);
 CREATE TABLE applied_rules (is_hidden BOOLEAN, path VARCHAR);
+CREATE TABLE {format_table("archive", _ARCHIVE_COLUMNS)};
+CREATE TABLE lifetimes (path_hash UINTEGER, digest UHUGEINT, first_zxid BIGINT, last_key HUGEINT, deleted_zxid BIGINT);
+CREATE TABLE progress (zxid BIGINT, time_ms BIGINT);
+CREATE TABLE retention (archived_zxid BIGINT, clock VARCHAR);
+INSERT INTO retention VALUES (0, '{{}}');
 INSERT INTO watermark VALUES (0, 0);
 INSERT INTO pruned VALUES (0);
 INSERT INTO stream VALUES ('', 0);
+"""
+
+_MIGRATE_TO_2 = """
+CREATE TABLE archive AS SELECT *, owner: 0::BIGINT, created_key: 0::HUGEINT, created_ms: 0::BIGINT, acl_key: 0::HUGEINT,
+    is_deleted: false, end_zxid: zxid, end_number: number, end_ms: time_ms, end_session: session, end_author: author,
+    end_is_exact: is_exact, end_since_ms: since_ms, is_restricted: false, listable_key: 0::HUGEINT
+FROM sorted LIMIT 0;
+CREATE TABLE lifetimes (path_hash UINTEGER, digest UHUGEINT, first_zxid BIGINT, last_key HUGEINT, deleted_zxid BIGINT);
+CREATE TABLE progress (zxid BIGINT, time_ms BIGINT);
+CREATE TABLE retention (archived_zxid BIGINT, clock VARCHAR);
+INSERT INTO progress FROM watermark WHERE until_ms > 0;
+INSERT INTO retention SELECT 0, json_object('wall_ms', until_ms) FROM watermark;
 """
 
 _COLUMNS_QUERY = """
@@ -146,7 +188,9 @@ def _connect(file: str) -> duckdb.DuckDBPyConnection:
     return duckdb.connect(file, config={"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False})
 
 
-CHANGES_FORMAT = FileFormat(CHANGES_FILE, _connect, _COLUMNS_QUERY, _SCHEMA, migrations=())
+CHANGES_FORMAT = FileFormat(
+    CHANGES_FILE, _connect, _COLUMNS_QUERY, _SCHEMA, migrations=(lambda database: database.execute(_MIGRATE_TO_2),)
+)
 
 # These hold no data, so they are defined whenever the file is opened, and need no migrations.
 _DEFINITIONS = f"""
@@ -155,6 +199,9 @@ CREATE TEMP TABLE {format_table("snapshot", SNAPSHOT_COLUMNS)};
 CREATE OR REPLACE MACRO hash_path(path) AS (md5_number_lower(path) % 4294967296)::UINTEGER;
 CREATE OR REPLACE MACRO path(parent, name) AS CASE parent WHEN '/' THEN '/' || name ELSE parent || '/' || name END;
 CREATE OR REPLACE MACRO sort_key(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
+CREATE OR REPLACE MACRO with_ancestors(path) AS ['/'] || [
+    array_to_string(string_split(path, '/')[:depth], '/') FOR depth IN generate_series(2, len(string_split(path, '/')))
+];
 """
 
 INSERT_ROWS = (
@@ -193,6 +240,8 @@ class ChangeTables:
         self.database = open_purged(
             directory / CHANGES_FILE, lambda: CHANGES_FORMAT.open(directory).execute(_DEFINITIONS), hidden, redacted
         )
+        with transaction(self.database):
+            lifetimes.build_if_empty(self.database)
         self.sweep_values(self.database)
 
     def close(self) -> None:
@@ -209,14 +258,22 @@ class ChangeTables:
             database.execute("CHECKPOINT")
 
     def advance_watermark(self, zxid: int, until_ms: int) -> None:
+        self.correct_watermark(until_ms)
         query = "UPDATE watermark SET zxid = greatest(zxid, ?), until_ms = greatest(until_ms, ?)"
         self.database.execute(query, [zxid, until_ms])
+
+    def correct_watermark(self, now_ms: int) -> None:
+        """Take back a time from a clock that was far ahead, which would date the next gap in the future."""
+        if query_int(self.database, "SELECT until_ms FROM watermark") > now_ms + MAX_STEP_MS:
+            trusted_ms = query_int(self.database, "SELECT arg_max(time_ms, rowid) FROM progress") or now_ms
+            self.database.execute("UPDATE watermark SET until_ms = least(until_ms, ?)", [trusted_ms])
 
     def sweep_values(self, database: duckdb.DuckDBPyConnection) -> None:
         """Delete the large values that no row refers to."""
         with self._write_lock:
             self.values.begin_sweep()
-        result = database.execute(f"SELECT DISTINCT data FROM changes WHERE {HAS_DIGEST} ORDER BY data")
+        digests = (f"SELECT data FROM {table} WHERE {HAS_DIGEST}" for table in ("changes", "archive"))
+        result = database.execute(f"{' UNION ALL '.join(digests)} ORDER BY data")
         self.values.sweep(digest for (digest,) in iter(result.fetchone, None))
         result.fetchall()  # An unfinished result would keep its transaction open.
 
@@ -250,4 +307,7 @@ def translate_errors() -> Iterator[None]:
         for code in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
             if os.strerror(code) in message:
                 raise StorageError(os.strerror(code).lower()) from error
+        if isinstance(error, duckdb.OutOfMemoryException):
+            lacking = "disk space for temporary files" if "max_temp_directory_size" in message else "memory"
+            raise StorageError(f"the history has run out of {lacking}") from error
         raise StorageError(f"the file {CHANGES_FILE} cannot be used ({message.splitlines()[0][:200]})") from error

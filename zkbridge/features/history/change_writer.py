@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 import msgspec
 
+from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import (
     INSERT_ROWS,
     ROW_COLUMNS,
@@ -16,6 +17,7 @@ from zkbridge.features.history.change_tables import (
     translate_errors,
 )
 from zkbridge.features.history.messages import (
+    LAST_POSITION,
     ChangePage,
     ResumeInfo,
     Row,
@@ -47,11 +49,14 @@ SELECT * FROM (
 
 _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
-_SELECT_CONTAINERS_AND_TTLS = """
+_SELECT_CONTAINERS_AND_TTLS = f"""
 SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind,
     arg_max(ttl_ms, sort_key(zxid, number))
 FROM changes WHERE kind IN ('created', 'deleted')
-    AND path_hash IN (SELECT path_hash FROM changes WHERE znode_kind IN ('container', 'ttl'))
+    AND path_hash IN (
+        SELECT path_hash FROM changes
+        WHERE znode_kind IN ('container', 'ttl') AND path_hash IN {lifetimes.select_existing(LAST_POSITION[0])}
+    )
 GROUP BY parent, name HAVING last_kind IN ('container', 'ttl')
 """
 
@@ -94,12 +99,7 @@ class ChangeWriter:
         rewrite_lock = self._tables.rewrite_lock if overwrite_from_zxid else contextlib.nullcontext()
         with translate_errors(), rewrite_lock, self._tables.write_transaction():
             if overwrite_from_zxid:
-                self._database.execute("DELETE FROM session_events WHERE zxid >= ?", [overwrite_from_zxid])
-                for table in ("sorted", "recent"):
-                    self._database.execute(
-                        f"DELETE FROM {table} WHERE zxid >= ? OR since_ms > ?", [overwrite_from_zxid, since_ms]
-                    )
-                self._database.execute("UPDATE watermark SET zxid = least(zxid, ?)", [overwrite_from_zxid - 1])
+                self._delete_from(overwrite_from_zxid, since_ms)
             if rows:
                 encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
                 self._database.execute(INSERT_ROWS, [encoded_rows])
@@ -110,6 +110,18 @@ class ChangeWriter:
                 self._tables.advance_watermark(max((row.zxid for row in rows), default=0), complete_until_ms)
             if resume_state is not None:
                 self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
+
+    def _delete_from(self, zxid: int, since_ms: int) -> None:
+        where = f"zxid >= {zxid:d} OR since_ms > {since_ms:d}"
+        lifetimes.reopen(self._database, where)
+        self._database.execute(
+            f"""DELETE FROM session_events WHERE zxid >= {zxid:d};
+            DELETE FROM sorted WHERE {where};
+            DELETE FROM recent WHERE {where};
+            DELETE FROM archive WHERE end_zxid >= {zxid:d} OR greatest(since_ms, end_since_ms) > {since_ms:d};
+            UPDATE retention SET archived_zxid = least(archived_zxid, {zxid - 1:d});
+            UPDATE watermark SET zxid = least(zxid, {zxid - 1:d})"""
+        )
 
     def read_rows_to_backfill(self) -> ChangePage:
         """Read a page of the rows whose values are missing but may still be in ZooKeeper, smallest value first."""

@@ -6,6 +6,8 @@ users view the dashboard as it was in the past (time travel).
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from functools import partial
@@ -16,6 +18,7 @@ from zkbridge.features.events.log import EventLog
 from zkbridge.features.history.change_recorder import ChangeRecorder
 from zkbridge.features.history.frame_recorder import FrameRecorder
 from zkbridge.features.history.markers import MarkerCollector
+from zkbridge.features.history.messages import ReadReach
 from zkbridge.features.history.point_in_time import PointInTimeCommands
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
 from zkbridge.features.history.session_activity import SessionActivityCommands
@@ -25,7 +28,8 @@ from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.features.znodes.feature import ZnodesFeature
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.protocol.status import HistoryReach
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -34,6 +38,8 @@ from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database
 from zkbridge.zookeeper.learner import Learner
+
+REACH_INTERVAL_SECONDS = 60.0
 
 
 @dataclass(frozen=True)
@@ -105,7 +111,7 @@ class HistoryFeature:
         self._context.event_observed.connect(
             lambda event: recorder.accept_data_loss() if event.kind == "data-loss-accepted" else None
         )
-        services.tasks += [recorder.run, self._report_end_of_previous_run]
+        services.tasks += [recorder.run, self._report_end_of_previous_run, self._report_reach]
         if connection.learner is not None:
             services.tasks.append(partial(self._stream_transactions, connection, connection.learner))
 
@@ -155,6 +161,18 @@ class HistoryFeature:
     async def _report_end_of_previous_run(self) -> None:
         if end := await self.change_recorder.wait_for_previous_end():
             self._ensemble.set_history_end(*end)
+
+    async def _report_reach(self) -> None:
+        if not await self.change_recorder.wait_for_previous_end():
+            await self.change_recorder.reconciled.wait()
+        while True:
+            reach = None
+            with contextlib.suppress(CommandError):
+                stored = await self.change_recorder.read_reach(ReadReach())
+                if stored.complete_since_ms:
+                    reach = HistoryReach(stored.complete_since_ms, stored.archived_since_ms or None)
+            self._ensemble.set_history_reach(reach)
+            await asyncio.sleep(REACH_INTERVAL_SECONDS)
 
     def _describe_client(self, session: int) -> tuple[str, str]:
         """Return a session's client address, and the user who forced the session to expire. Each is '' if unknown."""

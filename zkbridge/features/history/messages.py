@@ -244,6 +244,8 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     excluded: frozenset[UnlistedRange] = frozenset()
     # Omit the rows after the last zxid up to which the history is complete.
     complete_only: bool = False
+    # Also list the archived changes, which precede the horizon.
+    include_archive: bool = False
 
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
@@ -258,6 +260,12 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     after: Path = ""
     limit: int = 500
     depth: int | None = None
+    # Whether to return what is left of a subtree from before the horizon, instead of nothing.
+    include_archive: bool = False
+
+
+class ReadReach(msgspec.Struct, frozen=True, tag=True):
+    """Find out how far back the history reaches."""
 
 
 class ReadLatestStates(msgspec.Struct, frozen=True, tag=True):
@@ -391,6 +399,7 @@ Request = (
     | ReadSessions
     | ReadTreeAndChanges
     | ReadAccess
+    | ReadReach
 )
 
 WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues
@@ -426,6 +435,17 @@ class ChangePage(msgspec.Struct, frozen=True, tag=True):
     rows: list[Row]
     # Maps session IDs to client addresses, where known.
     clients: dict[int, str] = {}
+    # Retention has removed changes up to this zxid; 0 if it has removed none.
+    horizon_zxid: int = 0
+
+
+class Reach(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadReach`."""
+
+    # When the complete history begins; 0 if nothing has been recorded.
+    complete_since_ms: int
+    # The earliest overwrite or deletion before that whose version is in the archive; 0 if there is none.
+    archived_since_ms: int
 
 
 class Failed(msgspec.Struct, frozen=True, tag=True):
@@ -476,6 +496,8 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     # can be earlier than the requested one.
     before: Position
     has_more: bool
+    # Whether that position may precede the horizon, so that znodes may be missing.
+    is_incomplete: bool = False
 
 
 class LatestStates(msgspec.Struct, frozen=True, tag=True):
@@ -681,6 +703,7 @@ Response = (
     | SessionList
     | TreeAndChanges
     | AccessList
+    | Reach
     | Failed
     | QueryFailed
 )

@@ -6,11 +6,14 @@ are sort keys here: the zxid and the row number in one integer.
 
 from __future__ import annotations
 
+import math
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
 import duckdb
+from msgspec.structs import replace
 
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
@@ -30,7 +33,7 @@ from zkbridge.protocol.base import Path
 _SELECT_TRANSITIONS = f"""
 SELECT path, coalesce(sort_key(gap_zxid, {GAP_NUMBER}), key), kind, readable FROM (
     SELECT path(parent, name) AS path, sort_key(zxid, number) AS key, kind, readable, since_ms FROM changes
-    WHERE (readable IS NOT NULL OR kind IN ('created', 'deleted')) AND path_hash IN ({{hashes}})
+    WHERE (readable IS NOT NULL OR kind IN ('created', 'deleted')) AND {{where}}
     QUALIFY kind <> 'data' OR readable IS DISTINCT FROM lag(readable) OVER (PARTITION BY parent, name ORDER BY key)
 ) AS transitions LEFT JOIN (
     SELECT since_ms, min(zxid) AS gap_zxid FROM changes
@@ -59,16 +62,31 @@ FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($keys::HUGEINT[]) AS key)
 ) AS writes ON wanted.path = writes.path AND wanted.key >= writes.key
 """
 
+# Selects what is still stored of some transactions before the horizon. Rows outside the archive have no lifetime here.
+_SELECT_BEFORE_HORIZON = """
+SELECT path(parent, name), unnest([zxid, if(is_deleted, end_zxid, NULL)]), sort_key(zxid, number) AS key,
+    coalesce(listable_key, key), sort_key(end_zxid, end_number), is_restricted
+FROM archive WHERE path_hash IN ({hashes}) AND (zxid IN ({zxids}) OR end_zxid IN ({zxids}))
+UNION ALL SELECT path(parent, name), zxid, sort_key(zxid, number), NULL, NULL, false
+FROM changes WHERE zxid <= {horizon:d} AND path_hash IN ({hashes}) AND zxid IN ({zxids})
+ORDER BY 3, 5 NULLS FIRST
+"""
 
-def _to_key(position: Position) -> int:
+PERIOD_BATCH_PATHS = 20_000
+
+# Retention has removed the row since it was read, and perhaps also the rows that restricted it.
+_NO_ACCESS = PastAccess(shows_name=False, shows_value=False, shows_acl=False, is_restricted=True)
+
+
+def to_key(position: Position) -> int:
     return (position[0] << 32) + position[1]
 
 
-def _to_position(key: int) -> Position:
+def to_position(key: int) -> Position:
     return divmod(key, 1 << 32)
 
 
-_END = _to_key(LAST_POSITION) + 1
+_END = to_key(LAST_POSITION) + 1
 
 
 class _Period(NamedTuple):
@@ -95,32 +113,96 @@ class _Lifetime(NamedTuple):
     overwritten: int
 
 
+class _Remnant(NamedTuple):
+    """A row before the horizon. An archived one has its own lifetime, and the restriction that pruned rows imposed."""
+
+    lifetime: _Lifetime | None
+    is_restricted: bool
+
+
 def read_access(database: duckdb.DuckDBPyConnection, request: ReadAccess) -> AccessList:
-    """Answer a `ReadAccess`. If none of the znodes or their ancestors was ever unreadable, this takes one query."""
+    """Answer a `ReadAccess`. Call this in a transaction, because pruning moves restrictions to the archive."""
+    rows = [(path, to_key(position)) for path, position in request.rows]
+    remnants = _read_remnants(database, rows)
+    archived = {row: remnant.lifetime for row, remnant in remnants.items() if remnant and remnant.lifetime}
+    decisions = _apply_periods(database, request, rows, archived)
+    for index, row in enumerate(rows):
+        remnant = remnants.get(row, _Remnant(None, is_restricted=False))
+        if remnant is None:
+            decisions[index] = _NO_ACCESS
+        elif remnant.is_restricted:
+            decisions[index] = replace(decisions[index], is_restricted=True)
+    return AccessList(decisions)
+
+
+def iterate_ended_periods(database: duckdb.DuckDBPyConnection, hashes: str, zxid: int) -> Iterator[list[_Period]]:
+    """Yield batches of the periods that ended up to ``zxid``, for the paths whose hashes a query selects."""
+    ((path_count,),) = database.execute(f"SELECT count(*) FROM ({hashes})").fetchall()
+    batch_count = math.ceil(path_count / PERIOD_BATCH_PATHS)
+    for batch in range(batch_count):
+        where = f"zxid <= {zxid:d} AND path_hash % {batch_count} = {batch} AND path_hash IN ({hashes})"
+        records = database.execute(_SELECT_TRANSITIONS.format(where=where)).fetchall()
+        yield [
+            period
+            for path, rows in groupby(records, lambda record: record[0])
+            for period in _list_periods(path, (row[1:] for row in rows), ReadAccess([]))
+            if period.end != _END
+        ]
+
+
+def _read_remnants(
+    database: duckdb.DuckDBPyConnection, rows: Sequence[tuple[Path, int]]
+) -> dict[tuple[Path, int], _Remnant | None]:
+    """Look up those rows that precede the horizon. None means that a row no longer exists."""
+    ((horizon,),) = database.execute("FROM pruned").fetchall()
+    remnants: dict[tuple[Path, int], _Remnant | None] = {
+        row: None for row in rows if horizon and row[1] >> 32 <= horizon
+    }
+    if not remnants:
+        return {}
+    keys = defaultdict(list)
+    for path, key in remnants:
+        keys[path, key >> 32].append(key)
+    query = _SELECT_BEFORE_HORIZON.format(
+        hashes=format_hashes(path for path, _ in keys),
+        zxids=", ".join({str(zxid) for _, zxid in keys}),
+        horizon=horizon,
+    )
+    for path, zxid, written, listable, end, is_restricted in database.execute(query).fetchall():
+        for key in keys.get((path, zxid), ()):
+            if written <= key:
+                remnants[path, key] = _Remnant(end and _Lifetime(listable, end, listable, end), is_restricted)
+    return remnants
+
+
+def _apply_periods(
+    database: duckdb.DuckDBPyConnection,
+    request: ReadAccess,
+    rows: Sequence[tuple[Path, int]],
+    archived: dict[tuple[Path, int], _Lifetime],
+) -> list[PastAccess]:
     periods = _read_periods(database, request)
     if not periods:
-        return AccessList([PastAccess()] * len(request.rows))
-    before = None if request.before is None else _to_key(request.before)
+        return [PastAccess()] * len(rows)
+    before = None if request.before is None else to_key(request.before)
     if request.at_ms is not None:
         query = "SELECT coalesce(max(zxid), 0) FROM changes WHERE kind <> 'gap' AND time_ms <= ?"
         ((zxid,),) = database.execute(query, [request.at_ms]).fetchall()
-        before = _to_key((zxid, GAP_NUMBER))
+        before = to_key((zxid, GAP_NUMBER))
 
-    rows = [(path, _to_key(position)) for path, position in request.rows]
     above = {row: list(_list_periods_above(*row, periods, request)) for row in rows}
     lifetimes = _read_lifetimes(database, [row for row in rows if any(period.start <= row[1] for period in above[row])])
-    return AccessList(
-        [
-            _decide(
-                key,
-                key if before is None else max(key, before - 1),
-                lifetimes.get((path, key), _Lifetime(key, key, key, key)),
-                periods.get(path, ()),
-                above[path, key],
-            )
-            for path, key in rows
-        ]
-    )
+    lifetimes |= archived
+    return [
+        _decide(
+            key,
+            key if before is None else max(key, before - 1),
+            lifetimes.get((path, key), _Lifetime(key, key, key, key)),
+            periods.get(path, ()),
+            above[path, key],
+        )
+        for path, key in rows
+    ]
 
 
 def _decide(key: int, at: int, lifetime: _Lifetime, own: Sequence[_Period], above: Sequence[_Period]) -> PastAccess:
@@ -136,7 +218,7 @@ def _decide(key: int, at: int, lifetime: _Lifetime, own: Sequence[_Period], abov
         is_restricted=bool(final),
         unlisted=unlisting
         and UnlistedRange(
-            unlisting.path, _to_position(unlisting.start), _to_position(unlisting.end), unlisting.is_lifted
+            unlisting.path, to_position(unlisting.start), to_position(unlisting.end), unlisting.is_lifted
         ),
     )
 
@@ -183,7 +265,8 @@ def _read_lifetimes(
 def _read_periods(database: duckdb.DuckDBPyConnection, request: ReadAccess) -> dict[Path, list[_Period]]:
     query = _SELECT_UNREADABLE_PATHS.format(hashes=format_hashes(with_ancestors(path for path, _ in request.rows)))
     paths = {path for (path,) in database.execute(query).fetchall()} | request.unreadable
-    records = database.execute(_SELECT_TRANSITIONS.format(hashes=format_hashes(paths))).fetchall() if paths else []
+    query = _SELECT_TRANSITIONS.format(where=f"path_hash IN ({format_hashes(paths)})")
+    records = database.execute(query).fetchall() if paths else []
     transitions = {path: [row[1:] for row in rows] for path, rows in groupby(records, lambda record: record[0])}
     return {path: list(_list_periods(path, transitions.get(path, ()), request)) for path in paths}
 
@@ -206,6 +289,6 @@ def _list_periods(
     if path in request.unreadable:
         yield _Period(path, first, first if start is None else start, _END)
     elif start is not None:
-        end = _to_key((request.czxids[path], 0)) if path in request.czxids else _END
+        end = to_key((request.czxids[path], 0)) if path in request.czxids else _END
         if end > start:
             yield _Period(path, first, start, end)

@@ -36,6 +36,7 @@ from zkbridge.features.history.messages import (
     ReadDirectory,
     ReadLatestStates,
     ReadLog,
+    ReadReach,
     ReadRowsToBackfill,
     ReadSessions,
     ReadSubtree,
@@ -120,7 +121,7 @@ class Worker:
                     set_aside(self._store, self._setup)
                 _respond(Done())
             elif isinstance(request, messages.WriteRequest):
-                self._write(partial(_handle, self._store, request), self._request_lock)
+                self._write(partial(_handle_write, self._store, request), self._request_lock)
                 _respond(Done())
                 if self._store.retention.is_maintenance_due:
                     self._maintenance_wakeup.set()
@@ -145,7 +146,7 @@ class Worker:
 
     def _read(self, request: messages.Request) -> messages.Response:
         try:
-            return _handle(self._store, request)
+            return _handle_read(self._store, request)
         except Exception as error:
             if isinstance(error, StorageError) and _is_fatal(error):
                 _exit_with(error)
@@ -208,7 +209,7 @@ def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
         requests.put(None)
 
 
-def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
+def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
     match request:
         case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms):
             store.writer.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
@@ -222,6 +223,10 @@ def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
             store.reconciler.fill_metadata(request)
         case FillValues(rows):
             store.writer.fill_values(rows)
+
+
+def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Response:
+    match request:
         case ReadRowsToBackfill():
             return store.writer.read_rows_to_backfill()
         case ReadChanges():
@@ -244,9 +249,9 @@ def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
             return store.reader.read_tree_and_changes(request)
         case ReadAccess():
             return store.reader.read_access(request)
-        case Setup():
-            raise ValueError("the store is already set up")
-    return Done()
+        case ReadReach():
+            return store.reader.read_reach(request)
+    raise ValueError(f"{type(request).__name__} is not a query")
 
 
 def _respond(response: messages.Response) -> None:

@@ -14,9 +14,11 @@ import duckdb
 
 from zkbridge.model.observations import OWN_SESSION_NAME
 
-_CHANGE_TABLES = ("sorted", "recent")
+_CHANGE_TABLES = ("sorted", "recent", "archive")
 
 _IN_SUBTREE = "starts_with(path(parent, name) || '/', rtrim($path, '/') || '/')"
+
+_PATH_DIGESTS = f"SELECT md5_number(path(parent, name)) FROM changes WHERE {_IN_SUBTREE}"
 
 # Selects the sessions that own an ephemeral znode in the subtree. Their display names must be erased, because the names
 # are derived from those znodes. Zooscope's own session is excluded, because the author of each of its rows is a
@@ -67,7 +69,10 @@ def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -
         database.execute(
             f"UPDATE {table} SET author = '' WHERE author <> '' AND session IN ({_EPHEMERAL_OWNERS})", params
         )
+    # The ephemeral znodes that gave an archived author its name may be long gone, so all of those names are erased.
+    database.execute("UPDATE archive SET author = '', end_author = ''")
     if is_hidden:
+        database.execute(f"DELETE FROM lifetimes WHERE digest IN ({_PATH_DIGESTS})", {"path": path})
         for table in (*_CHANGE_TABLES, "counters"):
             database.execute(f"DELETE FROM {table} WHERE {_IN_SUBTREE}", {"path": path})
     else:

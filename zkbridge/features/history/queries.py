@@ -127,6 +127,7 @@ class HistoryCommands:
             include_gaps=request.gaps,
             session=parse_session_id(request.session) if request.session else 0,
             include_data=request.data,
+            include_archive=request.include_archive,
         )
         changes: list[PastChange] = []
         if request.after:
@@ -143,9 +144,12 @@ class HistoryCommands:
         for row in rows:
             is_write = row.kind in ("created", "data")
             change = to_past_change(row, values.get_missing_reason(locate_row(row), row.missing) if is_write else "")
-            changes.append(msgspec.structs.replace(change, client=result.clients.get(row.session, "")))
+            client = result.clients.get(row.session, "")
+            is_archived = 0 < row.zxid <= result.horizon_zxid
+            changes.append(msgspec.structs.replace(change, client=client, is_archived=is_archived))
         return History(
             changes[-request.limit :] if request.latest else changes[: request.limit],
+            hex(result.horizon_zxid),
             restricted=values.restricted_paths,
         )
 
@@ -154,7 +158,15 @@ class HistoryCommands:
         before = await find_before(self._history, request.before)
         if before is None:
             raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
-        result = await self._history.read_subtree(ReadSubtree(request.path, before, request.after, depth=request.depth))
+        result = await self._history.read_subtree(
+            ReadSubtree(
+                request.path, before, request.after, depth=request.depth, include_archive=request.include_archive
+            )
+        )
+        if result.is_incomplete and not request.include_archive:
+            message = "This state is older than the complete history."
+            hint = "Choose a later one. Older changes that the history still lists can only be reverted or restored."
+            raise CommandError("no-recording", message, hint)
         znodes = [znode for znode in result.znodes if not self._hidden.hides(znode.path)]
         values = await self._check_values(request, znodes, result.before)
         entries = [self._build_entry(znode, values, result.before) for znode in znodes]
@@ -162,6 +174,7 @@ class HistoryCommands:
             entries,
             format_position(*result.before),
             result.znodes[-1].path if result.has_more else "",
+            is_incomplete=result.is_incomplete,
             restricted=values.restricted_paths,
         )
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import (
     COUNTER_COLUMNS,
     HASHES,
@@ -67,7 +68,9 @@ WITH last AS (
         arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
         arg_max(if(acl = '', -1, if(kind = 'acl', version, 0)), sort_key(zxid, number))
             FILTER (kind IN ('created', 'acl')) AS aversion
-    FROM changes WHERE kind <> 'gap' GROUP BY parent, name
+    FROM changes
+    WHERE kind <> 'gap' AND path_hash IN ({existing} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
+    GROUP BY parent, name
 ),
 next AS (
     SELECT parent, name, arg_min(kind, sort_key(zxid, number)) AS kind, min(zxid) AS zxid, min(time_ms) AS time_ms,
@@ -176,11 +179,11 @@ SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number
     metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
 FROM (
     SELECT path_hash, parent, name,
-        arg_max({'zxid': zxid, 'number': number, 'acl': acl}, sort_key(zxid, number))
+        arg_max(struct_pack(zxid, number, acl), sort_key(zxid, number))
             FILTER (kind = 'created') AS creation,
         arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
         arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
-    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid GROUP BY path_hash, parent, name
+    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {existing} GROUP BY path_hash, parent, name
 ) LEFT JOIN metadata USING (parent, name)
 WHERE kind <> 'deleted' AND creation.acl = ''
 """
@@ -245,9 +248,10 @@ class Reconciler:
         """Record a gap, and the differences between the history and the staged snapshot."""
         self._invalidate()
         with translate_errors(), self._tables.write_transaction():
+            self._tables.correct_watermark(request.time_ms)
             watermark_zxid, watermark_ms = self._database.execute("FROM watermark").fetchall()[0]
             self._database.execute(
-                _CREATE_COMPARISON,
+                _CREATE_COMPARISON.format(existing=lifetimes.select_existing(watermark_zxid)),
                 {
                     "zxid": request.zxid,
                     "time_ms": request.time_ms,
@@ -310,7 +314,8 @@ class Reconciler:
                 f"INSERT INTO metadata {select_from_json(_METADATA_COLUMNS)}", [msgspec.json.encode(metadata).decode()]
             )
             self._database.execute(
-                _CREATE_MISSING_METADATA, {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()}
+                _CREATE_MISSING_METADATA.format(existing=lifetimes.select_existing(request.zxid)),
+                {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()},
             )
             for table in ("sorted", "recent"):
                 self._database.execute(

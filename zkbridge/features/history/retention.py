@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable
+from typing import NamedTuple
 
 import duckdb
+import msgspec
 
+from zkbridge.features.history import archive, lifetimes
 from zkbridge.features.history.change_tables import (
     CHANGES_FILE,
+    IS_GAP,
     ChangeTables,
     query_int,
     transaction,
@@ -20,6 +24,7 @@ from zkbridge.features.history.messages import (
 )
 from zkbridge.features.history.values import HAS_DIGEST
 from zkbridge.storage.config import DAY_MS
+from zkbridge.storage.expiry import MAX_STEP_MS, ClockState, ExpiryClock
 
 # Rows are moved from the table `recent` to the table `sorted` when there are more than SORT_THRESHOLD_ROWS of them.
 # They are also moved when the data added since the last move exceeds the disk budget divided by
@@ -38,26 +43,35 @@ VALUES_FILL_RATIO = 0.8
 # The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
 EVICTION_RATIO = 0.2
 
+# The fraction of the disk budget that the archive may use. Its rows and values also count toward the ratios above.
+ARCHIVE_RATIO = 0.12
+
+# If the current tree leaves no room, the archive shrinks to this fraction before current values are given up.
+MIN_ARCHIVE_RATIO = 0.03
+
+MAX_KEPT_READABILITY_CHANGES = 100
+
 # How often expired rows are deleted. Finding them requires a full scan, which is too slow for every maintenance run.
 RETENTION_INTERVAL_MS = 3_600_000
 
 # Deletes the rows up to a zxid. The last state of each existing znode is kept, because later rows build on it.
-# So are the last two changes of its readability, from which `past_access` decides who may see the remaining rows.
-_DELETE_SUPERSEDED = """
-DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
+# So are the last changes of its readability, from which `past_access` decides who may see the remaining rows.
+_DELETE_SUPERSEDED = f"""
+DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
     SELECT unnest([state, creation, acl]) FROM (
         SELECT arg_max(rowid, sort_key(zxid, number)) FILTER (kind <> 'acl') AS state,
             coalesce(arg_max(rowid, sort_key(zxid, number)) FILTER (kind = 'created'), -1) AS creation,
             coalesce(arg_max(if(kind = 'acl', rowid, -1), sort_key(zxid, number))
                 FILTER (kind IN ('created', 'acl')), -1) AS acl,
             arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
-        FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' GROUP BY parent, name
+        FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND path_hash IN {{existing}} GROUP BY parent, name
     ) WHERE kind <> 'deleted'
     UNION ALL
-    SELECT unnest(arg_max(id, key, 2)) FROM (
+    SELECT unnest(arg_max(id, key, {MAX_KEPT_READABILITY_CHANGES})) FROM (
         SELECT rowid AS id, sort_key(zxid, number) AS key, parent, name FROM sorted
         WHERE zxid <= $zxid AND (readable IS NOT NULL OR kind = 'deleted')
-            AND path_hash IN (SELECT path_hash FROM sorted WHERE NOT readable)
+            AND path_hash IN (SELECT path_hash FROM sorted
+                WHERE NOT readable AND (kind = 'acl' OR path_hash IN {{existing}}))
         QUALIFY readable IS DISTINCT FROM lag(readable) OVER (PARTITION BY parent, name ORDER BY key)
             AND key > max(if(kind = 'deleted', key, -1)) OVER (PARTITION BY parent, name)
     ) GROUP BY parent, name
@@ -75,29 +89,77 @@ UPDATE sorted SET data = NULL, missing = 'expired' WHERE zxid <= $zxid AND data 
 # Deletes the rows under each unreadable znode that was deleted up to a zxid. Their own deletions may not have been
 # recorded, and they must not outlast the rows that restrict them.
 _DELETE_ORPHANS = """
-DELETE FROM sorted USING (
-    SELECT path(parent, name) || '/' AS prefix, max(zxid) AS deleted_zxid FROM sorted
-    WHERE kind = 'deleted' AND zxid <= $zxid AND path_hash IN (SELECT path_hash FROM sorted WHERE NOT readable)
-        AND path_hash IN (SELECT parent_hash FROM sorted)
-    GROUP BY parent, name
-) WHERE zxid < deleted_zxid AND starts_with(parent || '/', prefix)
+DELETE FROM sorted WHERE zxid <= $zxid AND (parent, zxid) IN (
+    WITH deletions AS (
+        SELECT path(parent, name) AS ancestor, max(zxid) AS deleted_zxid FROM sorted
+        WHERE kind = 'deleted' AND zxid <= $zxid AND path_hash IN (SELECT path_hash FROM sorted WHERE NOT readable)
+        GROUP BY ALL
+    ), parents AS (
+        SELECT parent, max(deleted_zxid) AS deleted_zxid FROM (
+            SELECT parent, unnest(with_ancestors(parent)) AS ancestor
+            FROM (SELECT DISTINCT parent FROM sorted WHERE zxid <= $zxid AND path_hash IN {existing})
+        ) JOIN deletions USING (ancestor) GROUP BY parent
+    )
+    SELECT (parent, zxid) FROM sorted JOIN parents USING (parent) WHERE zxid <= $zxid AND zxid < deleted_zxid
+)
 """
 
-# Expires a fraction of the large values, starting with those that were overwritten or deleted longest ago. It does not
-# matter when a value was written, because users are most likely to restore a value that was just lost, however old it
-# is. Values that are still current expire after all others, in descending order of size.
-_EXPIRE_VALUES = f"""
+# A restrictive ACL that was found after a gap counts from the start of that gap, so such a gap is kept.
+_DELETE_GAPS = f"""
+DELETE FROM sorted WHERE {IS_GAP} AND zxid <= $zxid
+    AND since_ms NOT IN (SELECT since_ms FROM changes WHERE kind = 'acl' AND NOT readable AND since_ms > 0)
+"""
+
+# Selects the time of the horizon. A row that is dated in the future must not make the history begin there.
+_SELECT_HORIZON_TIME = f"""
+SELECT max(time_ms) FROM sorted WHERE zxid <= $zxid AND time_ms <= {MAX_STEP_MS} + (
+    SELECT greatest($now, arg_max(time_ms, zxid)) FROM sorted WHERE zxid <= $zxid
+)
+"""
+
+# Selects the zxid up to which everything has expired: the changes before the first one that has not. A misdated change
+# could move that zxid, so the table `progress` bounds it from both sides. Times after $future are ignored.
+_SELECT_EXPIRED_ZXID = """
+WITH times AS NOT MATERIALIZED (
+    SELECT zxid, time_ms FROM changes WHERE zxid > (SELECT zxid FROM pruned) AND kind <> 'gap'
+    UNION ALL SELECT end_zxid, end_ms FROM archive
+), unexpired AS (
+    SELECT coalesce(min(rowid), 1::BIGINT << 62) AS id, arg_min(zxid, rowid) AS zxid FROM progress
+    WHERE time_ms BETWEEN $cutoff AND $future
+)
+SELECT least((SELECT zxid FROM unexpired), greatest(
+    0,
+    (SELECT max(zxid) FROM progress WHERE time_ms < $cutoff AND rowid < (SELECT id FROM unexpired)),
+    (SELECT max(zxid) FROM times WHERE time_ms < $cutoff AND zxid < (
+        SELECT coalesce(min(zxid), 9223372036854775807) FROM times WHERE time_ms BETWEEN $cutoff AND $future
+    ))
+))
+"""
+
+# Selects the zxid by which, counting from $first, large values of a given total size were written, or else the last.
+_SELECT_ZXID_BY_VALUES = f"""
+SELECT coalesce(min(zxid), (SELECT max(zxid) FROM sorted)) FROM (
+    SELECT zxid FROM sorted WHERE zxid > $first AND {HAS_DIGEST} QUALIFY sum(size) OVER (ORDER BY zxid) >= $bytes
+)
+"""
+
+_IS_UNARCHIVED_VALUE = f"{HAS_DIGEST} AND data NOT IN (SELECT data FROM archive WHERE {HAS_DIGEST})"
+
+# Expires the large values that were overwritten or deleted up to a zxid. It does not matter when a value was written,
+# because users are most likely to restore a value that was just lost, however old it is.
+_EXPIRE_REPLACED_VALUES = f"""
+UPDATE sorted SET data = NULL, missing = 'expired' WHERE zxid <= $zxid AND {_IS_UNARCHIVED_VALUE} AND rowid NOT IN (
+    SELECT arg_max(rowid, sort_key(zxid, number)) FROM sorted
+    WHERE zxid <= $zxid AND kind IN ('created', 'data', 'deleted')
+        AND path_hash IN (SELECT path_hash FROM sorted WHERE {HAS_DIGEST} AND path_hash IN {{existing}})
+    GROUP BY parent, name
+)
+"""
+
+_EXPIRE_LARGEST_VALUES = f"""
 UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data IN (
-    SELECT digest FROM (
-        SELECT digest, max(replaced_zxid) AS last_used_zxid, max(size) AS bytes FROM (
-            SELECT if({HAS_DIGEST}, data, NULL) AS digest, size,
-                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY parent_hash, path_hash ORDER BY zxid, number)
-                    AS replaced_zxid
-            FROM changes WHERE kind IN ('created', 'data', 'deleted')
-                AND path_hash IN (SELECT path_hash FROM sorted WHERE {HAS_DIGEST})
-        ) WHERE digest IS NOT NULL GROUP BY digest
-    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes
-        < sum(bytes) OVER () * {EVICTION_RATIO}
+    SELECT data FROM (SELECT DISTINCT data, size FROM sorted WHERE {_IS_UNARCHIVED_VALUE})
+    QUALIFY sum(size) OVER (ORDER BY size DESC, data) - size < sum(size) OVER () * {EVICTION_RATIO}
 )
 """
 
@@ -106,6 +168,14 @@ _UNPRUNED_ROWS = "sorted WHERE zxid > (SELECT zxid FROM pruned)"
 _SELECT_USED_BYTES = (
     "SELECT used_blocks * block_size FROM pragma_database_size() WHERE database_name = current_database()"
 )
+
+
+class _Usage(NamedTuple):
+    """How much of the disk budget is taken, including the room that rewriting and temporary files need."""
+
+    row_bytes: float
+    value_bytes: float
+    total_bytes: float
 
 
 class Retention:
@@ -117,7 +187,9 @@ class Retention:
         writer: ChangeWriter,
         max_bytes: int,
         retention_days: int,
+        *,
         clock: Callable[[], float],
+        monotonic: Callable[[], float],
     ) -> None:
         self._tables = tables
         self._database = tables.database
@@ -126,7 +198,10 @@ class Retention:
         self._max_bytes = max_bytes
         self._retention_days = retention_days
         self._clock = clock
-        self._next_retention_ms = 0
+        with translate_errors():
+            ((state,),) = tables.database.execute("SELECT clock FROM retention").fetchall()
+        self._expiry_clock = ExpiryClock(msgspec.json.decode(state, type=ClockState), monotonic)
+        self._last_expiry_ms = 0
         # The value of `ChangeWriter.added_bytes` at the time of the last sort.
         self._sorted_bytes = 0
 
@@ -140,23 +215,21 @@ class Retention:
 
         Call this method periodically.
         """
-        with translate_errors(), self._tables.rewrite_lock, contextlib.closing(self._database.cursor()) as database:
+        # Each step takes the rewrite lock by itself, because the requests behind a waiting write would time out.
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
             if self.is_maintenance_due or query_int(database, "SELECT count(*) FROM recent") > SORT_THRESHOLD_ROWS:
                 self._sort_recent(database)
-            now_ms = int(self._clock() * 1000)
-            if now_ms >= self._next_retention_ms:
-                expired = f"zxid > (SELECT zxid FROM pruned) AND time_ms < {now_ms - self._retention_days * DAY_MS}"
-                if zxid := query_int(database, f"SELECT max(zxid) FROM changes WHERE {expired}"):
-                    self._sort_recent(database)
-                    self._prune(database, zxid)
-                self._next_retention_ms = now_ms + RETENTION_INTERVAL_MS
-            while self._free_space(database):
-                pass
+            self._expire_if_due(database)
+            if self._measure(database).total_bytes > self._max_bytes:
+                self._sort_recent(database)
+                while self._free_space(database):
+                    pass
 
     def _sort_recent(self, database: duckdb.DuckDBPyConnection) -> None:
         added_bytes = self._writer.added_bytes
         if query_int(database, "SELECT count(*) FROM recent"):
-            with transaction(database):
+            with self._tables.rewrite_lock, transaction(database):
+                lifetimes.add(database, "recent")
                 database.execute(
                     "INSERT INTO sorted SELECT * FROM recent ORDER BY parent_hash, path_hash, zxid, number"
                 )
@@ -164,48 +237,147 @@ class Retention:
             self._tables.checkpoint(database)
         self._sorted_bytes = added_bytes
 
+    def _expire_if_due(self, database: duckdb.DuckDBPyConnection) -> None:
+        was_waiting = bool(self._expiry_clock.state.jumps)
+        now_ms = int(self._expiry_clock.advance(self._clock() * 1000))
+        state = self._expiry_clock.state
+        is_due = abs(now_ms - self._last_expiry_ms) >= RETENTION_INTERVAL_MS
+        if is_due or was_waiting or state.jumps:
+            with self._tables.rewrite_lock:
+                database.execute("UPDATE retention SET clock = ?", [msgspec.json.encode(state).decode()])
+        if is_due:
+            self._expire(
+                database, now_ms, int(max([state.wall_ms, *(jump.before_ms for jump in state.jumps)])) + MAX_STEP_MS
+            )
+            self._last_expiry_ms = now_ms
+        if (is_due or was_waiting) and not state.jumps:
+            self._record_progress(database, now_ms)
+
+    def _expire(self, database: duckdb.DuckDBPyConnection, now_ms: int, future_ms: int) -> None:
+        values = {"cutoff": now_ms - self._retention_days * DAY_MS, "future": future_ms}
+        ((zxid,),) = database.execute(_SELECT_EXPIRED_ZXID, values).fetchall()
+        with self._tables.rewrite_lock:
+            expired_count = query_int(database, f"DELETE FROM archive WHERE end_zxid <= {zxid:d}")
+        if zxid > query_int(database, "SELECT zxid FROM pruned"):
+            self._sort_recent(database)
+            self._prune(database, zxid)
+        elif expired_count:
+            self._tables.checkpoint(database)
+            self._tables.sweep_values(database)
+        database.execute(
+            "DELETE FROM progress WHERE zxid < ? OR zxid = ? AND time_ms < ?", [zxid, zxid, values["cutoff"]]
+        )
+
+    def _record_progress(self, database: duckdb.DuckDBPyConnection, now_ms: int) -> None:
+        """Note how far the history has come, and end the gaps that a wrong clock has extended into the future."""
+        database.execute("INSERT INTO progress SELECT coalesce(max(zxid), 0), ? FROM changes", [now_ms])
+        with self._tables.rewrite_lock:
+            for table in ("sorted", "recent"):
+                database.execute(
+                    f"""UPDATE {table} SET time_ms = $now
+                    WHERE {IS_GAP} AND since_ms BETWEEN 1 AND $now AND time_ms > $now + {MAX_STEP_MS}""",
+                    {"now": now_ms},
+                )
+
+    def _measure(self, database: duckdb.DuckDBPyConnection) -> _Usage:
+        row_bytes = query_int(database, _SELECT_USED_BYTES) / ROWS_FILL_RATIO
+        value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
+        file_bytes = (self._tables.directory / CHANGES_FILE).stat().st_size
+        return _Usage(row_bytes, value_bytes, max(row_bytes, file_bytes) + value_bytes)
+
     def _free_space(self, database: duckdb.DuckDBPyConnection) -> bool:
         """Free some space if the disk budget is used up. Return whether the caller should call this method again.
 
-        Rows and large values are stored in separate files. Space is freed only in the file that uses more of the
-        budget. This ensures that a burst of large values cannot evict rows, and vice versa.
+        Rows and large values are stored in separate files. Space is freed in the file that uses more of the budget.
+        This ensures that a burst of large values cannot evict rows, and vice versa.
         """
-        row_bytes = query_int(database, _SELECT_USED_BYTES) / ROWS_FILL_RATIO
-        value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
+        row_bytes, value_bytes, total_bytes = self._measure(database)
+        if total_bytes <= self._max_bytes:
+            return False
+        if self.is_maintenance_due:  # A burst must not make current values expire while replaced ones are waiting.
+            self._sort_recent(database)
         # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
         # blocks, removing rows would not help, so large values are expired instead.
-        file_bytes = (self._tables.directory / CHANGES_FILE).stat().st_size
-        if max(row_bytes, file_bytes) + value_bytes <= self._max_bytes:
-            return False
         if value_bytes > row_bytes or row_bytes + value_bytes <= self._max_bytes:
-            self._sort_recent(database)
-            expired_count = query_int(database, _EXPIRE_VALUES)
+            return self._expire_replaced_values(database) or self._expire_current_values(database)
+        # A large tree's last states cannot be evicted, and must not leave the large values all the remaining space.
+        unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
+        row_count = query_int(database, "SELECT count(*) + (SELECT count(*) FROM archive) FROM sorted")
+        if value_bytes * row_count > row_bytes * unpruned_count and self._expire_replaced_values(database):
+            return True
+        if unpruned_count:
+            # The quantile is computed in floating point, which can round it down to the horizon.
+            quantile = f"greatest(min(zxid), approx_quantile(zxid, {EVICTION_RATIO}))"
+            self._evict(database, query_int(database, f"SELECT {quantile} FROM {_UNPRUNED_ROWS}"))
+            return True
+        if self._trim_archive(database, MIN_ARCHIVE_RATIO):
             self._tables.sweep_values(database)
-            return expired_count > 0
-        eviction_zxid = query_int(database, f"SELECT approx_quantile(zxid, {EVICTION_RATIO}) FROM {_UNPRUNED_ROWS}")
-        if self._prune(database, eviction_zxid):
             return True
         # No more rows can be deleted, because only the last state of each znode is left. Expire the small values.
-        database.execute(f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}")
+        with self._tables.rewrite_lock:
+            database.execute(
+                f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}"
+            )
         self._tables.checkpoint(database)
         return False
 
-    def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int) -> bool:
-        """Delete the superseded rows up to ``zxid``, and record a gap there. Do nothing and return False for zxid 0."""
-        if not zxid:
+    def _evict(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+        self._archive(database, zxid)
+        self._prune(database, zxid)
+
+    def _expire_replaced_values(self, database: duckdb.DuckDBPyConnection) -> bool:
+        """Expire the large values that were replaced longest ago. Return False if only current ones are left."""
+        first_zxid = archive.read_end_zxid(database)
+        values = {"first": first_zxid, "bytes": self._values.size_bytes * EVICTION_RATIO}
+        ((zxid,),) = database.execute(_SELECT_ZXID_BY_VALUES, values).fetchall()
+        if not zxid or zxid <= first_zxid:
             return False
-        with transaction(database):
-            time_ms = query_int(database, f"SELECT max(time_ms) FROM sorted WHERE zxid <= {zxid:d}")
-            for statement in (_DELETE_ORPHANS, _DELETE_SUPERSEDED, _EXPIRE_SUPERSEDED):
-                database.execute(statement, {"zxid": zxid})
-            database.execute("DELETE FROM counters WHERE path_hash NOT IN (SELECT path_hash FROM changes)")
+        self._archive(database, zxid)
+        with self._tables.rewrite_lock:
+            database.execute(_EXPIRE_REPLACED_VALUES.format(existing=lifetimes.select_existing(zxid)), {"zxid": zxid})
+        self._tables.sweep_values(database)
+        return True
+
+    def _expire_current_values(self, database: duckdb.DuckDBPyConnection) -> bool:
+        with self._tables.rewrite_lock:
+            expired_count = query_int(database, _EXPIRE_LARGEST_VALUES)
+        self._tables.sweep_values(database)
+        return expired_count > 0
+
+    def _archive(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+        for end_zxid in archive.list_slice_ends(database, zxid):
+            with self._tables.rewrite_lock, transaction(database):
+                archive.add(database, end_zxid)
+            self._trim_archive(database, ARCHIVE_RATIO)
+
+    def _trim_archive(self, database: duckdb.DuckDBPyConnection, ratio: float) -> bool:
+        """Shrink the archive if it exceeds a fraction of the disk budget. Return whether it has become smaller."""
+        size_bytes = archive.measure_bytes(database)
+        if size_bytes <= self._max_bytes * ratio:
+            return False
+        with self._tables.rewrite_lock:
+            archive.trim(database, int(self._max_bytes * ratio))
+        self._tables.checkpoint(database)
+        return archive.measure_bytes(database) < size_bytes
+
+    def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+        """Move the horizon to ``zxid``: delete the superseded rows up to there, and record a gap."""
+        with self._tables.rewrite_lock, transaction(database):
+            archive.preserve_restrictions(database, zxid)
+            now_ms = int(self._clock() * 1000)
+            ((time_ms,),) = database.execute(_SELECT_HORIZON_TIME, {"zxid": zxid, "now": now_ms}).fetchall()
+            for statement in (_DELETE_ORPHANS, _DELETE_SUPERSEDED, _EXPIRE_SUPERSEDED, _DELETE_GAPS):
+                database.execute(statement.format(existing=lifetimes.select_existing(zxid)), {"zxid": zxid})
+            database.execute("DELETE FROM lifetimes WHERE deleted_zxid <= ?", [zxid])
+            for table in ("counters", "lifetimes"):
+                recorded = f"SELECT DISTINCT path_hash FROM changes WHERE path_hash IN (SELECT path_hash FROM {table})"
+                database.execute(f"DELETE FROM {table} WHERE path_hash NOT IN ({recorded})")
             values = (
                 f"parent_hash: hash_path(''), path_hash: hash_path('/'), "
-                f"zxid: {zxid:d}, number: {GAP_NUMBER}, time_ms: {time_ms:d}, kind: 'gap'"
+                f"zxid: {zxid:d}, number: {GAP_NUMBER}, time_ms: {time_ms or 0:d}, kind: 'gap'"
             )
             database.execute(f"INSERT INTO sorted BY NAME SELECT {values}")
             database.execute("DELETE FROM session_events WHERE zxid <= ?", [zxid])
             database.execute("UPDATE pruned SET zxid = ?", [zxid])
         self._tables.checkpoint(database)
         self._tables.sweep_values(database)
-        return True

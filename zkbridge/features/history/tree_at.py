@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import duckdb
 import msgspec
 
+from zkbridge.features.history import lifetimes
 from zkbridge.features.history.messages import (
     MIN_RECONCILED_NUMBER,
     Counters,
@@ -63,12 +64,17 @@ _ORDER_BY = {
 _IS_CHILD = "parent_hash = hash_path($path) AND parent = $path AND name <> ''"
 
 # For each parent: its number of children, and the sort key of the last creation or deletion of a child.
+_FROM_CHILD_CHANGES = f"{_FROM_CHANGES_UNTIL} AND {_CREATES_OR_DELETES} AND parent_hash IN ({{keys}})"
 _SELECT_CHILD_COUNTS = f"""
-SELECT parent, count(*) FILTER (is_present), max(last_key) FROM (
-    SELECT parent, {_EXISTS} AS is_present,
-        max({_SORT_KEY}) FILTER (number < {MIN_RECONCILED_NUMBER}) AS last_key
-    {_FROM_CHANGES_UNTIL} AND {_CREATES_OR_DELETES} AND parent_hash IN ({{keys}}) AND name <> '' GROUP BY parent, name
-) GROUP BY parent
+SELECT parent, coalesce(children, 0), last_key FROM (
+    SELECT parent, count(*) AS children FROM (
+        SELECT parent {_FROM_CHILD_CHANGES} AND path_hash IN {{existing}} GROUP BY parent, name HAVING {_EXISTS}
+    ) GROUP BY parent
+) FULL JOIN (
+    SELECT parent, max({_SORT_KEY}) AS last_key {_FROM_CHILD_CHANGES} AND number < {MIN_RECONCILED_NUMBER} AND zxid IN (
+        SELECT max(zxid) {_FROM_CHILD_CHANGES} AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent_hash
+    ) GROUP BY parent
+) USING (parent)
 """
 
 # For every znode that existed at $at: the sort keys of its last 'created', 'data' and 'acl' rows.
@@ -76,14 +82,14 @@ _SELECT_TREE_KEYS = f"""
 SELECT unnest([creation, written, acl]) FROM (
     SELECT max({_SORT_KEY}) FILTER (kind = 'created') AS creation, max({_SORT_KEY}) FILTER (kind = 'data') AS written,
         max({_SORT_KEY}) FILTER (kind = 'acl') AS acl
-    {_FROM_CHANGES_UNTIL} GROUP BY parent, name HAVING {_EXISTS}
+    {_FROM_CHANGES_UNTIL} AND path_hash IN {{existing}} GROUP BY parent, name HAVING {_EXISTS}
 )
 """
 
 # The sort keys of the rows for `TreeAndChanges.preceding_log`.
 _SELECT_PRECEDING_KEYS = f"""
 SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND kind IN ('created', 'deleted')
-    AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent
+    AND number < {MIN_RECONCILED_NUMBER} AND parent_hash IN {{existing}} GROUP BY parent
 UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER}
     AND time_ms > $at - {TOMBSTONE_TTL_MS}
 """
@@ -157,10 +163,11 @@ class PastTreeReader:
         """Read a znode and a page of its children."""
         path = request.path
         at_ms = request.at_ms
-        count, names = self._list_children(request)
+        existing = lifetimes.select_existing_at(self._database, at_ms)
+        count, names = self._list_children(request, existing)
         children = [join(path, name) for name in names[request.offset : request.offset + request.limit]]
         states = self._read_states(parent_of(path), [path], at_ms) | self._read_states(path, children, at_ms)
-        child_counts = self._count_children(children, at_ms) | {path: (count, None)}
+        child_counts = self._count_children(children, at_ms, existing) | {path: (count, None)}
         znodes = [
             _pack_state(member, states[member], child_counts.get(member, (0, None))[0])
             for member in (path, *children)
@@ -211,8 +218,10 @@ class PastTreeReader:
         """
         at_ms = request.first_ms
         from_range = "FROM changes WHERE time_ms > $at AND if(kind = 'gap', since_ms, time_ms) <= $last"
+        existing = lifetimes.select_existing_at(self._database, at_ms)
+        from_existing = f"{_FROM_CHANGES_UNTIL} AND path_hash IN {existing}"
         ((znode_count,),) = self._query(
-            f"SELECT count(*) FROM (SELECT 1 {_FROM_CHANGES_UNTIL} GROUP BY parent, name HAVING {_EXISTS})", at=at_ms
+            f"SELECT count(*) FROM (SELECT 1 {from_existing} GROUP BY parent, name HAVING {_EXISTS})", at=at_ms
         )
         ((change_count,),) = self._query(f"SELECT count(*) {from_range}", at=at_ms, last=request.last_ms)
         if znode_count > request.max_znodes or change_count > request.max_changes:
@@ -220,7 +229,7 @@ class PastTreeReader:
         sized_columns = ", ".join(DATA_LENGTH if column == "size" else column for column in self._column_names)
         tree, preceding = (
             self._query_rows(f"SELECT {sized_columns} {_FROM_CHANGES_UNTIL} AND {_SORT_KEY} IN ({sort_keys})", at=at_ms)
-            for sort_keys in (_SELECT_TREE_KEYS, _SELECT_PRECEDING_KEYS)
+            for sort_keys in (query.format(existing=existing) for query in (_SELECT_TREE_KEYS, _SELECT_PRECEDING_KEYS))
         )
         czxids = {join(row.parent, row.name) if row.name else "/": row.zxid for row in tree if row.kind == "created"}
         counter_records = self._query(_SELECT_COUNTERS, paths=list(czxids), zxids=list(czxids.values()), at=at_ms)
@@ -253,12 +262,12 @@ class PastTreeReader:
         ((changes, writes),) = self._query(query, at=at_ms)
         return changes, writes
 
-    def _list_children(self, request: ReadDirectory) -> tuple[int, list[str]]:
+    def _list_children(self, request: ReadDirectory, existing: str) -> tuple[int, list[str]]:
         key = _ListingKey(request.path, request.at_ms, request.order, request.text)
         if key not in self._listings:
             where = _IS_CHILD if request.order == "size" else f"{_IS_CHILD} AND {_CREATES_OR_DELETES}"
             query = (
-                f"SELECT name {_FROM_CHANGES_UNTIL} AND {where} "
+                f"SELECT name {_FROM_CHANGES_UNTIL} AND {where} AND path_hash IN {existing} "
                 f"GROUP BY name HAVING {_EXISTS} ORDER BY {_ORDER_BY[request.order]}"
             )
             names = [name for (name,) in self._query(query, path=request.path, at=request.at_ms)]
@@ -290,9 +299,9 @@ class PastTreeReader:
                 states[path][row.kind] = row
         return {path: state for path, state in states.items() if _exists(state)}
 
-    def _count_children(self, parents: Sequence[Path], at_ms: int) -> dict[Path, tuple[int, int | None]]:
+    def _count_children(self, parents: Sequence[Path], at_ms: int, existing: str) -> dict[Path, tuple[int, int | None]]:
         """Return each parent's number of children, and the sort key of the last creation or deletion of a child."""
-        records = self._query(_SELECT_CHILD_COUNTS.format(keys=format_hashes(parents)), at=at_ms)
+        records = self._query(_SELECT_CHILD_COUNTS.format(keys=format_hashes(parents), existing=existing), at=at_ms)
         return {parent: (count, last_key) for parent, count, last_key in records}
 
     def _read_rows(self, where: str, sort_keys: set[int]) -> list[Row]:

@@ -47,7 +47,9 @@ class VisibleHistory:
             access = await self._read_access(map(locate_row, result.rows))
             rows = list(filter(None, map(_filter_row, result.rows, access)))
             page = messages.ChangePage(
-                rows + page.rows if query.latest else page.rows + rows, page.clients | result.clients
+                rows + page.rows if query.latest else page.rows + rows,
+                page.clients | result.clients,
+                result.horizon_zxid,
             )
             if len(rows) == len(result.rows) or sum(len(row.data or b"") for row in page.rows) >= PAGE_DATA_BYTES:
                 return page

@@ -54,6 +54,7 @@ export function renderScans(reports: readonly Health[]): unknown {
 export function renderOverhead(
   { watches = 0, requests_per_second = 0, checked = 0, mismatches = 0 }: Overhead,
   hasMirror: boolean,
+  historyReach: string,
 ): unknown {
   const load = `${pluralize(watches, "watch", "watches")}, ${pluralize(Math.round(requests_per_second), "request")}/s`;
   const result = mismatches
@@ -63,7 +64,7 @@ export function renderOverhead(
   return renderSection(
     "Zooscope",
     html`<li><b>Overhead:</b> ${load}.</li>
-      ${hasMirror ? html`<li><b>Self-check:</b> ${selfCheck}.</li>` : nothing}`,
+      ${hasMirror ? html`<li><b>Self-check:</b> ${selfCheck}.</li>` : nothing} ${historyReach ? html`<li><b>Undo:</b> ${historyReach}</li>` : nothing}`,
   );
 }
 

@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
+import { formatHistoryReach } from "../../format/history_reach";
 import { renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { isOnDemand } from "../../live/on_demand";
@@ -55,6 +56,7 @@ export class HealthPage extends AppComponent {
     const reports = getReports(view);
     const count = countProblems(health);
     const overhead = this.isMonitoring && view.status?.overhead;
+    const historyReach = formatHistoryReach(view.status?.history, view.serverNow);
     const columns = html`<div class="health-columns">
       <div>
         ${this.renderProblems(health, reports)} ${this.isMonitoring ? renderUnusedState(view.unusedState) : nothing}
@@ -62,7 +64,7 @@ export class HealthPage extends AppComponent {
       </div>
       <div>
         ${this.isMonitoring ? html`${renderSilences(this)}<zs-notifications></zs-notifications>` : nothing}
-        ${renderScans(reports)} ${overhead ? renderOverhead(overhead, !isOnDemand(this.view)) : nothing}
+        ${renderScans(reports)} ${overhead ? renderOverhead(overhead, !isOnDemand(this.view), historyReach) : nothing}
         ${renderPassedChecks(reports)}
       </div>
     </div>`;

@@ -151,9 +151,10 @@ export class HistoryList {
 
   /** Describes periods that were not recorded. A gap without a start is the time before the history began. */
   private describeGaps(gaps: HistoryGroup): string {
-    const { from } = gaps.at(-1)!.change;
+    const { from, is_archived: isArchived } = gaps.at(-1)!.change;
     const { serverNow } = this.host.view;
     const gapEnd = formatPointInTime(gaps[0].change.at, serverNow);
+    if (isArchived) return `The complete history starts at ${gapEnd}. Of the earlier changes, only rare ones are kept.`;
     if (!from) return `The history starts at ${gapEnd}.`;
     const gapStart = formatPointInTime(from, serverNow);
     if (gaps.length === 1) return `Gap from ${gapStart} to ${gapEnd}: changes may be missing.`;

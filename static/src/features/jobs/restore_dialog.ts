@@ -2,6 +2,7 @@ import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Difference, Job, JobResponse, Report } from "../../api/endpoints";
+import { formatHistoryReach } from "../../format/history_reach";
 import { renderZnodePath } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
@@ -148,7 +149,10 @@ export class RestoreDialog extends Dialog {
       if (!ok) return { job: null, error };
       this.changeId = value[0]?.id ?? "";
     }
-    if (!this.changeId) return { job: null, error: NOT_RECORDED };
+    if (!this.changeId) {
+      const reach = formatHistoryReach(this.view.status?.history, this.view.serverNow);
+      return { job: null, error: { ...NOT_RECORDED, hint: `${NOT_RECORDED.hint} ${reach}`.trim() } };
+    }
     return this.services.jobs.run("/api/jobs/restore", this.buildRequest({ dry_run: true }));
   }
 

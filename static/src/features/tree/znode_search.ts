@@ -4,6 +4,7 @@ import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type ReactiveControllerHost, type TemplateResult } from "lit";
 import type { ApiClient } from "../../api/client";
 import type { RecordedChange } from "../../api/endpoints";
+import { formatHistoryReach } from "../../format/history_reach";
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { isUnder, ROOT } from "../../format/paths";
@@ -347,7 +348,10 @@ export class DeletedZnodeSearch {
     const listed = deletions
       .filter(({ path }) => !liveHits.some((hit) => hit.path === path))
       .slice(0, MAX_LISTED_DELETIONS);
-    if (!listed.length) return nothing;
+    if (!listed.length) {
+      const reach = liveHits.length || error ? "" : formatHistoryReach(view.status?.history, view.serverNow);
+      return reach ? html`<p class="search-history">No deleted znode matches. ${reach}</p>` : nothing;
+    }
     return html`<h2 class="hit-heading">Deleted</h2>
       <ul class="search-deleted" aria-label="Deleted znodes">
         ${listed.map((deletion) => this.renderDeletion(view, deletion))}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
@@ -9,9 +10,12 @@ from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import (
     Row,
 )
+from zkbridge.features.history.point_in_time import build_partial_tree
+from zkbridge.features.history.queries import HistoryCommands, ValueAccess
 from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import name_of, parent_of
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.znode import Znode, name_of, parent_of
 
 NOW = 1_800_000_000_000
 
@@ -41,3 +45,13 @@ def read_directly(store: ChangeStore, tree: Tree) -> VisibleHistory:
     """Return a history that queries ``store`` directly instead of through the history process."""
     recorder: Any = _DirectRecorder(store)
     return VisibleHistory(recorder, tree)
+
+
+def create_commands(store: ChangeStore, znodes: dict[str, Znode]) -> HistoryCommands:
+    """Return the history commands of a bridge whose tree has these znodes."""
+
+    async def recheck(paths: Collection[str]) -> bool:
+        return True
+
+    history = read_directly(store, build_partial_tree({"/": Znode()} | znodes))
+    return HistoryCommands(history, ValueAccess(history, NO_FILTER, recheck))

@@ -195,7 +195,7 @@ def test_reconcile_detects_an_ensemble_restored_from_backup(store: ChangeStore) 
 def test_expiring_old_rows_keeps_the_last_state_of_each_znode(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 1)
     now = [NOW]
-    store = ChangeStore(tmp_path, 1 << 30, 30, lambda: now[0] / 1000)
+    store = ChangeStore(tmp_path, 1 << 30, 30, lambda: now[0] / 1000, monotonic=lambda: now[0] / 1000)
     store.open()
     store.writer.append(
         [row(1, "created", "/a", b"1"), row(2, "data", "/a", b"2"), row(3, "created", "/b"), row(4, "deleted", "/b")], 1

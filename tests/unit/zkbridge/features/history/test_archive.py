@@ -1,0 +1,150 @@
+"""Rare versions outlast the complete history, but neither the retention period nor a purge."""
+
+from __future__ import annotations
+
+import random
+import string
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from tests.support.rare_changes import RareChanges
+from tests.support.simulated_history import SimulatedHistory
+from tests.unit.zkbridge.features.history.support import create_commands
+from zkbridge.features.history import retention
+from zkbridge.features.history.messages import ReadAccess, ReadChanges, ReadReach
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
+from zkbridge.storage.config import DAY_MS
+
+# For each shape of noise: a random path, the size of its value, and how long the value lasts.
+NOISE: dict[str, tuple[Callable[[random.Random], str], int, int]] = {
+    "queue": (lambda rng: f"/queue/item-{rng.random()}", 1_000, 1_000),
+    "50 tables": (lambda rng: f"/tables/t{rng.randrange(50)}/replicas/a/parts/all_{rng.random()}", 100, 300_000),
+    "500 tables": (lambda rng: f"/tables/t{rng.randrange(500)}/replicas/a/parts/all_{rng.random()}", 100, 300_000),
+    "offsets": (lambda rng: "/consumers/g{}/offsets/t{}/{}".format(*rng.choices(range(50), k=3)), 100, 3_600_000),
+    "letters": (lambda rng: f"/entities/{''.join(rng.choices(string.ascii_letters, k=9))}/state", 100, 300_000),
+    "hashed": (lambda rng: "/blobs/" + "/".join(rng.choices("0123456789abcdef", k=5)), 100, 300_000),
+    "sibling": (lambda rng: "/app/counter", 100, 20_000),
+    "ledgers": (lambda rng: f"/ledgers/{rng.randrange(50)}/L{rng.random()}", 100, 7 * DAY_MS),
+}
+
+
+@pytest.fixture
+def history(tmp_path: Path) -> Iterator[SimulatedHistory]:
+    with closing(SimulatedHistory(tmp_path, 1_000_000_000)) as history:
+        yield history
+
+
+def add_noise(history: SimulatedHistory, shape: str, count: int) -> None:
+    rng = random.Random(history.zxid)
+    create_path, size, lifetime_ms = NOISE[shape]
+    paths = [create_path(rng) for _ in range(count)]
+    for path in dict.fromkeys(paths):
+        history.write("created", path, rng.randbytes(size))
+    history.running_ms += lifetime_ms
+    if shape in ("offsets", "sibling"):
+        for path in paths:
+            history.write("data", path, rng.randbytes(size))
+    else:
+        for path in dict.fromkeys(paths):
+            history.write("deleted", path)
+
+
+@pytest.mark.parametrize(
+    ("shapes", "rounds"),
+    [(list(NOISE), 1), *(pytest.param([shape], 4, marks=pytest.mark.thorough, id=shape) for shape in NOISE)],
+)
+def test_rare_changes_outlast_noise(
+    history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch, shapes: list[str], rounds: int
+) -> None:
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.0002)  # 200 kB, or about 1,200 versions
+    rare = RareChanges(history, old_count=240, config_bytes=9_000)
+    history.running_ms += 2 * DAY_MS
+    rare.make_mistakes()
+    for _ in range(rounds):
+        for shape in shapes:
+            add_noise(history, shape, 3_200 // len(shapes))
+        history.evict()
+    rare.verify()
+    archived, remaining = (
+        history.store.reader.read(ReadChanges("/", recursive=True, limit=99_999, include_archive=flag)).rows
+        for flag in (True, False)
+    )
+    assert sum(len(row.data or b"") for row in {*archived} - {*remaining}) < 200_000
+
+
+def test_kept_znode_keeps_its_ancestors_and_is_not_mistaken_for_a_later_one(
+    history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.00002)
+    subtree = {"/queue/a": b"parent", "/queue/a/config": b"rare"}
+    history.write("created", "/again", b"older")
+    history.running_ms += 2 * DAY_MS
+    history.write("deleted", "/again")
+    for path, data in (subtree | {"/again": bytes(50_000)}).items():
+        history.write("created", path, data)
+    for path in ("/again", *reversed(subtree)):
+        history.write("deleted", path)
+    add_noise(history, "queue", 200)
+    history.evict()
+    assert history.restore("/queue/a") == subtree
+    assert history.restore("/again") == {"/again": "expired"}
+    assert history.list_values("/again") == [b"older"]
+
+
+def test_large_value_outlasts_a_burst_of_others(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path, 20_000_000)) as history:
+        history.write("created", "/config", b"rare" * 1_000)
+        history.write("deleted", "/config")
+        for number in range(80):
+            history.write("data", "/busy", bytes([number]) * 200_000)
+        history.run()
+        assert history.list_values("/busy")[0][0] > 0
+        assert history.restore("/config") == {"/config": b"rare" * 1_000}
+
+
+async def test_only_the_list_and_a_restore_read_the_archive_and_both_say_so(history: SimulatedHistory) -> None:
+    history.write("created", "/a", b"value")
+    history.write("deleted", "/a")
+    history.evict()
+    commands = create_commands(history.store, {})
+    assert (await commands.read(ReadHistory("/a"))).changes == []
+    changes = (await commands.read(ReadHistory("/a", gaps=True, include_archive=True))).changes
+    assert [(change.kind, change.is_archived) for change in changes] == [
+        ("created", True),
+        ("deleted", True),
+        ("gap", True),
+    ]
+    page = await commands.subtree(ReadPastSubtree("/a", changes[1].id, include_archive=True))
+    assert ([entry.data for entry in page.entries], page.is_incomplete) == ([b"value"], True)
+    with pytest.raises(CommandError, match="complete history"):
+        await commands.subtree(ReadPastSubtree("/a", changes[1].id))
+
+
+def test_versions_expire_from_their_end_without_any_further_change(history: SimulatedHistory, tmp_path: Path) -> None:
+    history.write("created", "/a", b"secret" * 100)
+    history.run(20 * DAY_MS)
+    history.write("deleted", "/a")
+    history.evict()
+    assert history.store.reader.read_reach(ReadReach()).archived_since_ms == history.now_ms
+    history.run(29 * DAY_MS)
+    assert history.restore("/a") == {"/a": b"secret" * 100}
+    history.run(2 * DAY_MS)
+    assert history.restore("/a") == {}
+    assert b"secret" not in (tmp_path / "values.sqlite").read_bytes()
+    # A request may have read the row just before it expired, along with what restricted it.
+    assert history.store.reader.read_access(ReadAccess([("/a", (1, 0))])).rows[0].is_restricted
+
+
+def test_purge_covers_the_archive(history: SimulatedHistory, tmp_path: Path) -> None:
+    for path, data in {"/h/secret": b"", "/r/small": b"secret", "/r/large": b"secret" * 100, "/a": b"kept"}.items():
+        history.write("created", path, data, author="secret")
+        history.write("deleted", path, author="secret")
+    history.evict()
+    history.restart(hidden=["/h"], redacted=["/r"])
+    assert history.restore("/a") | history.restore("/r/small") == {"/a": b"kept", "/r/small": "was-redacted"}
+    assert "secret" not in repr(history.store.reader.read(ReadChanges("/", recursive=True, include_archive=True)))
+    assert not [file.name for file in tmp_path.iterdir() if b"secret" in file.read_bytes()]

@@ -1,0 +1,197 @@
+"""Compare the store with a model that forgets nothing, under evictions, ACL changes, restarts and clock steps."""
+
+from __future__ import annotations
+
+import random
+from contextlib import closing
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from tests.support.simulated_history import SimulatedHistory
+from tests.unit.zkbridge.features.history.support import create_commands
+from zkbridge.features.history import lifetimes, retention
+from zkbridge.features.history.messages import Reconcile, Row, SnapshotChunk
+from zkbridge.model.visibility import ancestors
+from zkbridge.model.znode import Znode, join, name_of, pack, parent_of
+from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
+from zkbridge.protocol.prefixes import covers
+from zkbridge.storage.config import DAY_MS
+
+
+@dataclass
+class Node:
+    """One incarnation of a path. ``lineage`` holds the incarnations of its ancestors."""
+
+    stat: Znode
+    is_readable: bool = True
+    acl_id: str = ""
+    lineage: list[Node] = field(default_factory=list)
+
+    @property
+    def is_listable(self) -> bool:
+        return all(ancestor.is_readable for ancestor in self.lineage)
+
+
+class Model:
+    """Make random changes, each with a unique value or ACL. The subtree /open is always readable."""
+
+    def __init__(self, history: SimulatedHistory, seed: int) -> None:
+        self.history = history
+        self.random = random.Random(seed)
+        self.tree: dict[str, Node] = {}
+        self.horizon = 0
+        # By the zxid of each observed change: the value and the ACL of each znode just before it.
+        self.states: dict[int, dict[str, tuple[bytes, str]]] = {}
+        self.deletions: dict[int, str] = {}
+        self.owners: dict[bytes, Node] = {}
+        # The values and ACLs that Zooscope could have read at some time.
+        self.seen: set[bytes | str] = set()
+
+    def change(self, roots: list[str]) -> None:
+        choose = self.random.choice
+        path = choose(roots)
+        while path in self.tree and path.count("/") < 3 and self.random.random() < 0.7:
+            path = join(path, choose("xy"))
+        self.history.running_ms += 11_000  # Longer than a pause in a recursive delete.
+        kind = choose(["data", "data", "acl", "deleted"]) if path in self.tree else "created"
+        subtree = [other for other in self.tree if covers(path, other)] if kind == "deleted" else [path]
+        state = self.state
+        for target in sorted(subtree, reverse=True):
+            self._apply("data" if kind == "acl" and roots == ["/open"] else kind, target)
+        self.states[self.history.zxid] = state
+        if kind == "deleted":
+            self.deletions[self.history.zxid] = path
+        for node in self.tree.values():
+            if node.is_listable:
+                self.seen |= {node.stat.data, node.acl_id} if node.is_readable else {node.stat.data}
+
+    @property
+    def state(self) -> dict[str, tuple[bytes, str]]:
+        return {path: (node.stat.data, node.acl_id) for path, node in self.tree.items()}
+
+    def _apply(self, kind: str, path: str) -> None:
+        history = self.history
+        zxid = history.zxid + 1
+        if kind == "deleted":
+            del self.tree[path]
+            history.write(kind, path)
+            return
+        if kind == "created":
+            lineage = [self.tree[other] for other in ancestors(path) if other != "/"]
+            self.tree[path] = Node(Znode(czxid=zxid, ctime=history.now_ms, version=-1), lineage=lineage)
+        node = self.tree[path]
+        fields: dict[str, object] = {}
+        if kind != "data":
+            node.is_readable = covers("/open", path) or self.random.random() < (0.5 if kind == "acl" else 0.9)
+            node.acl_id = str(zxid)
+            fields = {"readable": node.is_readable, "acl": f'[{{"scheme":"ip","id":"{zxid}","perms":"r"}}]'}
+        if kind == "acl":
+            node.stat = replace(node.stat, aversion=node.stat.aversion + 1)
+            history.write(kind, path, None, version=node.stat.aversion, **fields)
+            return
+        data = b"%d;" % zxid * self.random.choice([1, 1, 150])
+        version = node.stat.version + 1
+        node.stat = replace(
+            node.stat, mzxid=zxid, mtime=history.now_ms, version=version, data=data, data_length=len(data)
+        )
+        self.owners[data] = node
+        missing = "" if node.is_readable else "was-unreadable"
+        history.write(kind, path, None if missing else data, version=version, missing=missing, **fields)
+
+    @property
+    def mirror(self) -> dict[str, Znode]:
+        listable = {path: node for path, node in self.tree.items() if node.is_listable}
+        return {path: replace(node.stat, is_unreadable=not node.is_readable) for path, node in listable.items()}
+
+    def restart(self) -> None:
+        """Miss some changes, and reconcile."""
+        history = self.history
+        history.restart()
+        observed = dict(self.states)
+        for _ in range(4):
+            self.change(["/open"])
+        history.rows = []
+        self.states = observed
+        unreadable = frozenset(path for path, znode in self.mirror.items() if znode.is_unreadable)
+        chunk = SnapshotChunk({path: pack(znode) for path, znode in self.mirror.items()}, unreadable)
+        history.store.reconciler.stage_snapshot(chunk)
+        history.store.reconciler.reconcile(Reconcile(history.zxid, history.now_ms))
+
+    def retract(self) -> None:
+        """Store deletions, which a replay of the transaction stream then replaces."""
+        history = self.history
+        history.flush()
+        zxid = history.zxid + 1
+        history.rows = [Row(zxid, 0, history.now_ms, "deleted", parent_of(path), name_of(path)) for path in self.tree]
+        history.run()
+        history.store.writer.append([], 0, overwrite_from_zxid=zxid, since_ms=1 << 62)
+
+    def step_clock(self) -> None:
+        """Make a change while the clock is wrong by a year."""
+        history = self.history
+        for error_days in (self.random.choice([-365, 365]), 0):
+            history.clock_error_ms = error_days * DAY_MS
+            self.change(["/open", "/a"])
+            history.run()
+        history.run(3_600_000)
+
+    def assert_allowed(self, data: bytes | None, *, is_admin: bool) -> None:
+        if data is not None:
+            assert data in self.seen
+            node = self.owners[data]
+            assert is_admin or (node.is_readable and node.is_listable)
+
+    async def check(self, *, is_archive_unlimited: bool) -> None:
+        self.history.flush()
+        commands = create_commands(self.history.store, self.mirror)
+        for is_admin in (False, True):
+            request = ReadHistory("/", recursive=True, include_archive=True, include_restricted=is_admin)
+            changes = (await commands.read(request)).changes
+            assert len({change.id for change in changes}) == len(changes)
+            for change in changes:
+                self.assert_allowed(change.data, is_admin=is_admin)
+                assert change.data is None or change.data.startswith(b"%d;" % int(change.zxid, 16))
+                assert change.is_archived == (int(change.zxid, 16) <= self.horizon)
+                assert not change.acl or change.acl[0].id in self.seen
+
+        present = self.history.zxid + 1
+        for zxid in (*self.random.sample(sorted(self.states), 5), present):
+            root = self.deletions.get(zxid, "/")
+            state = {path: pair for path, pair in self.states.get(zxid, self.state).items() if covers(root, path)}
+            is_admin = self.random.random() < 0.5
+            page = await commands.subtree(
+                ReadPastSubtree(root, hex(zxid), include_archive=True, include_restricted=is_admin)
+            )
+            assert page.is_incomplete or zxid > self.horizon
+            for entry in page.entries:
+                data, acl_id = state[entry.path]
+                self.assert_allowed(entry.data, is_admin=is_admin)
+                assert entry.data == (None if entry.missing_reason else data)
+                if entry.acl and entry.acl[0].scheme == "ip":
+                    assert entry.acl[0].id in self.seen & {acl_id}
+            if is_archive_unlimited or not page.is_incomplete:
+                found = {entry.path for entry in page.entries if entry.missing_reason != "expired"}
+                assert found >= {path for path, (data, _) in state.items() if data in self.seen}
+
+
+@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(2, 14))])
+async def test_every_answer_is_right_or_incomplete_and_reveals_nothing(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int
+) -> None:
+    is_archive_unlimited = seed % 2 == 0
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.1 if is_archive_unlimited else 0.000_01)
+    monkeypatch.setattr(retention, "SORT_THRESHOLD_ROWS", 0)
+    monkeypatch.setattr(lifetimes, "MAX_UNINDEXED_ZXIDS", 3)
+    with closing(SimulatedHistory(tmp_path)) as history:
+        model = Model(history, seed)
+        history.run()
+        for _ in range(2 if seed == 1 else 8):
+            for _ in range(40):
+                model.change(["/open", "/a", "/a"])
+            model.random.choice([model.restart, model.retract, model.step_clock])()
+            model.horizon = model.random.randint(model.horizon + 1, history.zxid)
+            history.evict(model.horizon)
+            await model.check(is_archive_unlimited=is_archive_unlimited)

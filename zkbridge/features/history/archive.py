@@ -1,0 +1,233 @@
+"""Keep rarely changed values after the complete history has had to drop them.
+
+The view ``changes`` is complete after one zxid, the *horizon*. Before retention moves the horizon or drops large
+values, the *versions* that ended there are copied to the table ``archive``. A version is the row of a write, with the
+overwrite or deletion that ended it, and its znode's attributes. It thus says by itself when it was valid, and a missing
+version cannot make another one wrong. `zkbridge.features.history.fair_share` decides which versions stay.
+
+The functions that write must be called while holding `ChangeTables.rewrite_lock`.
+"""
+
+from __future__ import annotations
+
+import duckdb
+import msgspec
+
+from zkbridge.features.history import fair_share, lifetimes, past_access
+from zkbridge.features.history.change_tables import format_table, query_int, select_from_json
+from zkbridge.features.history.values import HAS_DIGEST
+from zkbridge.storage.config import DAY_MS
+
+# Rows are archived in slices that need about this much memory.
+SLICE_BYTES = 40_000_000
+
+# The last values of deleted znodes of at least this age are served first. This protects a large recursive delete.
+OLD_ZNODE_MS = DAY_MS
+OLD_ZNODES_RATIO = 0.5
+
+# The fraction of the archive for versions that are kept only because others need them.
+RELATIVES_RATIO = 0.1
+
+# A group that exceeds its share is cut to this fraction of it, so that the archive is not full again at once.
+NOISE_FILL_RATIO = 0.5
+
+# Estimates a version's size on disk. ACLs and authors repeat, so they compress well.
+_BYTES = f"""(48 + strlen(parent) + strlen(name) + (strlen(acl) + strlen(author) + strlen(end_author)) // 4
+    + if({HAS_DIGEST}, size + 100, coalesce(octet_length(data), 0)))"""
+
+_SELECT_SLICE_ENDS = """
+SELECT max(zxid) FROM (
+    SELECT zxid, sum(bytes) OVER (ORDER BY zxid) // $slice_bytes AS slice FROM (
+        SELECT max(zxid) AS zxid,
+            sum(300 + strlen(parent) + strlen(name) + strlen(acl) + coalesce(octet_length(data), 0)) AS bytes
+        FROM sorted WHERE zxid > $first AND zxid <= $last GROUP BY zxid // 64
+    )
+) GROUP BY slice ORDER BY 1
+"""
+
+# Copies the versions that ended in a slice. The earlier rows that they build on are the last one of each kind. A write
+# that is followed by a creation ended at an unknown time, so it is left out.
+_INSERT_VERSIONS = """
+INSERT INTO archive BY NAME
+WITH rows AS (
+    FROM changes WHERE zxid > $first AND zxid <= $last AND kind <> 'gap'
+    UNION ALL FROM recent WHERE zxid <= $first AND kind <> 'gap'
+    UNION ALL FROM sorted WHERE zxid <= $first AND rowid IN (
+        SELECT arg_max(rowid, sort_key(zxid, number)) FROM sorted
+        WHERE zxid <= $first AND kind <> 'gap' AND path_hash IN (
+            SELECT path_hash FROM changes WHERE zxid > $first AND zxid <= $last AND path_hash IN {existing}
+        ) GROUP BY parent, name, kind
+    )
+), linked AS (
+    SELECT *,
+        last_value(if(kind IN ('created', 'deleted'), struct_pack(zxid, number, time_ms, session, znode_kind, ttl_ms),
+            NULL) IGNORE NULLS) OVER by_path AS creation,
+        lag(if(kind <> 'data', struct_pack(zxid, number, acl), NULL) IGNORE NULLS) OVER by_path AS previous_acl
+    FROM rows WINDOW by_path AS (PARTITION BY path_hash, parent, name ORDER BY zxid, number ROWS UNBOUNDED PRECEDING)
+), versions AS (
+    SELECT * EXCLUDE previous_acl,
+        lead(struct_pack(zxid, number, time_ms, kind, session, author, is_exact, since_ms, previous_acl))
+            OVER (PARTITION BY path_hash, parent, name ORDER BY zxid, number) AS ending
+    FROM linked WHERE kind <> 'acl'
+)
+SELECT * EXCLUDE (creation, ending) REPLACE (
+        if(missing = 'pending', 'overwritten', missing) AS missing, coalesce(ending.previous_acl.acl, '') AS acl,
+        coalesce(creation.znode_kind, '') AS znode_kind, coalesce(creation.ttl_ms, 0) AS ttl_ms
+    ),
+    owner: coalesce(creation.session, 0), created_key: sort_key(creation.zxid, creation.number),
+    created_ms: coalesce(creation.time_ms, time_ms),
+    acl_key: sort_key(ending.previous_acl.zxid, ending.previous_acl.number),
+    is_deleted: ending.kind = 'deleted', end_zxid: ending.zxid, end_number: ending.number, end_ms: ending.time_ms,
+    end_session: ending.session, end_author: ending.author, end_is_exact: ending.is_exact,
+    end_since_ms: ending.since_ms, is_restricted: false
+FROM versions WHERE kind <> 'deleted' AND ending.kind <> 'created' AND ending.zxid > $first
+ORDER BY parent_hash, path_hash
+"""
+
+# The input of `fair_share`. A category is the kind of ending, and the order of magnitude of the lifetime or interval.
+_SELECT_CANDIDATES = f"""
+SELECT id: rowid, path: path(parent, name), bytes: {_BYTES}, end_zxid,
+    category: hash(is_deleted, floor(log10(greatest(1000, end_ms - if(is_deleted, created_ms, time_ms)))))
+FROM archive WHERE rowid NOT IN (FROM kept) AND {{where}}
+"""
+
+# For each kept deletion, selects the next and the last deletion at the same path. Without them, a restore would take
+# the earlier znode for the later one. A collision of hashes would do the same, so these are long.
+_SELECT_LATER_DELETIONS = """
+SELECT unnest([if(has_value, next_id, NULL), last_id]) AS id FROM (
+    SELECT rowid AS id, missing <> 'expired' AS has_value, lag(rowid) OVER newest_first AS next_id,
+        first_value(rowid) OVER newest_first AS last_id
+    FROM archive
+    WHERE is_deleted AND path_hash IN (SELECT path_hash FROM archive WHERE is_deleted GROUP BY 1 HAVING count(*) > 1)
+    WINDOW newest_first AS (PARTITION BY md5_number(path(parent, name)) ORDER BY end_zxid DESC, end_number DESC)
+) WHERE id IN (FROM kept)
+"""
+
+# Selects the last versions of the deleted ancestors of the kept versions.
+_SELECT_ANCESTORS = """
+WITH RECURSIVE links AS MATERIALIZED (
+    SELECT child.id, parent_id FROM (SELECT rowid AS id, parent_hash, end_zxid FROM archive WHERE is_deleted) AS child
+    ASOF JOIN (SELECT rowid AS parent_id, path_hash, end_zxid FROM archive WHERE is_deleted) AS parent
+        ON child.parent_hash = parent.path_hash AND child.end_zxid <= parent.end_zxid
+    WHERE parent_id NOT IN (FROM kept)
+), ancestors(id) AS (
+    SELECT parent_id FROM links WHERE id IN (FROM kept) UNION SELECT parent_id FROM links JOIN ancestors USING (id)
+) FROM ancestors
+"""
+
+_PERIOD_COLUMNS = {
+    "path": "VARCHAR",
+    "first_key": "HUGEINT",
+    "start_key": "HUGEINT",
+    "end_key": "HUGEINT",
+    "is_lifted": "BOOLEAN",
+}
+
+# Pairs each version with its own path and those of its ancestors, as far as they were unreadable before the horizon.
+_CREATE_GUARDS = """
+CREATE OR REPLACE TEMP TABLE guards AS
+SELECT id, path, path = own_path AS is_own FROM (
+    SELECT rowid AS id, path(parent, name) AS own_path, unnest(with_ancestors(path(parent, name))) AS path
+    FROM archive WHERE zxid <= $zxid
+) WHERE hash_path(path) IN (SELECT path_hash FROM sorted WHERE NOT readable AND zxid <= $zxid)
+"""
+
+# For each guard, finds the first of some periods that ends after a position in the version.
+_JOIN_PERIODS = """
+FROM (SELECT guards.*, {key} AS key, end_zxid FROM guards JOIN archive ON id = archive.rowid) AS guard
+ASOF JOIN (FROM periods WHERE {where}) AS period ON guard.path = period.path AND key < end_key
+"""
+
+_END_KEY = "sort_key(end_zxid, end_number)"
+_FINAL_PERIODS = _JOIN_PERIODS.format(key="sort_key(zxid, number)", where="NOT is_lifted") + "WHERE first_key <= key"
+
+# The next four statements store the decisions of `past_access._decide`.
+_RESTRICT = f"UPDATE archive SET is_restricted = true WHERE rowid IN (SELECT id {_FINAL_PERIODS})"
+
+_CONCEAL_ACLS = f"""
+UPDATE archive SET acl = ''
+WHERE rowid IN (SELECT id {_JOIN_PERIODS.format(key=f"{_END_KEY} - 1", where="true")} WHERE start_key <= key)
+"""
+
+_ADVANCE_LISTABLE = f"""
+UPDATE archive SET listable_key = if(is_lifted, end_key, {_END_KEY}) FROM (
+    SELECT id, max(end_key) AS end_key, bool_and(is_lifted) AS is_lifted
+    {_JOIN_PERIODS.format(key="coalesce(listable_key, sort_key(zxid, number))", where="true")}
+    WHERE start_key <= key AND NOT is_own GROUP BY id
+) WHERE id = archive.rowid AND coalesce(listable_key < {_END_KEY}, true)
+"""
+
+# Deletes what was never listable, and what only seems to have outlived an unreadable ancestor.
+_DELETE_UNLISTABLE = f"""
+DELETE FROM archive
+WHERE listable_key >= {_END_KEY} OR rowid IN (SELECT id {_FINAL_PERIODS} AND end_zxid > end_key >> 32)
+"""
+
+
+def list_slice_ends(database: duckdb.DuckDBPyConnection, zxid: int) -> list[int]:
+    """Return the arguments for the calls of `add` that archive everything up to ``zxid``."""
+    values = {"first": read_end_zxid(database), "last": zxid, "slice_bytes": SLICE_BYTES}
+    return [*(end for (end,) in database.execute(_SELECT_SLICE_ENDS, values).fetchall()[:-1]), zxid]
+
+
+def read_end_zxid(database: duckdb.DuckDBPyConnection) -> int:
+    """Return the zxid up to which the versions that ended have been offered to the archive, or have expired."""
+    return query_int(database, "SELECT greatest(archived_zxid, (SELECT zxid FROM pruned)) FROM retention")
+
+
+def add(database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+    """Copy the versions that ended up to ``zxid``. Call this in a transaction."""
+    first_zxid = read_end_zxid(database)
+    # After the watermark, a reconciliation can still add rows, which would end a version earlier.
+    last_zxid = min(zxid, query_int(database, "SELECT zxid FROM watermark"))
+    if first_zxid < last_zxid:
+        statement = _INSERT_VERSIONS.format(existing=lifetimes.select_existing(first_zxid))
+        database.execute(statement, {"first": first_zxid, "last": last_zxid})
+    database.execute("UPDATE retention SET archived_zxid = greatest(archived_zxid, ?)", [zxid])
+
+
+def measure_bytes(database: duckdb.DuckDBPyConnection, where: str = "true") -> int:
+    """Estimate the size of the versions, including their large values."""
+    return query_int(database, f"SELECT sum({_BYTES}) FROM archive WHERE {where}")
+
+
+def trim(database: duckdb.DuckDBPyConnection, max_bytes: int) -> None:
+    """Drop the most common kinds of versions, so that the others fit into ``max_bytes``."""
+
+    def keep(where: str, budget_bytes: float, fill_ratio: float = 1) -> None:
+        fair_share.select(database, _SELECT_CANDIDATES.format(where=where), "kept", budget_bytes, fill_ratio)
+
+    database.execute("CREATE OR REPLACE TEMP TABLE kept (id BIGINT)")
+    keep(f"is_deleted AND end_ms - created_ms >= {OLD_ZNODE_MS}", max_bytes * OLD_ZNODES_RATIO)
+    keep("true", max_bytes * (1 - RELATIVES_RATIO) - measure_bytes(database, "rowid IN (FROM kept)"), NOISE_FILL_RATIO)
+    keep(f"rowid IN (({_SELECT_ANCESTORS}) UNION ALL ({_SELECT_LATER_DELETIONS}))", max_bytes * RELATIVES_RATIO)
+    # DELETE would not free the space of scattered rows. Later deletions that did not fit stay without their values.
+    database.execute(
+        f"""CREATE OR REPLACE TABLE archive AS FROM archive WHERE rowid IN (FROM kept)
+        UNION ALL SELECT * REPLACE (NULL AS data, 'expired' AS missing, '' AS acl) FROM archive
+        WHERE rowid NOT IN (FROM kept) AND rowid IN ({_SELECT_LATER_DELETIONS});
+        DROP TABLE kept"""
+    )
+
+
+def preserve_restrictions(database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+    """Apply the periods of unreadability that ended up to ``zxid`` to the versions, before their rows are pruned.
+
+    Periods that end later keep their rows, so `past_access` applies them when a version is read.
+    """
+    if not query_int(database, f"SELECT count(*) FROM sorted WHERE NOT readable AND zxid <= {zxid:d}"):
+        return
+    database.execute(_CREATE_GUARDS, {"zxid": zxid})
+    database.execute(f"CREATE OR REPLACE TEMP TABLE {format_table('periods', _PERIOD_COLUMNS)}")
+    for periods in past_access.iterate_ended_periods(database, "SELECT DISTINCT hash_path(path) FROM guards", zxid):
+        records = [dict(zip(_PERIOD_COLUMNS, map(str, period), strict=True)) for period in periods]
+        database.execute(
+            f"INSERT INTO periods {select_from_json(_PERIOD_COLUMNS)}", [msgspec.json.encode(records).decode()]
+        )
+    database.execute("DELETE FROM guards WHERE path NOT IN (SELECT path FROM periods)")
+    database.execute(_RESTRICT)
+    database.execute(_CONCEAL_ACLS)
+    while query_int(database, _ADVANCE_LISTABLE):
+        pass
+    database.execute(_DELETE_UNLISTABLE)
+    database.execute("DROP TABLE guards; DROP TABLE periods")

@@ -1,0 +1,70 @@
+"""Divide the archive's space so that a busy part of the tree displaces only its own versions.
+
+The versions' paths form a tree of patterns, in which siblings with many different names count as one, as in
+``/tables/*/parts/*``. The leaves under a pattern are its *groups*, one for each category of versions. From the root
+down, each branch's share is divided with max-min fairness: small branches keep everything, and the others get equal
+parts of the rest. A group that exceeds its share keeps its newest versions.
+
+A flat list of groups would not do: noise can form thousands of small ones, and a configuration is then the largest.
+"""
+
+from __future__ import annotations
+
+import duckdb
+
+MAX_DISTINCT_NAMES = 100
+
+# Deeper levels are not told apart.
+MAX_DEPTH = 12
+
+# `undecided` holds the versions under the branches that exceed their shares. A branch is a hash of its pattern.
+_CREATE_UNDECIDED = f"""
+CREATE OR REPLACE TEMP TABLE undecided AS
+SELECT id, bytes::INTEGER AS bytes, end_zxid, category, branch: 0::UBIGINT,
+    names: [(hash(name) >> 32)::UINTEGER FOR name IN string_split(path, '/')[2:{MAX_DEPTH + 1}]]
+FROM ({{candidates}})
+"""
+
+# With the children in ascending order of size, the equal part of what is left rises until a child does not fit.
+_DIVIDE_LEVEL = f"""
+CREATE OR REPLACE TEMP TABLE wide AS
+SELECT branch FROM undecided GROUP BY branch HAVING count(DISTINCT names[1]) > {MAX_DISTINCT_NAMES};
+
+CREATE OR REPLACE TEMP VIEW children AS
+SELECT *, hash(branch, if(len(names) = 0, category, if(branch IN (FROM wide), 0, names[1]))) AS child FROM undecided;
+
+CREATE OR REPLACE TEMP TABLE shares AS
+SELECT child AS branch, fair_share AS share FROM (
+    SELECT child, bytes, max(equal_part) OVER (PARTITION BY branch) AS fair_share FROM (
+        SELECT branch, child, bytes, (share - sum(bytes) OVER ascending + bytes)
+            / (count(*) OVER (PARTITION BY branch) - row_number() OVER ascending + 1) AS equal_part
+        FROM (SELECT branch, child, sum(bytes)::BIGINT AS bytes FROM children GROUP BY ALL) JOIN shares USING (branch)
+        WINDOW ascending AS (PARTITION BY branch ORDER BY bytes, child)
+    )
+) WHERE bytes > fair_share;
+
+INSERT INTO {{target}} SELECT id FROM children ANTI JOIN shares ON child = shares.branch;
+
+INSERT INTO {{target}} SELECT id FROM children JOIN shares ON child = shares.branch WHERE len(names) = 0
+WINDOW newest_first AS (PARTITION BY child ORDER BY end_zxid DESC, id ROWS UNBOUNDED PRECEDING)
+QUALIFY sum(bytes) OVER newest_first <= share * if(row_number() OVER newest_first = 1, 1, {{fill_ratio}});
+
+CREATE OR REPLACE TEMP TABLE undecided AS
+SELECT id, bytes, end_zxid, category, child AS branch, names[2:] AS names
+FROM children SEMI JOIN shares ON child = shares.branch WHERE len(names) > 0;
+"""
+
+
+def select(
+    database: duckdb.DuckDBPyConnection, candidates: str, target: str, budget_bytes: float, fill_ratio: float
+) -> None:
+    """Insert the IDs of the versions to keep into the table ``target``.
+
+    Args:
+        candidates: A query for the columns ``id``, ``path``, ``bytes``, ``category`` (a hash) and ``end_zxid``.
+        fill_ratio: The fraction of its share to which a group is cut if it exceeds that share.
+    """
+    database.execute(_CREATE_UNDECIDED.format(candidates=candidates))
+    database.execute("CREATE OR REPLACE TEMP TABLE shares AS SELECT branch: 0::UBIGINT, share: ?", [budget_bytes])
+    while database.execute("FROM undecided LIMIT 1").fetchall():
+        database.execute(_DIVIDE_LEVEL.format(target=target, fill_ratio=fill_ratio))

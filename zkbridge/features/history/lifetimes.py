@@ -1,0 +1,67 @@
+"""An index of when paths existed, so that the cost of a query follows the tree, and not every name ever recorded.
+
+The table ``lifetimes`` covers the rows in ``sorted``. It may overstate a lifetime, but never understates one. Queries
+use it to discard most paths by their hash, and decide about the others from their rows. Short-lived znodes, such as
+locks, need no entry, because their rows are close to any zxid at which they existed.
+"""
+
+from __future__ import annotations
+
+import duckdb
+
+MAX_UNINDEXED_ZXIDS = 10_000
+
+BUILD_BATCH_ROWS = 200_000
+
+# Rows can arrive out of order, so a deletion ends a lifetime only if it follows `last_key`.
+_MERGE = """
+MERGE INTO lifetimes USING (
+    SELECT path_hash, digest: md5_number(path(parent, name)), first_zxid: min(zxid),
+        last_key: max(sort_key(zxid, number)),
+        deleted_zxid: if(arg_max(kind = 'deleted', sort_key(zxid, number)), max(zxid), NULL)
+    FROM {rows} WHERE kind IN ('created', 'data', 'deleted') GROUP BY path_hash, parent, name
+) AS batch ON lifetimes.digest = batch.digest AND lifetimes.deleted_zxid IS NULL
+WHEN MATCHED THEN UPDATE SET first_zxid = least(lifetimes.first_zxid, batch.first_zxid),
+    last_key = greatest(lifetimes.last_key, batch.last_key),
+    deleted_zxid = if(batch.last_key > lifetimes.last_key, batch.deleted_zxid, NULL)
+WHEN NOT MATCHED AND (batch.deleted_zxid IS NULL OR batch.deleted_zxid - batch.first_zxid > {max_zxids})
+    THEN INSERT BY NAME
+"""
+
+
+def add(database: duckdb.DuckDBPyConnection, rows: str) -> None:
+    """Index the table or subquery ``rows``, in the transaction that adds them to ``sorted``."""
+    database.execute(_MERGE.format(rows=rows, max_zxids=MAX_UNINDEXED_ZXIDS))
+
+
+def build_if_empty(database: duckdb.DuckDBPyConnection) -> None:
+    """Build the index after an upgrade. Call this in a transaction."""
+    if not database.execute("FROM lifetimes LIMIT 1").fetchall():
+        query = f"SELECT min(rowid), max(rowid) FROM sorted GROUP BY rowid // {BUILD_BATCH_ROWS} ORDER BY 1"
+        for first, last in database.execute(query).fetchall():
+            add(database, f"(FROM sorted WHERE rowid BETWEEN {first:d} AND {last:d})")
+
+
+def reopen(database: duckdb.DuckDBPyConnection, where: str) -> None:
+    """Undo the deletions among the rows that match ``where``, which are about to be removed from ``sorted``."""
+    deletions = f"FROM sorted WHERE kind = 'deleted' AND ({where})"
+    add(database, f"(SELECT path_hash, parent, name, zxid: 0, number: 0, kind: 'created' FROM ({deletions}))")
+
+
+def select_existing(first_zxid: int, last_zxid: int | None = None) -> str:
+    """Return a subquery that includes the hash of every path that existed at a zxid, or at any point in a range."""
+    last_zxid = first_zxid if last_zxid is None else last_zxid
+    return f"""(
+        SELECT path_hash FROM lifetimes
+        WHERE first_zxid <= {last_zxid:d} AND (deleted_zxid IS NULL OR deleted_zxid >= {first_zxid:d})
+        UNION ALL SELECT path_hash FROM sorted WHERE zxid BETWEEN {first_zxid - MAX_UNINDEXED_ZXIDS:d} AND {last_zxid:d}
+        UNION ALL SELECT path_hash FROM recent WHERE zxid <= {last_zxid:d}
+    )"""
+
+
+def select_existing_at(database: duckdb.DuckDBPyConnection, time_ms: int) -> str:
+    """Like `select_existing`, for the tree that the rows up to a time describe. Times need not follow zxids."""
+    query = """SELECT (SELECT coalesce(max(zxid), 0) FROM changes WHERE time_ms <= $at),
+        (SELECT min(zxid) FROM changes WHERE time_ms > $at AND kind = 'deleted')"""
+    ((last_zxid, next_zxid),) = database.execute(query, {"at": time_ms}).fetchall()
+    return select_existing(last_zxid if next_zxid is None else min(last_zxid, next_zxid), last_zxid)
