@@ -21,7 +21,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -nam
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans
+.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention
 .PHONY: test test-integration test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
 .PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox
@@ -54,6 +54,7 @@ help:
 	@echo "  make test-datadir       Compare zooscope datadir with ZooKeeper 3.8 and 3.9 on damaged files: DAMAGES=100 SEED=7"
 	@echo "                            Takes 3.9 from Solr, which needs micromamba, or SOLR_TIP=DIRECTORY"
 	@echo "  make test-plans         Apply 1,000 plans of subtree operations while another client changes the tree"
+	@echo "  make test-retention     Restore rare changes after a simulated month beside a busy cluster"
 	@echo "  make test-faults        Compare events, incidents and notifications with injected faults on ZooKeeper 3.8 and 3.9"
 	@echo "                            FAULTS=20 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
 	@echo "  make test-application-faults"

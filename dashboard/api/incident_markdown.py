@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from statistics import fmean
 
+from msgspec.structs import replace
+
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.charts import MetricSeriesList, SeriesKind
 from zkbridge.protocol.overview import IncidentReport
@@ -49,7 +51,9 @@ def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSess
         "## Key figures",
         f"These changed in the same period, measured in intervals of {_format_duration(report.charts.step_ms)}. "
         "Intervals without a measurement, such as while a server was unreachable, are not included.",
-        _format_table(("Metric", "Server", "Minimum", "Mean", "Maximum", "Peak (UTC)"), _list_figures(report.charts)),
+        _format_table(
+            ("Metric", "Server", "Minimum", "Mean", "Maximum", "Peak (UTC)"), _list_figures(_trim_charts(report))
+        ),
     ]
     return "\n\n".join(filter(None, blocks)) + "\n"
 
@@ -107,6 +111,16 @@ def _describe_session(session: EndedSession) -> Sequence[str]:
         _format_time(session.last_seen_at) if session.last_seen_at else "unknown",
         session.evidence,
     )
+
+
+def _trim_charts(report: IncidentReport) -> MetricSeriesList:
+    """Omit the points that coarse charts have around the report's period."""
+    first_ms = report.since - report.charts.step_ms
+    series = [
+        replace(series, points=[point for point in series.points if first_ms < point[0] <= report.until])
+        for series in report.charts.series
+    ]
+    return MetricSeriesList(report.charts.step_ms, series)
 
 
 def _list_figures(charts: MetricSeriesList) -> Iterator[Sequence[str]]:

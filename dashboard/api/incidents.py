@@ -38,6 +38,8 @@ MAX_EXPORTED_SESSIONS = 200
 # A fault precedes its detection, and servers rejoin after the quorum is back, so a report covers this much more time
 # on both sides of the incident.
 MARGIN_MS = 60_000
+# Coarse charts extend this many of their steps further.
+MARGIN_STEPS = 6
 
 KINDS_WITHOUT_BURSTS = [kind for kind in get_args(EventKind) if kind not in BURST_KINDS]
 
@@ -89,6 +91,9 @@ async def _read_report(request: ApiRequest, incident_id: str) -> IncidentReport:
             break
         has_more_events = True
     charts = await query_bridge(request, calls.CHARTS_READ, ReadCharts(since, until))
+    if charts.step_ms > MARGIN_MS:  # An older incident would have only one or two points.
+        margin_ms = MARGIN_STEPS * charts.step_ms
+        charts = await query_bridge(request, calls.CHARTS_READ, ReadCharts(since - margin_ms, until + margin_ms))
     series = await asyncio.to_thread(charts.to_series)
     ordered = sorted(events.values(), key=lambda event: (event.at, event.id))
     return IncidentReport(incident, since, until, ordered, series, has_more_events)

@@ -5,9 +5,9 @@ import type { TopicKey } from "../src/live/topics";
 import { NOW } from "./samples";
 
 /** The time spans that the user can choose from. */
-const SPAN_LENGTHS_MS = { "10m": 600_000, "2h": 7_200_000, "24h": 86_400_000 } as const;
+const SPAN_LENGTHS_MS = { "10m": 600_000, "2h": 7_200_000, "24h": 86_400_000, "30d": 2_592_000_000 } as const;
 /** The time between two data points. */
-const SPAN_STEPS_MS = { "10m": 1_000, "2h": 10_000, "24h": 60_000 } as const;
+const SPAN_STEPS_MS = { "10m": 1_000, "2h": 10_000, "24h": 60_000, "30d": 1_800_000 } as const;
 
 /**
  * The situation that the charts show:

@@ -1,4 +1,4 @@
-"""The ``charts`` topic: time series for the last minutes or hours."""
+"""The ``charts`` topic: time series for the last minutes, hours or days."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ SeriesKind = Literal[
 # These kinds have a series for each of the busiest clients or paths, rather than for each server.
 RANKED_KINDS = frozenset({"client_requests", "path_reads", "path_read_bytes", "path_writes"})
 
-ChartSpan = Literal["10m", "2h", "24h"]
+ChartSpan = Literal["10m", "2h", "24h", "30d"]
 
-BUCKET_MS_BY_SPAN: dict[str, int] = {"10m": 1_000, "2h": 10_000, "24h": 60_000}
+BUCKET_MS_BY_SPAN: dict[str, int] = {"10m": 1_000, "2h": 10_000, "24h": 60_000, "30d": 1_800_000}
 
-DURATION_MS_BY_SPAN: dict[str, int] = {"10m": 600_000, "2h": 7_200_000, "24h": 86_400_000}
+DURATION_MS_BY_SPAN: dict[str, int] = {"10m": 600_000, "2h": 7_200_000, "24h": 86_400_000, "30d": 2_592_000_000}
 
 
 class ChartSeries(Message, frozen=True):

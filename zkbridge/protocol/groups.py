@@ -233,7 +233,7 @@ class Groups(Message, frozen=True):
     groups: dict[Path, Group]
     """The groups, by path."""
     leader_history: dict[Path, list[Leadership]] = {}
-    """The leadership periods of each group in the last 24 hours, oldest first. Earlier periods are not included."""
+    """Each group's last 50 leadership periods, oldest first, for up to 30 days within the retention period."""
     omitted_count: int = 0
     """The number of groups that were omitted because of the size limit. Groups with problems take priority."""
 

@@ -16,11 +16,15 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
+import msgspec
+
 from zkbridge.common import RC1_HINT
 from zkbridge.model.hidden import PathFilter
+from zkbridge.protocol.base import Ms
 from zkbridge.storage import erasure
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import DATABASE_LOCK_FILE, StorageDirectory, StorageError, format_os_error
+from zkbridge.storage.expiry import ClockState, ExpiryClock
 from zkbridge.storage.file_format import SQLITE_COLUMNS_QUERY, FileFormat
 
 DATABASE_FILE = "state.sqlite"
@@ -39,7 +43,7 @@ PRAGMA secure_delete = ON;
 """
 
 _SCHEMA = """
--- Single values: the fingerprint, and edited rules (zkbridge.features.notifications.feature).
+-- Single values: the fingerprint, the expiry clock, and edited rules (zkbridge.features.notifications.feature).
 CREATE TABLE state (name TEXT PRIMARY KEY, value BLOB);
 
 -- Chart rows, events and leader terms (zkbridge.storage.records).
@@ -114,12 +118,16 @@ class Database:
         set_aside_count: The number of values that have been passed to `set_aside`.
     """
 
-    def __init__(self, config: HistoryConfig, hidden: PathFilter) -> None:
+    def __init__(
+        self, config: HistoryConfig, hidden: PathFilter, monotonic: Callable[[], float] = time.monotonic
+    ) -> None:
         self.config = config
         self.reset_count = 0
         self.set_aside_count = 0
         self._directory = StorageDirectory(Path(config.directory), DATABASE_LOCK_FILE)
         self._hidden = hidden
+        self._monotonic = monotonic
+        self._expiry_clock: ExpiryClock | None = None
         self._connection: sqlite3.Connection | None = None
         # Use a dedicated thread, because slow DNS lookups can block the default executor for many seconds.
         self._executor = ThreadPoolExecutor(1, "database")
@@ -168,6 +176,18 @@ class Database:
             if getattr(error, "sqlite_errorcode", 0) & 0xFF in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
                 self._move_corrupt_file()
             raise StorageError(str(error).lower()) from error
+
+    def advance_expiry_clock(self, connection: sqlite3.Connection, now_ms: Ms) -> Ms:
+        """Return the time from which ages are to be counted. See `zkbridge.storage.expiry`."""
+        if self._expiry_clock is None:
+            try:
+                state = msgspec.json.decode(read_state(connection, "clock") or b"", type=ClockState)
+            except msgspec.DecodeError:  # Earlier releases stored only the time of their last save.
+                state = ClockState(float(read_state(connection, "saved_at") or 0))
+            self._expiry_clock = ExpiryClock(state, self._monotonic)
+        expiry_ms = self._expiry_clock.advance(now_ms)
+        write_state(connection, "clock", msgspec.json.encode(self._expiry_clock.state))
+        return expiry_ms
 
     def set_aside(self, connection: sqlite3.Connection, collection: str, key: str, value: Any) -> None:
         """Keep a value that cannot be decoded. The caller deletes the original in the same transaction."""

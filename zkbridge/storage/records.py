@@ -24,6 +24,9 @@ from zkbridge.storage.directory import STORAGE_HINT, StorageError
 # How often records are saved. A crash loses only the changes since the last save.
 SAVE_INTERVAL_SECONDS = 2.0
 
+# How often expired records are also removed from memory.
+EXPIRY_INTERVAL_MS = 60_000
+
 # After a corrupt database has been replaced or a record has been set aside, users see a notice for this long.
 NOTICE_MS = 600_000
 
@@ -61,6 +64,7 @@ class Collection(Generic[T]):
         restore: Called at startup with the stored values by key and the time of the previous run's last save. It is not
             called if there was no previous run. If the database is unusable at startup, the call is delayed.
         get_version: Returns a value that changes whenever the records may have changed.
+        discard: Removes an expired record from memory, given its key.
     """
 
     name: str
@@ -68,6 +72,7 @@ class Collection(Generic[T]):
     list_records: Callable[[], Mapping[str, Record[T]]]
     restore: Callable[[dict[str, T], Ms], None]
     get_version: Callable[[], object]
+    discard: Callable[[str], None] = lambda key: None
 
 
 # Maps each collection name to the collection's records by key.
@@ -79,11 +84,14 @@ class RecordStore:
 
     Attributes:
         error_changed: A signal that is sent with an `ErrorInfo` when storage fails, and with None when it recovers.
+        expired: Sent about once a minute, with the time from which ages count and the start of the retention period.
     """
 
     def __init__(self, database: Database, clock: Callable[[], Ms]) -> None:
         self.is_enabled = bool(database.config)
         self.error_changed: Signal[[ErrorInfo | None]] = Signal()
+        self.expired: Signal[[Ms, Ms]] = Signal()
+        self._last_expiry_ms: Ms = 0
         self._database = database
         self.clock = clock
         self._collections: list[Collection[Any]] = []
@@ -128,7 +136,7 @@ class RecordStore:
         with log_exceptions("Cannot save or restore events and charts"):
             try:
                 if self.is_restored:
-                    await self._database.call(self._write, self._collect(), self.clock())
+                    self._expire(await self._database.call(self._write, self._collect(), self.clock()))
                 else:
                     await self._restore()
             except StorageError as error:
@@ -151,6 +159,18 @@ class RecordStore:
             values = {key: record.value for key, record in records.get(collection.name, {}).items()}
             with log_exceptions(f"Cannot restore {collection.name}"):
                 collection.restore(values, observed_until_ms)
+
+    def _expire(self, expiry_ms: Ms) -> None:
+        if abs(expiry_ms - self._last_expiry_ms) < EXPIRY_INTERVAL_MS:
+            return
+        self._last_expiry_ms = expiry_ms
+        cutoff_ms = self._database.config.get_cutoff_ms(expiry_ms)
+        records = self._collect()
+        for collection in self._collections:
+            for key, record in records[collection.name].items():
+                if record.at_ms is not None and record.at_ms < cutoff_ms:
+                    collection.discard(key)
+        self.expired.send(expiry_ms, cutoff_ms)
 
     def _collect(self) -> _Records:
         """Return the current records. ``list_records`` is called only for collections that have changed."""
@@ -191,7 +211,7 @@ class RecordStore:
         with self._database.transaction() as connection:
             saved_at = read_state(connection, "saved_at")
             saved_at_ms = float(saved_at) if saved_at is not None else None
-            cutoff_ms = self._database.config.get_cutoff_ms(now_ms)
+            cutoff_ms = self._database.config.get_cutoff_ms(self._database.advance_expiry_clock(connection, now_ms))
             connection.execute("DELETE FROM records WHERE coalesce(at, ?) < ?", [saved_at_ms, cutoff_ms])
             for collection in self._collections:
                 query = "SELECT key, at, value FROM records WHERE collection = ?"
@@ -206,17 +226,20 @@ class RecordStore:
         self._stored = records
         return records, saved_at_ms
 
-    def _write(self, records: _Records, now_ms: Ms) -> None:
-        """Update the database to match ``records`` in one transaction. Expired records are not kept."""
+    def _write(self, records: _Records, now_ms: Ms) -> Ms:
+        """Make the database match the unexpired ``records``, and return the time from which their ages counted."""
         if self._stored_reset_count != self._database.reset_count:
             self._stored_reset_count = self._database.reset_count
             self._stored = {}
-        cutoff_ms = self._database.config.get_cutoff_ms(now_ms)
-        retained: _Records = {
-            name: {key: record for key, record in by_key.items() if record.at_ms is None or record.at_ms >= cutoff_ms}
-            for name, by_key in records.items()
-        }
         with self._database.transaction() as connection:
+            expiry_ms = self._database.advance_expiry_clock(connection, now_ms)
+            cutoff_ms = self._database.config.get_cutoff_ms(expiry_ms)
+            retained: _Records = {
+                name: {
+                    key: record for key, record in by_key.items() if record.at_ms is None or record.at_ms >= cutoff_ms
+                }
+                for name, by_key in records.items()
+            }
             for name, by_key in retained.items():
                 stored = self._stored.get(name, {})
                 connection.executemany(_DELETE_RECORD, [(name, key) for key in stored.keys() - by_key.keys()])
@@ -228,3 +251,4 @@ class RecordStore:
                 connection.executemany("REPLACE INTO records VALUES (?, ?, ?, ?)", changed)
             write_state(connection, "saved_at", msgspec.json.encode(now_ms))
         self._stored = retained
+        return expiry_ms

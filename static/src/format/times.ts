@@ -70,8 +70,14 @@ export function formatTimestamp(timeMs: number, digits: 0 | 3 = 0): string {
 export function formatPointInTime(timeMs: number, nowMs: number): string {
   if (isSameDay(timeMs, nowMs)) return formatTimeOfDay(timeMs);
   const [then, today] = [toWallClock(timeMs), toWallClock(nowMs)];
-  const day = `${then.getUTCDate()} ${MONTHS[then.getUTCMonth()]}`;
+  const day = formatDayOfYear(timeMs);
   return then.getUTCFullYear() === today.getUTCFullYear()
     ? `${day}, ${formatTimeOfDay(timeMs).slice(0, 5)}`
     : `${day} ${then.getUTCFullYear()}`;
+}
+
+/** Formats a date as "5 Mar". */
+export function formatDayOfYear(timeMs: number): string {
+  const date = toWallClock(timeMs);
+  return `${date.getUTCDate()} ${MONTHS[date.getUTCMonth()]}`;
 }

@@ -35,9 +35,11 @@ from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Phase, Signal
+from zkbridge.storage.config import DAY_MS
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-RETENTION_MS = 24 * 3_600_000
+MISSING_RETENTION_MS = DAY_MS
+TERM_RETENTION_MS = 30 * DAY_MS
 MAX_TERMS_PER_GROUP = 50
 MAX_SAVED_GROUPS = 2_000
 
@@ -137,6 +139,16 @@ class GroupHistory:
         self._detector.required_znodes.persist(records)
         self._detector.known.persist(records)
         records.register(Collection("groups", _History, self._list_records, self._restore, lambda: self.changed.count))
+        records.expired.connect(self._expire_terms)
+
+    def _expire_terms(self, now_ms: Ms, cutoff_ms: Ms) -> None:
+        cutoff_ms = max(cutoff_ms, now_ms - TERM_RETENTION_MS)
+        for path, history in self._histories.items():
+            # A term that ended while the clock was behind seems to end before it began.
+            terms = [term for term in history.terms if term.until is None or max(term.since, term.until) > cutoff_ms]
+            if len(terms) < len(history.terms):
+                self._histories[path] = replace(history, terms=terms)
+                self.changed.send()
 
     def list_terms(self, path: Path, now_ms: Ms) -> list[Leadership]:
         """Return a group's recent terms, oldest first. A term without a leader is a vacancy.
@@ -151,7 +163,7 @@ class GroupHistory:
         ):
             seen_until = self._unreadable_since.get(path) or self._changed_since or now_ms
             terms = [*terms[:-1], replace(terms[-1], until=max(terms[-1].since, seen_until))]
-        return [term for term in terms if term.until is None or term.until > now_ms - RETENTION_MS]
+        return [term for term in terms if term.until is None or term.until > now_ms - TERM_RETENTION_MS]
 
     def add_problems(self, group: Group, now_ms: Ms) -> Group:
         """Add the problems that only the group's history shows."""
@@ -172,7 +184,7 @@ class GroupHistory:
             return group
         missing = {stable_name(member.name): member for member in group.missing_members}
         for name, absence in absences.items():
-            if absence.noticed_at > now_ms - RETENTION_MS:
+            if absence.noticed_at > now_ms - MISSING_RETENTION_MS:
                 missing[name] = absence.member
         if not missing:
             return group

@@ -1,4 +1,4 @@
-"""Time series for the ``charts`` topic: per-second samples, downsampled for spans of 10 minutes, 2 hours and a day.
+"""Time series for the ``charts`` topic: per-second samples, downsampled for spans from 10 minutes to 30 days.
 
 Each span is divided into *buckets* of equal duration. The *open* bucket is the one that is still receiving samples.
 When a bucket is closed, it is stored as a *row* of text with one *cell* for each series.
@@ -7,6 +7,7 @@ When a bucket is closed, it is stored as a *row* of text with one *cell* for eac
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping
+from functools import partial
 from heapq import nlargest
 from math import isfinite
 
@@ -18,6 +19,7 @@ from zkbridge.model.observations import MetricSummary, ServerMetricsReport
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, RANKED_KINDS, Charts, ChartSeries
 from zkbridge.protocol.ensemble import Server
+from zkbridge.storage.expiry import MAX_STEP_MS
 from zkbridge.storage.records import Collection, Record, RecordStore
 
 # Identifies a series as (metric, server ID). The server ID is '' for a metric of the whole ensemble.
@@ -30,6 +32,8 @@ MAX_SERIES_PER_RANKING = 15
 
 # Twelve series for each of 64 servers, three for the whole ensemble, and the rankings.
 MAX_SERIES = 12 * 64 + 3 + len(RANKED_KINDS) * MAX_SERIES_PER_RANKING
+
+MAX_PARKED_SPANS = 3
 
 # The cell of a series that has no samples in a bucket.
 GAP = "-"
@@ -71,6 +75,8 @@ class BucketRing:
 
     A bucket keeps the minimum, mean and maximum, so that spikes are not averaged away. A bucket without samples has no
     row, and appears as a gap. ``revision`` is a counter that increases whenever rows are added or removed.
+
+    Rows that a step of the clock leaves outside the span are *parked*, and return if the clock does.
     """
 
     def __init__(self, step_ms: int, size: int) -> None:
@@ -79,6 +85,7 @@ class BucketRing:
         self.revision = 1
         self.lines: tuple[SeriesKey, ...] = ()
         self._rows: dict[int, Row] = {}  # Ordered by bucket number.
+        self._parked: dict[int, Row] = {}
         self._last_bucket_by_series: dict[SeriesKey, int] = {}
         self._peaks: dict[SeriesKey, float] = {}  # Of the ranked series.
         self._current_bucket = 0
@@ -104,24 +111,54 @@ class BucketRing:
         number = int(now // self.step_ms)
         if number == self._current_bucket:
             return
-        if number < self._current_bucket:
-            self._drop_from(number)  # The clock was set back, so these rows are in the future.
-        elif self._aggregates:
+        if self._aggregates:
             self._close_bucket()
+        if not 0 < (number - self._current_bucket) * self.step_ms <= MAX_STEP_MS:
+            self._parked |= self._rows
+            self._rows = {}
+            self._drop_series(set(self.lines))
         self._current_bucket = number
         self._aggregates = {}
         self._drop_before(number - self.size)
+        self._unpark()
 
     def load(self, rows: Iterable[Row], now: Ms) -> None:
-        """Add rows from an earlier run, in any order. Rows that are too old, or in the future, are ignored."""
-        number = int(now // self.step_ms)
-        rows_by_number = {row.number: row for row in rows if number - self.size <= row.number < number}
-        for row in sorted(rows_by_number.values(), key=lambda row: row.number):
-            if row.number not in self._rows:
+        """Add rows from an earlier run, in any order."""
+        self.tick(now)
+        self._parked |= {row.number: row for row in rows}
+        self._unpark()
+
+    def fill_from(self, finer: BucketRing) -> None:
+        """Rebuild missing buckets from a finer ring. A restart would otherwise lose the peaks of the open bucket."""
+        buckets: dict[int, dict[SeriesKey, Aggregate]] = {}
+        for record in finer.list_records().values():
+            number = record.value.number * finer.step_ms // self.step_ms
+            if number not in self._rows and number not in self._parked:
+                _merge_row(buckets.setdefault(number, {}), record.value, finer.step_ms)
+        self._parked |= {number: _build_row(number, aggregates) for number, aggregates in buckets.items()}
+        self._unpark()
+
+    def expire(self, now: Ms, cutoff_ms: Ms) -> None:
+        """Drop the rows that precede the span or the retention period. ``now`` comes from the expiry clock."""
+        first = int(max(now // self.step_ms - self.size, cutoff_ms // self.step_ms))
+        self._drop_before(first)
+        for number in [number for number in self._parked if number < first]:
+            del self._parked[number]
+            self.revision += 1
+
+    def _unpark(self) -> None:
+        due = sorted(number for number in self._parked if 0 <= self._current_bucket - number <= self.size)
+        for number in due:
+            row = self._parked.pop(number)
+            if number == self._current_bucket:
+                _merge_row(self._aggregates, row, self.step_ms // 2)
+            elif number not in self._rows:
                 self._store(row)
-        self._rows = dict(sorted(self._rows.items()))
-        self._current_bucket = max(self._current_bucket, number)
-        self.revision += 1
+        if due:
+            self._rows = dict(sorted(self._rows.items()))
+            self.revision += 1
+        while len(self._parked) > MAX_PARKED_SPANS * self.size:
+            del self._parked[next(iter(self._parked))]
 
     @property
     def start_ms(self) -> Ms:
@@ -138,13 +175,11 @@ class BucketRing:
         return {str(number): row.text for number, row in self._rows.items()}
 
     def list_records(self) -> dict[str, Record[Row]]:
-        return {str(number): Record(number * self.step_ms, row) for number, row in self._rows.items()}
+        return {str(number): Record(number * self.step_ms, row) for number, row in (self._parked | self._rows).items()}
 
     def _close_bucket(self) -> None:
-        text = " ".join(aggregate.cell() for aggregate in self._aggregates.values())
-        row = Row(self._current_bucket, tuple(self._aggregates), text)
         self.revision += 1
-        self._store(row)
+        self._store(_build_row(self._current_bucket, self._aggregates))
 
     def _store(self, row: Row) -> None:
         """Store a row with its cells in the order of ``lines``, appending any new series."""
@@ -180,12 +215,6 @@ class BucketRing:
         self._drop_series({key for key, last in self._last_bucket_by_series.items() if last < number})
         self.revision += 1
 
-    def _drop_from(self, number: int) -> None:
-        for bucket in [bucket for bucket in self._rows if bucket >= number]:
-            del self._rows[bucket]
-        self._last_bucket_by_series = {key: min(last, number) for key, last in self._last_bucket_by_series.items()}
-        self.revision += 1
-
     def _drop_series(self, keys: set[SeriesKey]) -> None:
         """Remove series, and their cells in every row."""
         if not keys:
@@ -199,6 +228,23 @@ class BucketRing:
         for number, row in self._rows.items():
             cells = dict(zip(row.lines, row.text.split(" "), strict=False))
             self._rows[number] = Row(number, self.lines, _join_cells(cells, self.lines))
+
+
+def _build_row(number: int, aggregates: Mapping[SeriesKey, Aggregate]) -> Row:
+    return Row(number, tuple(aggregates), " ".join(aggregate.cell() for aggregate in aggregates.values()))
+
+
+def _merge_row(aggregates: dict[SeriesKey, Aggregate], row: Row, duration_ms: int) -> None:
+    """Add a row's cells. Their means are weighted as if there had been one sample per second."""
+    for key, cell in zip(row.lines, row.text.split(), strict=False):
+        if cell != GAP:
+            values = [float(value) for value in cell.split("/")]
+            mean = values[len(values) // 2]
+            aggregate = aggregates.setdefault(key, Aggregate(mean))
+            aggregate.minimum = min(aggregate.minimum, values[0])
+            aggregate.maximum = max(aggregate.maximum, values[-1])
+            aggregate.total += mean * (duration_ms // 1_000)
+            aggregate.count += duration_ms // 1_000
 
 
 def _join_cells(cells: Mapping[SeriesKey, str], lines: tuple[SeriesKey, ...]) -> str:
@@ -244,8 +290,16 @@ class TimeSeries:
     def persist(self, records: RecordStore, clock: Callable[[], Ms]) -> None:
         """Keep the closed buckets across restarts."""
         self._is_persisted = records.is_enabled
+
+        def restore(span: str, rows: Mapping[str, Row], observed_until_ms: Ms) -> None:
+            self.rings[span].load(rows.values(), clock())
+            if span == "30d":
+                self.rings[span].fill_from(self.rings["24h"])
+
         for span, ring in self.rings.items():
-            records.register(_create_collection(span, ring, clock))
+            get_revision = partial(getattr, ring, "revision")
+            records.register(Collection(f"charts-{span}", Row, ring.list_records, partial(restore, span), get_revision))
+            records.expired.connect(ring.expire)
 
     def value(self, span: str) -> Charts:
         ring = self.rings[span]
@@ -277,16 +331,6 @@ class TimeSeries:
         return msgspec.structs.replace(
             charts, duration_ms=int(until_ms - since_ms), rows=rows, has_older_data=has_older_data
         )
-
-
-def _create_collection(span: str, ring: BucketRing, clock: Callable[[], Ms]) -> Collection[Row]:
-    return Collection(
-        f"charts-{span}",
-        Row,
-        list_records=ring.list_records,
-        restore=lambda rows, observed_until_ms: ring.load(rows.values(), clock()),
-        get_version=lambda: ring.revision,
-    )
 
 
 class ReportSampler:

@@ -38,7 +38,9 @@ class EventsFeature:
 
     def persist(self, records: RecordStore) -> None:
         records.register(
-            Collection("events", Event, self.log.list_records, self._restore, lambda: self.log.changed.count)
+            Collection(
+                "events", Event, self.log.list_records, self._restore, lambda: self.log.changed.count, self.log.discard
+            )
         )
 
     def _restore(self, events: Mapping[str, Event], stopped_at: Ms) -> None:

@@ -48,7 +48,11 @@ class IncidentLog:
                 is_superseded = incident.until is None and self._open.setdefault(incident.problem.id, key) != key
                 self._store(replace(incident, until=observed_until_ms) if is_superseded else incident)
 
-        records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count))
+        def discard(key: str) -> None:
+            del self._incidents[key]
+            self.changed.send()
+
+        records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count, discard))
         # A crash just after a notification must neither lose its incident nor revive a resolved problem.
         self._opened_or_ended.connect(records.save_soon)
 

@@ -59,7 +59,7 @@ _CREATE_SUBTREE_WRITES = f"""CREATE OR REPLACE TEMP TABLE subtree_writes AS
 # A row is sampled in proportion to the writes that it stands for.
 _SELECT_SAMPLE = f"""
 SELECT parent, if(kind = 'data', path(parent, name), NULL), sum(greatest(writes, $step))::BIGINT FROM changes
-WHERE {{in_range}} AND hash(zxid, path_hash) % $step < writes AND NOT {_IS_SESSION_CLOSE} GROUP BY ALL
+WHERE {{in_range}} AND (hash(zxid, path_hash) >> 1)::BIGINT % $step < writes AND NOT {_IS_SESSION_CLOSE} GROUP BY ALL
 """
 
 # Computes growth in bytes: each znode's size at the end of the time range, minus its size at the start.

@@ -5,7 +5,7 @@ values, the *versions* that ended there are copied to the table ``archive``. A v
 overwrite or deletion that ended it, and its znode's attributes. It thus says by itself when it was valid, and a missing
 version cannot make another one wrong. `zkbridge.features.history.fair_share` decides which versions stay.
 
-The functions that write must be called while holding `ChangeTables.rewrite_lock`.
+Call `trim` with `ChangeTables.trim_lock`, and the other functions that write with `ChangeTables.rewrite_lock`.
 """
 
 from __future__ import annotations

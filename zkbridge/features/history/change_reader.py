@@ -50,7 +50,7 @@ from zkbridge.features.history.messages import (
     WriteStats,
 )
 from zkbridge.features.history.past_access import to_key, to_position
-from zkbridge.features.history.tree_at import PastTreeReader
+from zkbridge.features.history.tree_at import PastTreeReader, format_hashes, format_integers
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 from zkbridge.model.znode import join
 from zkbridge.protocol.znodes import MissingValue
@@ -114,8 +114,7 @@ _SELECT_SEQUENCE_COUNTERS = """
 SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM (
     SELECT parent_hash, parent, name, zxid FROM changes WHERE kind = 'created'
     UNION ALL SELECT parent_hash, parent, name, zxid FROM archive
-) WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
-    AND zxid <= ? AND regexp_matches(name, '[0-9]{10}$')
+) WHERE parent_hash IN ({hashes}) AND zxid <= ? AND regexp_matches(name, '[0-9]{{10}}$')
 GROUP BY parent
 """
 
@@ -344,8 +343,8 @@ class ChangeReader:
                 page_bytes += len(znode.data or b"")
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
-            paths = [znode.path for znode in znodes]
-            counters = dict(self._database.execute(_SELECT_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
+            query = _SELECT_SEQUENCE_COUNTERS.format(hashes=format_hashes(znode.path for znode in znodes))
+            counters = dict(self._database.execute(query, [before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
             self._cached_subtree = {key: moment}
             return PastSubtree(znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete)
@@ -412,9 +411,8 @@ class ChangeReader:
         """Yield a znode for each row of the table ``past_subtree``, loading one value at a time."""
         for start in range(0, len(states), LOAD_BATCH_ZNODES):
             batch = states[start : start + LOAD_BATCH_ZNODES]
-            # For a small number of rows, DuckDB is much faster with a list of literals than with a join.
-            parent_hashes = ", ".join({f"{parent_hash:d}" for _, parent_hash, *_ in batch})
-            zxids = ", ".join({f"{position >> 32:d}" for _, _, position, *_ in batch})
+            parent_hashes = format_integers({parent_hash for _, parent_hash, *_ in batch}, "UINTEGER")
+            zxids = format_integers({position >> 32 for _, _, position, *_ in batch})
             writes = {}
             for source in {state[-1] for state in batch} - {""}:
                 query = f"""SELECT path(parent, name), sort_key(zxid, number), version, data, size, missing

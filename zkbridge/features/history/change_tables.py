@@ -185,7 +185,17 @@ WHERE table_oid IN (SELECT table_oid FROM duckdb_tables() WHERE NOT temporary) O
 
 
 def _connect(file: str) -> duckdb.DuckDBPyConnection:
-    return duckdb.connect(file, config={"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False})
+    # Joins run as written, with the right side in memory. DuckDB misjudges how many rows share a parent, and would
+    # otherwise sometimes hold millions of them.
+    return duckdb.connect(
+        file,
+        config={
+            "threads": 1,
+            "memory_limit": "256MB",
+            "autoinstall_known_extensions": False,
+            "disabled_optimizers": "join_order,build_side_probe_side",
+        },
+    )
 
 
 CHANGES_FORMAT = FileFormat(
@@ -226,6 +236,7 @@ class ChangeTables:
     Attributes:
         database: The connection of the thread that handles requests. Other threads use their own cursors.
         rewrite_lock: Held while updating existing rows, so that maintenance does not move or delete them concurrently.
+        trim_lock: Held while the archive is trimmed, or while a request changes it. Take it before ``rewrite_lock``.
     """
 
     def __init__(self, directory: Path, hidden: Sequence[str], redacted: Sequence[str]) -> None:
@@ -233,6 +244,7 @@ class ChangeTables:
         # Held by `write_transaction` and `checkpoint`, because CHECKPOINT fails while another thread is writing.
         self._write_lock = threading.Lock()
         self.rewrite_lock = threading.Lock()
+        self.trim_lock = threading.Lock()
         self.values = ValueStore(directory)
         # With a new file, no row would refer to the values, and the sweep would delete them all.
         if not (directory / CHANGES_FILE).exists() and not self.values.is_empty:

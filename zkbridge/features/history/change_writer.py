@@ -96,8 +96,11 @@ class ChangeWriter:
     ) -> None:
         """Append rows in one transaction. See `zkbridge.features.history.messages.Append` for the arguments."""
         self._invalidate(0 if overwrite_from_zxid else min((row.time_ms for row in rows), default=complete_until_ms))
-        rewrite_lock = self._tables.rewrite_lock if overwrite_from_zxid else contextlib.nullcontext()
-        with translate_errors(), rewrite_lock, self._tables.write_transaction():
+        with translate_errors(), contextlib.ExitStack() as stack:
+            if overwrite_from_zxid:
+                stack.enter_context(self._tables.trim_lock)
+                stack.enter_context(self._tables.rewrite_lock)
+            stack.enter_context(self._tables.write_transaction())
             if overwrite_from_zxid:
                 self._delete_from(overwrite_from_zxid, since_ms)
             if rows:

@@ -26,6 +26,7 @@ from zkbridge.protocol.recording import (
 )
 from zkbridge.storage.database import Database
 from zkbridge.storage.directory import ALMOST_FULL_REASON, StorageError, is_almost_full
+from zkbridge.storage.expiry import MAX_STEP_MS
 
 # Znode changes are counted in time buckets of each of these sizes. An overview contains a histogram of the changes,
 # which is built from the largest buckets that are no wider than one bar of the histogram.
@@ -42,6 +43,17 @@ SELECT sum(
     coalesce(length(body), (SELECT sum(length(frames)) / 10 FROM chunks), 0)
     * (min(until, :until) - max(begin, :since)) / max(until - begin, 1)
 ) FROM segments WHERE begin < :until AND until > :since
+"""
+
+# A segment expires by its own time. One that is dated in the future expires with the segments on both sides of it.
+_DELETE_EXPIRED = """
+DELETE FROM segments WHERE body IS NOT NULL AND number IN (
+    SELECT number FROM segments WHERE max(begin, until) < :cutoff OR number < (
+        SELECT max(number) FROM segments WHERE max(begin, until) < :cutoff AND number < (
+            SELECT min(number) FROM segments WHERE max(begin, until) BETWEEN :cutoff AND :future
+        )
+    )
+)
 """
 
 
@@ -72,6 +84,7 @@ class FrameStore:
     def __init__(self, database: Database) -> None:
         self._config = database.config
         self._transaction = database.transaction
+        self._advance_expiry_clock = database.advance_expiry_clock
         # The number of the open segment; 0 if there is none.
         self._open_segment = 0
 
@@ -186,26 +199,28 @@ class FrameStore:
     def _apply_retention(self, now_ms: int) -> None:
         """Delete the oldest segments if they have expired or exceed the disk budget."""
         with self._transaction() as database:
-            oldest = database.execute("SELECT until FROM segments ORDER BY number LIMIT 1").fetchone()
-            cutoff_ms = self._config.get_cutoff_ms(now_ms)
+            cutoff_ms = self._config.get_cutoff_ms(self._advance_expiry_clock(database, now_ms))
+            expired = database.execute(_DELETE_EXPIRED, {"cutoff": cutoff_ms, "future": now_ms + MAX_STEP_MS})
             used_bytes = _used_bytes(database)
-            if oldest is None or (oldest[0] > cutoff_ms and used_bytes < self._config.max_database_bytes):
+            if not expired.rowcount and used_bytes < self._config.max_database_bytes:
                 return
             (compressed_bytes,) = database.execute("SELECT coalesce(sum(length(body)), 0) FROM segments").fetchone()
             values = {
-                "first": cutoff_ms,
                 "max_bytes": self._config.max_database_bytes * RETENTION_FILL_RATIO - used_bytes + compressed_bytes,
             }
-            query = """DELETE FROM segments WHERE body IS NOT NULL AND (until < :first OR number IN (
+            query = """DELETE FROM segments WHERE body IS NOT NULL AND number IN (
                 SELECT number FROM (SELECT number, sum(length(body)) OVER (ORDER BY number DESC) AS size FROM segments)
-                WHERE size > :max_bytes))"""
+                WHERE size > :max_bytes)"""
             database.execute(query, values)
-            (cutoff_ms,) = database.execute("SELECT min(begin) FROM segments").fetchone()
-            database.execute("DELETE FROM marks WHERE at < ?", [cutoff_ms])
+            first_ms, last_ms = database.execute(
+                "SELECT min(begin), max(until) + ? FROM segments", [MAX_STEP_MS]
+            ).fetchone()
+            database.execute("DELETE FROM marks WHERE at < ? OR at > ?", [first_ms, last_ms])
             for step in BUCKET_SIZES_MS:
-                database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, cutoff_ms // step])
+                database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, first_ms // step])
         with self._transaction() as database:
-            database.execute("PRAGMA incremental_vacuum").fetchall()
+            # `execute` would run only the first step of the vacuum, which frees one page.
+            database.executescript("PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(TRUNCATE);")
 
 
 def _used_bytes(database: sqlite3.Connection) -> int:

@@ -24,7 +24,7 @@ from zkbridge.features.history.messages import (
     ReadAccess,
     UnlistedRange,
 )
-from zkbridge.features.history.tree_at import format_hashes
+from zkbridge.features.history.tree_at import format_hashes, format_integers
 from zkbridge.model.visibility import ancestors, with_ancestors
 from zkbridge.protocol.base import Path
 
@@ -165,7 +165,7 @@ def _read_remnants(
         keys[path, key >> 32].append(key)
     query = _SELECT_BEFORE_HORIZON.format(
         hashes=format_hashes(path for path, _ in keys),
-        zxids=", ".join({str(zxid) for _, zxid in keys}),
+        zxids=format_integers({zxid for _, zxid in keys}),
         horizon=horizon,
     )
     for path, zxid, written, listable, end, is_restricted in database.execute(query).fetchall():

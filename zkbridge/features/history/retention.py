@@ -114,7 +114,9 @@ DELETE FROM sorted WHERE {IS_GAP} AND zxid <= $zxid
 _SELECT_HORIZON_TIME = f"""
 SELECT max(time_ms) FROM sorted WHERE zxid <= $zxid AND time_ms <= {MAX_STEP_MS} + (
     SELECT greatest($now, arg_max(time_ms, zxid)) FROM sorted WHERE zxid <= $zxid
-)
+) AND (kind = 'gap' OR coalesce(time_ms <= {MAX_STEP_MS} + (
+    SELECT max(time_ms) FROM progress WHERE rowid <= (SELECT min(rowid) FROM progress WHERE zxid >= $zxid)
+), true))
 """
 
 # Selects the zxid up to which everything has expired: the changes before the first one that has not. A misdated change
@@ -355,7 +357,7 @@ class Retention:
         size_bytes = archive.measure_bytes(database)
         if size_bytes <= self._max_bytes * ratio:
             return False
-        with self._tables.rewrite_lock:
+        with self._tables.trim_lock:
             archive.trim(database, int(self._max_bytes * ratio))
         self._tables.checkpoint(database)
         return archive.measure_bytes(database) < size_bytes

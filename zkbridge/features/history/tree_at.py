@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import OrderedDict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import duckdb
@@ -98,7 +98,7 @@ UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number <
 _SELECT_COUNTERS = f"""
 SELECT path, coalesce(any_value(cversion), 0) + count(changes.zxid), coalesce(any_value(aversion), 0),
     coalesce(max(changes.zxid), any_value(start))
-FROM (
+FROM changes RIGHT JOIN (
     SELECT creation.path, cversion, aversion, coalesce(pzxid, czxid) AS start, coalesce(pzxid, czxid - 1) AS counted
     FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($zxids::BIGINT[]) AS czxid) AS creation
     LEFT JOIN (
@@ -107,8 +107,7 @@ FROM (
             arg_max(pzxid, time_ms) AS pzxid
         FROM counters WHERE time_ms <= $at GROUP BY parent, name, czxid
     ) AS counters USING (path, czxid)
-) AS znodes
-LEFT JOIN changes ON changes.parent = path AND changes.name <> '' AND changes.kind IN ('created', 'deleted')
+) AS znodes ON changes.parent = path AND changes.name <> '' AND changes.kind IN ('created', 'deleted')
     AND changes.zxid > counted AND changes.time_ms <= $at AND changes.number < {MIN_RECONCILED_NUMBER}
 GROUP BY path
 """
@@ -310,7 +309,7 @@ class PastTreeReader:
         The SQL condition ``where`` restricts the query to the relevant paths, because one transaction can change many
         znodes.
         """
-        zxids = ", ".join({str(sort_key >> 32) for sort_key in sort_keys}) or "NULL"
+        zxids = format_integers({sort_key >> 32 for sort_key in sort_keys})
         records = self._query(f"SELECT {self._columns_without_data} FROM changes WHERE {where} AND zxid IN ({zxids})")
         rows = (Row(*record) for record in records)
         return [row for row in rows if (row.zxid << 32) + row.number in sort_keys]
@@ -355,12 +354,18 @@ class PastTreeReader:
 
 
 def format_hashes(paths: Iterable[Path]) -> str:
-    """Return the paths' hashes as an SQL list, computed like the macro ``hash_path``.
-
-    To find a few rows, a list of literals is much faster in DuckDB than a join.
-    """
+    """Return the paths' hashes for an IN clause, computed like the macro ``hash_path``."""
     hashes = {hashlib.md5(path.encode(), usedforsecurity=False).digest() for path in paths}
-    return ", ".join(str(int.from_bytes(digest[8:12], "little")) for digest in hashes) or "NULL"
+    return format_integers({int.from_bytes(digest[8:12], "little") for digest in hashes}, "UINTEGER")
+
+
+def format_integers(values: Collection[int], column_type: str = "BIGINT") -> str:
+    """Return the contents of an IN clause that DuckDB evaluates before it reads a row's other columns.
+
+    It does so for a subquery, but for a list of literals only if that is short.
+    """
+    literals = ", ".join(map(str, values)) or "NULL"
+    return literals if len(values) < 5 else f"SELECT unnest('[{literals}]'::{column_type}[])"
 
 
 def _position_of(row: Row) -> tuple[int, int]:

@@ -104,7 +104,14 @@ class SessionsFeature:
     def persist(self, records: RecordStore) -> None:
         ended = self.ended
         records.register(
-            Collection("ended-sessions", EndedSession, ended.list_records, ended.restore, lambda: ended.changed.count)
+            Collection(
+                "ended-sessions",
+                EndedSession,
+                ended.list_records,
+                ended.restore,
+                lambda: ended.changed.count,
+                ended.discard,
+            )
         )
 
     async def _read_ended(self, query: ReadEndedSessions) -> EndedSessions:

@@ -89,10 +89,14 @@ export function renderFailovers(history: readonly Leadership[], now: number): un
       <p class="pane-note">No failover since ${formatPointInTime(firstTerm.since, now)}. There is no earlier data.</p>`;
   }
   const hiddenCount = failovers.length - MAX_LISTED_FAILOVERS;
-  const overflowNote = html`<p class="pane-note">and ${formatCount(hiddenCount)} more in the last 24 hours</p>`;
+  const items = failovers.map((failover) => renderFailover(failover, now));
+  const overflowNote = html`<details>
+    <summary class="pane-note">${formatCount(hiddenCount)} more</summary>
+    <ul class="failovers">${items.slice(MAX_LISTED_FAILOVERS)}</ul>
+  </details>`;
   return html`${heading}
     <ul class="failovers">
-      ${failovers.slice(0, MAX_LISTED_FAILOVERS).map(renderFailover)}
+      ${items.slice(0, MAX_LISTED_FAILOVERS)}
     </ul>
     ${hiddenCount > 0 ? overflowNote : nothing}
     <p class="pane-note">ZooKeeper does not show the downtime of a failover.</p>`;
@@ -116,7 +120,7 @@ export function findFailovers(history: readonly Leadership[]): LeaderChange[] {
   return failovers;
 }
 
-function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResult {
+function renderFailover({ previousLeader, newTerm }: LeaderChange, now: number): TemplateResult {
   const { leader } = newTerm;
   const change =
     previousLeader === leader
@@ -128,7 +132,7 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange): TemplateResu
     ? "Not observed. It happened at or before this time"
     : formatFailoverTiming(newTerm.failover);
   return html`<li>
-    <time>${formatTimeOfDay(newTerm.since)}</time>
+    <time>${formatPointInTime(newTerm.since, now)}</time>
     <span>${change}${newTerm.timeline ? `, timeline ${newTerm.timeline}` : nothing} <small>${timing}</small></span>
   </li>`;
 }

@@ -96,8 +96,10 @@ export type MetricPeriod = Pick<IncidentReport, "since" | "until" | "charts">;
 
 /** Converts the metrics of a period, in which each series is a list of points, to the same form as the live charts. */
 export function parsePeriod({ since, until, charts: { step_ms: step, series } }: MetricPeriod): ChartData {
-  const firstBucket = Math.floor(since / step);
-  const length = Math.ceil(until / step) - firstBucket;
+  // Coarse charts also have points around the period.
+  const ends = series.flatMap(({ points }) => [...points.slice(0, 1), ...points.slice(-1)].map(([at]) => at / step));
+  const firstBucket = Math.min(Math.floor(since / step), ...ends);
+  const length = Math.max(Math.ceil(until / step) - 1, ...ends) + 1 - firstBucket;
   const times = Array.from({ length }, (_, index) => ((firstBucket + index) * step) / 1000);
   const allSeries = series.map(({ server, subject, points }): TimeSeries => {
     const pointsByBucket = new Map(points.map((point) => [point[0] / step, point]));

@@ -5,7 +5,7 @@ import { customElement, property, queryAll, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { repeat } from "lit/directives/repeat.js";
 import { clamp } from "../../format/numbers";
-import { formatTimeOfDay } from "../../format/times";
+import { formatPointInTime } from "../../format/times";
 import type { Charts, Servers } from "../../live/protocol";
 import { AppComponent } from "../app_component";
 import { ClockController } from "../clock";
@@ -25,12 +25,14 @@ import { type MetricChart, renderMetricTable } from "./metric_chart";
 import { renderMissingSource } from "./missing_metrics";
 import "./metric_charts.css";
 
-const RANGES = ["10m", "2h", "24h"] as const;
+const RANGES = ["10m", "2h", "24h", "30d"] as const;
 
-const RANGE_LABELS: Record<Charts["span"], { label: string; description: string }> = {
-  "10m": { label: "10 min", description: "the last 10 minutes" },
-  "2h": { label: "2 h", description: "the last 2 hours" },
-  "24h": { label: "24 h", description: "the last 24 hours" },
+/** `delay` is how long the first values take to appear. */
+const RANGE_LABELS: Record<Charts["span"], { label: string; description: string; delay: string }> = {
+  "10m": { label: "10 min", description: "the last 10 minutes", delay: "a few seconds" },
+  "2h": { label: "2 h", description: "the last 2 hours", delay: "a few seconds" },
+  "24h": { label: "24 h", description: "the last 24 hours", delay: "a minute or two" },
+  "30d": { label: "30 d", description: "the last 30 days", delay: "half an hour" },
 };
 
 /** How many buckets each key moves the cursor. */
@@ -42,9 +44,6 @@ const CURSOR_STEPS: Record<string, number> = {
   Home: -Infinity,
   End: Infinity,
 };
-
-/** With longer buckets, the first values take minutes rather than seconds to appear. */
-const MAX_SHORT_BUCKET_MS = 10_000;
 
 /** The parsed chart data, and the inputs for which it is valid. */
 interface ParsedCharts {
@@ -138,14 +137,14 @@ export class MetricCharts extends AppComponent {
     const data = this.parsed?.data;
     if (!data || cursorIndex === null || cursorIndex >= data.times.length) return "";
     const timeMs = data.times[cursorIndex]! * 1000;
-    return `at ${formatTimeOfDay(timeMs)}${data.hasData[cursorIndex] ? "" : ": no data"}`;
+    return `at ${formatPointInTime(timeMs, this.view.now)}${data.hasData[cursorIndex] ? "" : ": no data"}`;
   }
 
   private renderPlaceholder(): TemplateResult {
-    if (this.period) return renderMessage("No metrics are stored for this period. They are kept for 24 hours.");
+    if (this.period) return renderMessage("No metrics are stored for this period. They are kept for up to 30 days.");
     const { value, error } = this.topic;
     if (!value && error) return renderMessage(error.message);
-    const delay = value && value.step_ms > MAX_SHORT_BUCKET_MS ? "a minute or two" : "a few seconds";
+    const { delay } = RANGE_LABELS[this.range.value];
     return renderMessage(`Collecting data. The first values appear within ${delay}.`);
   }
 
@@ -255,7 +254,7 @@ export function renderStorageNote({ problem: error, persistent }: Charts): unkno
   return html`<p class="charts-note">Chart data is stored in memory and is lost when Zooscope restarts.</p>`;
 }
 
-/** The shortest time axis. It is 1 minute or 10 minutes, depending on the selected range. */
+/** The shortest time axis. It is 1, 10 or 60 minutes, depending on the selected range. */
 const MIN_BUCKET_COUNT = 60;
 
 /**
@@ -265,9 +264,9 @@ const MIN_BUCKET_COUNT = 60;
 export function fitTimeRange(charts: Charts, now: number): Charts {
   const { step_ms: step, duration_ms: length, rows = {} } = charts;
   const rowKeys = Object.keys(rows);
-  // If there is older data, an empty start is an outage, which must stay visible. Nothing older than 24 hours is
+  // If there is older data, an empty start is an outage, which must stay visible. Nothing older than 30 days is
   // retained, so for that range an outage cannot be ruled out.
-  const mayStartWithOutage = charts.has_older_data || charts.span === "24h";
+  const mayStartWithOutage = charts.has_older_data || charts.span === "30d";
   if (mayStartWithOutage || rowKeys.length === 0) return charts;
   const firstBucket = Math.min(...rowKeys.map(Number).filter(Number.isFinite));
   const collectedBucketCount = getLastBucket(rowKeys, step, now) - firstBucket + 1;

@@ -1,7 +1,7 @@
 // Draws a time series chart on a canvas. This module is loaded on demand, to keep uPlot out of the main bundle.
 import uPlot from "uplot";
 import { timeZone } from "../../format/time_zone";
-import { formatTimeOfDay } from "../../format/times";
+import { formatDayOfYear, formatTimeOfDay } from "../../format/times";
 import {
   drawGapCaptions,
   drawLimitLine,
@@ -180,7 +180,9 @@ const MIN_STEP_MS_WITHOUT_SECONDS = 5_000;
 /** The tick intervals 1, 2, 5, 10, 20, 50 and so on, for counts, which must not have fractional ticks. */
 const INTEGER_STEPS = [...Array(12).keys()].flatMap((power) => [1, 2, 5].map((factor) => factor * 10 ** power));
 /** The tick intervals of the time axis. uPlot's own skip from 1 to 5 minutes, which leaves a short period one label. */
-const TIME_STEPS_SECONDS = [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200, 86_400];
+const TIME_STEPS_SECONDS = [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200];
+const DAY_SECONDS = 86_400;
+const DATE_STEPS_SECONDS = [1, 2, 4, 7, 10, 15].map((days) => days * DAY_SECONDS);
 
 interface AxisState {
   /** `stepMs` is the time between two data points. */
@@ -204,9 +206,9 @@ export function buildAxes(getState: () => AxisState): uPlot.Axis[] {
     ...axisStyle,
     size: TIME_AXIS_HEIGHT_PX,
     gap: TIME_LABEL_GAP_PX,
-    incrs: TIME_STEPS_SECONDS,
+    incrs: [...TIME_STEPS_SECONDS, ...DATE_STEPS_SECONDS],
     space: MIN_TIME_TICK_SPACING_PX,
-    values: (_, ticks) => ticks.map((seconds) => formatTimeTick(seconds, getState().data.stepMs)),
+    values: (_, ticks, _axis, _space, interval) => ticks.map((seconds) => interval >= DAY_SECONDS ? formatDayOfYear(seconds * 1000) : formatTimeTick(seconds, getState().data.stepMs)),
   };
   const valueAxis: uPlot.Axis = {
     ...axisStyle,

@@ -33,7 +33,7 @@ class BridgeRun:
         self.records: dict[str, Record[str]] = {}
         self.previous_run_end_ms: float | None = None
         self.errors: list[ErrorInfo | None] = []
-        self.database = Database(HistoryConfig(str(directory), max_bytes), hidden)
+        self.database = Database(HistoryConfig(str(directory), max_bytes), hidden, monotonic=lambda: self.now_ms / 1000)
         self.store = RecordStore(self.database, lambda: self.now_ms)
         self.store.register(Collection("notes", str, self.records.copy, self._restore, self.records.copy))
         self.store.error_changed.connect(self.errors.append)
@@ -89,14 +89,6 @@ async def test_only_finished_records_expire_while_the_bridge_is_running(tmp_path
     run.now_ms += 31 * DAY_MS
     await run.save(new="3")
     assert (await restart(run)).values == {"ongoing": "1", "new": "3"}
-
-
-async def test_all_records_expire_while_the_bridge_is_stopped(tmp_path: Path) -> None:
-    run = await BridgeRun(tmp_path).start()
-    run.records["ongoing"] = Record(None, "1")
-    await run.save(old="2")
-    run.stop()
-    assert (await BridgeRun(tmp_path, now_ms=NOW_MS + 31 * DAY_MS).start()).values == {}
 
 
 async def test_nothing_is_written_if_the_history_is_disabled(tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.unit.zkbridge.features.applications.support import list_problems
 from tests.unit.zkbridge.features.events.support import read_events
-from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, RETENTION_MS
+from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, MISSING_RETENTION_MS, TERM_RETENTION_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 
@@ -118,8 +118,9 @@ def test_history_is_limited_by_count_and_age() -> None:
         cluster.put(f"{DB}/leader", b"", owner=1 + number % 2)
         cluster.now += 1_000
         cluster.delete(f"{DB}/leader")
+    cluster.now += TERM_RETENTION_MS - 60_000
     assert len(get_terms(cluster)) == MAX_TERMS_PER_GROUP
-    cluster.now += RETENTION_MS + 1
+    cluster.now += 60_001
     assert [leader_name for leader_name, _, _ in get_terms(cluster)] == [""], "only the ongoing vacancy must remain"
 
 
@@ -156,7 +157,7 @@ def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
     cluster.put(f"{DB}/members/pg1", b"{}", owner=3)
     assert get_missing(cluster) == [], "a member that rejoins with a new session must no longer be missing"
     cluster.delete(f"{DB}/members/pg1")
-    cluster.now += RETENTION_MS + 1
+    cluster.now += MISSING_RETENTION_MS + 1
     assert get_missing(cluster) == []
 
 

@@ -52,12 +52,12 @@ def test_series_is_dropped_when_its_last_row_expires() -> None:
     assert ring.lines == ()
 
 
-def test_setting_the_clock_back_drops_future_rows() -> None:
+def test_setting_the_clock_back_hides_future_rows_and_keeps_their_peaks() -> None:
     ring = BucketRing(1_000, 100)
     add_samples(ring, [(second * 1_000.0, {RATE: second}) for second in range(10, 20)])
     add_samples(ring, [(15_000, {RATE: 7}), (16_000, {})])
     assert list(ring.rows()) == ["10", "11", "12", "13", "14", "15"]
-    assert ring.rows()["15"] == "7"
+    assert ring.rows()["15"] == "7/11/15"
 
 
 def test_persisted_rows_are_restored_with_a_gap() -> None:

@@ -16,7 +16,7 @@ import pytest
 from zkbridge.features.history.frame_store import Chunk, FrameStore
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.protocol.recording import ReadRecordingOverview
-from zkbridge.storage.config import CHANGES_BUDGET_RATIO, DAY_MS, HistoryConfig
+from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.storage.database import DATABASE_FILE, Database
 from zkbridge.storage.directory import StorageError
 
@@ -104,11 +104,12 @@ def test_oldest_segments_are_deleted_to_fit_the_budget(store: FrameStore, tmp_pa
     assert overview.change_counts == [1] * seconds
 
 
-def test_expired_segments_are_deleted(store: FrameStore) -> None:
-    for day in (0, 20, 31):
-        start_ms = NOW + day * DAY_MS
-        store.append([Chunk(start_ms, start_ms + 1_000, frame(start_ms), is_first=True)])
-    assert read_segment(store, 0)["begin"] == NOW + 20 * DAY_MS
+def test_file_shrinks_when_the_budget_is_lowered(tmp_path: Path) -> None:
+    database = Database(HistoryConfig(str(tmp_path), 100 * MB), NO_FILTER)
+    FrameStore(database).append([Chunk(NOW, NOW, random.Random(0).randbytes(MB // 2), is_first=True)] * 6)
+    database.close().result()
+    FrameStore(open_database(tmp_path)).append([Chunk(NOW, NOW, frame(NOW), is_first=True)])
+    assert sum(file.stat().st_size for file in tmp_path.iterdir()) < MB
 
 
 def test_replaced_database_rejects_appends_until_a_new_segment_starts(store: FrameStore, database: Database) -> None:
