@@ -3,7 +3,8 @@
 - Znode changes: `change_recorder` sends the changes to a child process (`process`), which stores them in DuckDB
   (`change_store`). `messages` defines the protocol between the two processes.
 - The store's parts: `change_writer`, `reconciliation`, `retention` and `change_reader` (with `tree_at`, `aggregates`
-  and `past_access`) share the files in `change_tables` and `values`.
+  and `past_access`) share the files in `change_tables` and `values`. `lifetimes` is their index. `archive` and
+  `fair_share` keep rare changes for longer than the others.
 - Time travel: `frame_recorder` records topic values as frames in SQLite (`frame_store`). `markers` derives the markers
   on the time travel bar.
 - Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `visible_history`, which applies the

@@ -93,6 +93,11 @@ class FrameStore:
         previous_segment = self._open_segment
         try:
             if is_almost_full(self._config.directory):
+                # The recorder keeps retrying, which keeps the earlier segments expiring.
+                with self._transaction() as database:
+                    self._close_segments(database, None)
+                if chunks:
+                    self._apply_retention(chunks[-1].until_ms)
                 raise StorageError(ALMOST_FULL_REASON)
             with self._transaction() as database:
                 for chunk in chunks:
@@ -212,10 +217,9 @@ class FrameStore:
                 SELECT number FROM (SELECT number, sum(length(body)) OVER (ORDER BY number DESC) AS size FROM segments)
                 WHERE size > :max_bytes)"""
             database.execute(query, values)
-            first_ms, last_ms = database.execute(
-                "SELECT min(begin), max(until) + ? FROM segments", [MAX_STEP_MS]
-            ).fetchone()
-            database.execute("DELETE FROM marks WHERE at < ? OR at > ?", [first_ms, last_ms])
+            query = "SELECT coalesce(min(begin), :now), coalesce(max(until), :now) FROM segments"
+            first_ms, last_ms = database.execute(query, {"now": now_ms}).fetchone()
+            database.execute("DELETE FROM marks WHERE at < ? OR at > ?", [first_ms, last_ms + MAX_STEP_MS])
             for step in BUCKET_SIZES_MS:
                 database.execute("DELETE FROM counts WHERE step = ? AND at < ?", [step, first_ms // step])
         with self._transaction() as database:

@@ -92,7 +92,9 @@ export function renderFailovers(history: readonly Leadership[], now: number): un
   const items = failovers.map((failover) => renderFailover(failover, now));
   const overflowNote = html`<details>
     <summary class="pane-note">${formatCount(hiddenCount)} more</summary>
-    <ul class="failovers">${items.slice(MAX_LISTED_FAILOVERS)}</ul>
+    <ul class="failovers">
+      ${items.slice(MAX_LISTED_FAILOVERS)}
+    </ul>
   </details>`;
   return html`${heading}
     <ul class="failovers">

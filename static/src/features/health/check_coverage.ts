@@ -64,7 +64,8 @@ export function renderOverhead(
   return renderSection(
     "Zooscope",
     html`<li><b>Overhead:</b> ${load}.</li>
-      ${hasMirror ? html`<li><b>Self-check:</b> ${selfCheck}.</li>` : nothing} ${historyReach ? html`<li><b>Undo:</b> ${historyReach}</li>` : nothing}`,
+      ${hasMirror ? html`<li><b>Self-check:</b> ${selfCheck}.</li>` : nothing}
+      ${historyReach ? html`<li><b>Undo:</b> ${historyReach}</li>` : nothing}`,
   );
 }
 

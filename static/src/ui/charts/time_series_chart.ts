@@ -208,7 +208,10 @@ export function buildAxes(getState: () => AxisState): uPlot.Axis[] {
     gap: TIME_LABEL_GAP_PX,
     incrs: [...TIME_STEPS_SECONDS, ...DATE_STEPS_SECONDS],
     space: MIN_TIME_TICK_SPACING_PX,
-    values: (_, ticks, _axis, _space, interval) => ticks.map((seconds) => interval >= DAY_SECONDS ? formatDayOfYear(seconds * 1000) : formatTimeTick(seconds, getState().data.stepMs)),
+    values: (_, ticks, _axis, _space, interval) =>
+      ticks.map((seconds) =>
+        interval >= DAY_SECONDS ? formatDayOfYear(seconds * 1000) : formatTimeTick(seconds, getState().data.stepMs),
+      ),
   };
   const valueAxis: uPlot.Axis = {
     ...axisStyle,
