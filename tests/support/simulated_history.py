@@ -58,7 +58,7 @@ class SimulatedHistory:
                 self.write("data", path, data, session=session)
             elif kind == "delete":
                 self.write("deleted", path, session=session)
-            if len(self.rows) >= 2_000:
+            if len(self.rows) >= 4_000:
                 self.flush()
                 if self.store.retention.is_maintenance_due:
                     self.run()
@@ -76,7 +76,8 @@ class SimulatedHistory:
 
     def evict(self, zxid: int | None = None) -> None:
         """Move the horizon as a full disk budget would, by default to the last change."""
-        self.flush()
+        if self.rows:
+            self.flush()
         retention = self.store.retention
         with contextlib.closing(retention._database.cursor()) as database:
             retention._sort_recent(database)

@@ -17,8 +17,8 @@ from zkbridge.storage.config import CHANGES_BUDGET_RATIO, DAY_MS
 SIZE_MB = int(os.environ.get("SIZE_MB") or 100)
 DAYS = 29
 
-# What a change of the busy workload takes on disk, including its share of the large values.
-BYTES_PER_CHANGE = 90
+# What a change of the busy workload takes on disk, including its share of the large values. Measured: 112.
+BYTES_PER_CHANGE = 110
 
 
 def test_rare_changes_outlast_ten_times_the_size_limit(tmp_path: Path) -> None:

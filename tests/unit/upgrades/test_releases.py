@@ -16,11 +16,10 @@ import msgspec
 import pytest
 
 from tests import ROOT
+from tests.support.simulated_history import START_MS, SimulatedHistory
 from tests.unit.upgrades import support
 from zkbridge.bridge import Bridge, BridgeConfig
-from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS
-from zkbridge.features.history.messages import ReadChanges, Row
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.schema import TOPIC_VALUES
@@ -71,14 +70,16 @@ def test_users_tokens_jobs_and_the_audit_log_are_readable(archive: Path, tmp_pat
 
 
 @for_each_release
-def test_changes_are_readable_and_recording_continues(archive: Path, tmp_path: Path) -> None:
+def test_changes_are_readable_and_outlast_the_complete_history(archive: Path, tmp_path: Path) -> None:
     now_ms = int(support.unpack(archive, tmp_path)["stopped_at"])
-    store = ChangeStore(tmp_path / "history/saved", 1 << 30, 30, lambda: now_ms / 1000)
-    store.open()
-    store.writer.append([Row(1 << 40, 0, now_ms, "data", "/app", "config", data=b"new" * 100)], now_ms)
-    store.retention.run_maintenance()
-    values = [row.data for row in store.reader.read(ReadChanges("/app/config")).rows if row.kind != "gap"]
-    store.close()
+    with closing(SimulatedHistory(tmp_path / "history/saved")) as history:
+        history.clock_error_ms = now_ms - START_MS
+        history.zxid = 1 << 40
+        history.write("data", "/app/config", b"new" * 100)
+        history.run()
+        values = history.list_values("/app/config")
+        history.evict()
+        assert history.list_values("/app/config") == values
     assert values == [*support.SMALL_VALUES, support.LARGE_VALUE, b"new" * 100]
 
 

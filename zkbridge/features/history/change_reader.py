@@ -394,6 +394,8 @@ class ChangeReader:
         If the values exceed the request's size limits, the largest values are omitted.
         """
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            if query_int(database, "FROM pruned") and request.first_ms < query_int(database, _SELECT_HISTORY_START):
+                return TreeAndChanges(0, 0, is_before_horizon=True)
             result = PastTreeReader(database, self._values, ROW_COLUMNS).read_tree_and_changes(request)
             rows = [*result.tree, *result.rows]
             total_bytes = 0
@@ -434,6 +436,7 @@ class ChangeReader:
                     acl=acl,
                     ttl_ms=ttl,
                     zxid=position >> 32,
+                    number=to_position(position)[1],
                     version=version,
                     data=value,
                     missing=missing,

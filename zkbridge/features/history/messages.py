@@ -486,6 +486,12 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     # A lower bound for the number of the znode's next sequential child: the highest recorded number plus one. Only the
     # response to `ReadSubtree` sets it.
     sequence_counter: int = 0
+    # The `Row.number` of the last write.
+    number: int = 0
+
+    @property
+    def location(self) -> Location:
+        return self.path, (self.zxid, self.number)
 
 
 class PastSubtree(msgspec.Struct, frozen=True, tag=True):
@@ -688,6 +694,8 @@ class TreeAndChanges(msgspec.Struct, frozen=True, tag=True):
     preceding_log: list[LogEntry] = []
     # The changes and gaps after the start.
     rows: list[Row] = []
+    # Whether retention has removed changes after the start time. All other fields are then empty.
+    is_before_horizon: bool = False
 
 
 Response = (

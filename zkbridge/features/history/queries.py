@@ -12,14 +12,13 @@ from zkbridge.features.history.change_ids import find_before, format_change_id, 
 from zkbridge.features.history.messages import (
     Location,
     PastZnode,
-    Position,
     ReadChanges,
     ReadDifferences,
     ReadSubtree,
     Row,
 )
 from zkbridge.features.history.rows import MAX_RECORDED_PATH_BYTES, is_recordable
-from zkbridge.features.history.visible_history import VisibleHistory, locate_row, locate_write
+from zkbridge.features.history.visible_history import VisibleHistory, locate_row
 from zkbridge.features.sessions.commands import parse_session_id
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
@@ -168,8 +167,8 @@ class HistoryCommands:
             hint = "Choose a later one. Older changes that the history still lists can only be reverted or restored."
             raise CommandError("no-recording", message, hint)
         znodes = [znode for znode in result.znodes if not self._hidden.hides(znode.path)]
-        values = await self._check_values(request, znodes, result.before)
-        entries = [self._build_entry(znode, values, result.before) for znode in znodes]
+        values = await self._check_values(request, znodes)
+        entries = [self._build_entry(znode, values) for znode in znodes]
         return PastSubtreePage(
             entries,
             format_position(*result.before),
@@ -203,23 +202,21 @@ class HistoryCommands:
         cursor = next((znode.path for znode in result.pairs[-1] if znode is not None), "") if result.has_more else ""
         return DiffPage(diffs, gaps, cursor, restricted=values.restricted_paths)
 
-    async def _check_values(
-        self, request: ReadValues, znodes: Iterable[PastZnode], before: Position | None = None
-    ) -> CheckedValues:
+    async def _check_values(self, request: ReadValues, znodes: Iterable[PastZnode]) -> CheckedValues:
         """Recheck read access to the znodes, and raise `CommandError` if that is not possible."""
-        writes = [locate_write(znode.path, znode.zxid, before) for znode in znodes if not znode.missing]
+        writes = [znode.location for znode in znodes if not znode.missing]
         values = await self._access.check(request, writes, SUBTREE_ACL_CHECK_TIMEOUT_SECONDS)
         if not values.is_live:
             message = "Zooscope cannot verify its read access to these znodes right now."
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
         return values
 
-    def _build_entry(self, znode: PastZnode, values: CheckedValues, before: Position | None = None) -> SubtreeEntry:
+    def _build_entry(self, znode: PastZnode, values: CheckedValues) -> SubtreeEntry:
         path = znode.path
         data = znode.data
         is_ephemeral = znode.kind == "ephemeral"
         is_ttl_unknown = znode.kind == "ttl" and not znode.ttl_ms
-        missing_reason = values.get_missing_reason(locate_write(path, znode.zxid, before), znode.missing)
+        missing_reason = values.get_missing_reason(znode.location, znode.missing)
         is_withheld = bool(missing_reason) or len(data or b"") > MAX_DATA_BYTES
         acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if znode.acl else list(UNKNOWN_ACL)
         return SubtreeEntry(

@@ -260,6 +260,8 @@ class Reconciler:
                 },
             )
             self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
+            if not watermark_ms:  # The baseline has old times, but its retention period starts now.
+                self._database.execute("INSERT INTO progress VALUES (0, ?)", [request.time_ms])
             gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
             self._database.execute(INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
             bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": watermark_zxid}

@@ -40,6 +40,10 @@ ROWS_FILL_RATIO = 0.45
 # values that arrive while older ones are being deleted.
 VALUES_FILL_RATIO = 0.8
 
+# Room for DuckDB's write-ahead log, which is checkpointed at 16 MB, and for the rewriting of its last row groups.
+LOG_RESERVE_RATIO = 0.12
+MAX_LOG_RESERVE_BYTES = 32_000_000
+
 # The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
 EVICTION_RATIO = 0.2
 
@@ -198,6 +202,7 @@ class Retention:
         self._values = tables.values
         self._writer = writer
         self._max_bytes = max_bytes
+        self._usable_bytes = max_bytes - min(max_bytes * LOG_RESERVE_RATIO, MAX_LOG_RESERVE_BYTES)
         self._retention_days = retention_days
         self._clock = clock
         with translate_errors():
@@ -222,7 +227,7 @@ class Retention:
             if self.is_maintenance_due or query_int(database, "SELECT count(*) FROM recent") > SORT_THRESHOLD_ROWS:
                 self._sort_recent(database)
             self._expire_if_due(database)
-            if self._measure(database).total_bytes > self._max_bytes:
+            if self._measure(database).total_bytes > self._usable_bytes:
                 self._sort_recent(database)
                 while self._free_space(database):
                     pass
@@ -294,13 +299,13 @@ class Retention:
         This ensures that a burst of large values cannot evict rows, and vice versa.
         """
         row_bytes, value_bytes, total_bytes = self._measure(database)
-        if total_bytes <= self._max_bytes:
+        if total_bytes <= self._usable_bytes:
             return False
         if self.is_maintenance_due:  # A burst must not make current values expire while replaced ones are waiting.
             self._sort_recent(database)
         # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
         # blocks, removing rows would not help, so large values are expired instead.
-        if value_bytes > row_bytes or row_bytes + value_bytes <= self._max_bytes:
+        if value_bytes > row_bytes or row_bytes + value_bytes <= self._usable_bytes:
             return self._expire_replaced_values(database) or self._expire_current_values(database)
         # A large tree's last states cannot be evicted, and must not leave the large values all the remaining space.
         unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
@@ -357,6 +362,7 @@ class Retention:
         size_bytes = archive.measure_bytes(database)
         if size_bytes <= self._max_bytes * ratio:
             return False
+        self._tables.checkpoint(database)  # Otherwise the log would hold two copies of a small archive.
         with self._tables.trim_lock:
             archive.trim(database, int(self._max_bytes * ratio))
         self._tables.checkpoint(database)

@@ -90,6 +90,9 @@ class TreePlaybackCommands:
         recording = await self._history.read_tree_and_changes(
             ReadTreeAndChanges(first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, max_value_bytes, MAX_DATA_BYTES)
         )
+        if recording.is_before_horizon:
+            hint = "Choose a later start. Health shows how far back the history reaches."
+            raise CommandError("no-recording", "This time range starts before the complete history.", hint)
         for noun, count, limit in (
             ("znodes", recording.znode_count, MAX_ZNODES),
             ("changes", recording.change_count, MAX_CHANGES),

@@ -143,7 +143,7 @@ class VisibleHistory:
     async def _filter_znodes(
         self, znodes: Sequence[PastZnode | None], *, before: Position | None = None, at_ms: int | None = None
     ) -> list[PastZnode | None]:
-        writes = (locate_write(znode.path, znode.zxid, before) for znode in znodes if znode)
+        writes = (znode.location for znode in znodes if znode)
         access = iter(await self._read_access(writes, before=before, at_ms=at_ms))
         return [znode and _filter_znode(znode, next(access)) for znode in znodes]
 
@@ -163,9 +163,9 @@ def locate_row(row: Row) -> Location:
     return join(row.parent, row.name) if row.name else "/", (row.zxid, row.number)
 
 
-def locate_write(path: Path, zxid: int, before: Position | None = None) -> Location:
-    """Locate a transaction's last write to a znode, or its last one ahead of the position ``before``."""
-    return path, (zxid, (before[1] if before is not None and before[0] == zxid else GAP_NUMBER) - 1)
+def locate_write(path: Path, zxid: int) -> Location:
+    """Locate a transaction's last write to a znode."""
+    return path, (zxid, GAP_NUMBER - 1)
 
 
 def _filter_row(row: Row, access: PastAccess) -> Row | None:

@@ -6,6 +6,7 @@ A "vacancy" is a period without a leader. It is recorded as a term with an empty
 from __future__ import annotations
 
 from itertools import permutations
+from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -17,6 +18,9 @@ from tests.unit.zkbridge.features.events.support import read_events
 from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, MISSING_RETENTION_MS, TERM_RETENTION_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
+from zkbridge.storage.config import DAY_MS, HistoryConfig
+from zkbridge.storage.database import Database
+from zkbridge.storage.records import RecordStore
 
 DB = "/service/db"
 MEMBERS = {f"{DB}/members/pg{number}": number for number in (1, 2)}
@@ -122,6 +126,24 @@ def test_history_is_limited_by_count_and_age() -> None:
     assert len(get_terms(cluster)) == MAX_TERMS_PER_GROUP
     cluster.now += 60_001
     assert [leader_name for leader_name, _, _ in get_terms(cluster)] == [""], "only the ongoing vacancy must remain"
+
+
+async def test_terms_expire_with_the_retention_period_but_not_with_a_clock_jump(tmp_path: Path) -> None:
+    cluster = create_patroni(SimulatedCluster(lab=False))
+    cluster.put(f"{DB}/leader", b"pg1", owner=1)
+    cluster.advance(1_000).delete(f"{DB}/leader")
+    config = HistoryConfig(str(tmp_path), 1 << 30, retention_days=7)
+    database = Database(config, cluster.context.hidden, lambda: cluster.now / 1000)
+    error_days = 0
+    records = RecordStore(database, lambda: cluster.now + error_days * DAY_MS)
+    cluster.features.applications.history.persist(records)
+    term_counts = []
+    for days, error_days in ((0, 0), (0, 365), (0, 0), (6, 0), (2, 0)):  # noqa: B007
+        cluster.now += days * DAY_MS
+        await records.synchronize()
+        term_counts.append(len(get_terms(cluster)))
+    database.close().result()
+    assert term_counts == [2, 2, 2, 2, 1]
 
 
 def test_shared_lock_has_neither_a_term_nor_a_vacancy() -> None:

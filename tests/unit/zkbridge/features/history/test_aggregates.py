@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from tests.support.simulated_history import SimulatedHistory
+from zkbridge.features.history import aggregates
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
@@ -156,3 +159,14 @@ def test_diff_reports_only_gaps_that_contain_the_start_or_end_time(store: Change
     assert store.reader.read_differences(ReadDifferences("/a", NOW + 2, NOW + 70)).gaps == []
     result = store.reader.read_differences(ReadDifferences("/a", NOW + 20, NOW + 70))
     assert (result.gaps, result.since_ms) == ([(NOW + 5, NOW + 50)], NOW)
+
+
+def test_sampled_subtrees_have_exact_figures(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(aggregates, "SAMPLE_ROWS", 500)
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for number in range(1_001):
+            history.write("created", f"/locks/{number}/lock")
+            history.write("data", "/locks-taken")
+        history.flush()
+        stats = history.store.reader.read_write_stats(ReadWriteStats())
+    assert {subtree.path: subtree.writes for subtree in stats.subtrees} == {"/locks": 1_001, "/locks-taken": 1_001}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import string
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from tests.support.rare_changes import RareChanges
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands
 from zkbridge.features.history import retention
-from zkbridge.features.history.messages import ReadAccess, ReadChanges, ReadReach
+from zkbridge.features.history.messages import ReadAccess, ReadChanges, ReadReach, ReadTreeAndChanges
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
 from zkbridge.storage.config import DAY_MS
@@ -122,6 +123,7 @@ async def test_only_the_list_and_a_restore_read_the_archive_and_both_say_so(hist
     assert ([entry.data for entry in page.entries], page.is_incomplete) == ([b"value"], True)
     with pytest.raises(CommandError, match="complete history"):
         await commands.subtree(ReadPastSubtree("/a", changes[1].id))
+    assert history.store.reader.read_tree_and_changes(ReadTreeAndChanges(1, 2, 9, 9, 9, 9)).is_before_horizon
 
 
 def test_versions_expire_from_their_end_without_any_further_change(history: SimulatedHistory, tmp_path: Path) -> None:
@@ -148,3 +150,19 @@ def test_purge_covers_the_archive(history: SimulatedHistory, tmp_path: Path) -> 
     assert history.restore("/a") | history.restore("/r/small") == {"/a": b"kept", "/r/small": "was-redacted"}
     assert "secret" not in repr(history.store.reader.read(ReadChanges("/", recursive=True, include_archive=True)))
     assert not [file.name for file in tmp_path.iterdir() if b"secret" in file.read_bytes()]
+
+
+@pytest.mark.thorough
+def test_requests_are_answered_during_evictions(history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.00002)
+    history.write("created", "/a", b"rare" * 100)
+    history.write("deleted", "/a")
+    with ThreadPoolExecutor(1) as maintenance:
+        for _ in range(5):
+            add_noise(history, "queue", 200)
+            history.flush()
+            eviction = maintenance.submit(history.evict)
+            while not eviction.done():
+                history.flush()
+                assert history.restore("/a") == {"/a": b"rare" * 100}
+            eviction.result()

@@ -113,6 +113,19 @@ async def test_relaxed_acl_reveals_only_what_is_left_in_full_pages(store: Change
     assert [change.data for change in page.changes] == [b"top", b"old-value", None, b"left", None]
 
 
+async def test_write_during_a_recursive_delete_is_checked_like_any_other(store: ChangeStore) -> None:
+    later = [
+        row(11, "created", "/vault/key/child", readable=True),
+        row(12, "deleted", "/vault/key/child"),
+        row(12, "data", "/vault/key", b"never", number=1),
+        row(12, "deleted", "/vault/key", number=2),
+        row(13, "acl", "/vault", readable=True),
+    ]
+    history = History(store, [*PROTECTED, *later], Znode(czxid=2))
+    page = await history.commands.subtree(ReadPastSubtree("/vault/key", hex(12)))
+    assert [entry.missing_reason for entry in page.entries] == ["was-unreadable"]
+
+
 async def test_restart_does_not_record_concealed_znodes_as_deleted(store: ChangeStore) -> None:
     history = History(store, CREATED, UNREADABLE)
     store.writer.append(CONCEALED[:1], 0)  # The learner is faster than the reconciliation.
