@@ -12,6 +12,7 @@ import errno
 import os
 import sqlite3
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -31,6 +32,9 @@ from zkbridge.storage.expiry import MAX_STEP_MS
 from zkbridge.storage.file_format import FileFormat, FormatError
 
 CHANGES_FILE = "changes.duckdb"
+
+CHECKPOINT_TIMEOUT_SECONDS = 60.0
+CHECKPOINT_RETRY_SECONDS = 0.05
 
 ROW_COLUMNS = {
     "zxid": "BIGINT",
@@ -266,8 +270,20 @@ class ChangeTables:
             yield
 
     def checkpoint(self, database: duckdb.DuckDBPyConnection) -> None:
-        with self._write_lock:
-            database.execute("CHECKPOINT")
+        """Run a checkpoint, once the queries have ended that began before the last write.
+
+        FORCE CHECKPOINT would hold up all other requests while it waits.
+        """
+        deadline = time.monotonic() + CHECKPOINT_TIMEOUT_SECONDS
+        while True:
+            try:
+                with self._write_lock:
+                    database.execute("CHECKPOINT")
+                return
+            except duckdb.TransactionException:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(CHECKPOINT_RETRY_SECONDS)
 
     def advance_watermark(self, zxid: int, until_ms: int) -> None:
         self.correct_watermark(until_ms)

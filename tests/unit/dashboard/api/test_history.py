@@ -45,6 +45,7 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
     assert method == "history.read"
     assert username
     assert params == {
+        "include_archive": True,
         "path": "/a",
         "recursive": True,
         "kind": "deleted",
@@ -69,6 +70,7 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
         "version": 0,
         "writes": 1,
         "is_zxid_exact": True,
+        "is_archived": False,
         "data": "AA==",
         "missing_reason": "",
         "acl": None,
