@@ -132,6 +132,8 @@ function renderZxidCell({ zxid, is_zxid_exact: isZxidExact = true }: Change): Te
 }
 
 const PAGE_SIZE = 200;
+/** Beyond this many older changes, each new change displaces the oldest. Scrolling loads it again. */
+const MAX_ACCUMULATED_CHANGES = 5_000;
 
 /**
  * Joins recent and older znode changes into one list, newest first.
@@ -175,15 +177,21 @@ export class ChangeBuffer {
     const continuesPreviousValue = newOldestIndex >= 0;
     if (!continuesPreviousValue) {
       // This happens after time travel, for example.
-      this.older = [];
-      this.oldestId = "";
-      this.isHistoryExhausted = false;
+      this.truncateOlder(0);
     } else if (this.older.length) {
       // The topic holds a limited number of changes. Keep those that it has dropped, so that no change is missing
       // between `recent` and `older`.
       const droppedChanges = previous.slice(newOldestIndex + 1);
+      const maxLength = Math.max(MAX_ACCUMULATED_CHANGES, this.older.length);
       this.older = [...droppedChanges, ...this.older];
+      if (this.older.length > maxLength && !this.isLoading) this.truncateOlder(maxLength);
     }
+  }
+
+  private truncateOlder(length: number): void {
+    this.older = this.older.slice(0, length);
+    this.oldestId = "";
+    this.isHistoryExhausted = false;
   }
 
   /** Appends the next page of the history. */
@@ -206,7 +214,7 @@ export class ChangeBuffer {
     const listed = new Set(this.changes.map(formatKey));
     const pastChanges = page.filter((change) => !isStartOfHistory(change) && !listed.has(formatKey(change))).reverse();
     // The IDs count down from -1, so they cannot collide with those of the topic.
-    const firstId = -this.older.length - 1;
+    const firstId = Math.min(0, this.older.at(-1)?.id ?? 0) - 1;
     this.older = [...this.older, ...pastChanges.map((change, index) => toChange(change, firstId - index))];
   }
 }

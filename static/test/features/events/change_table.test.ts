@@ -91,6 +91,17 @@ it("lists recent changes and then older ones from the history, newest first", as
   expect(getZxids(buffer)).toEqual(["0x5", "0x4", "0x3", "0x2", "0x1"]);
 });
 
+it("stops growing while it follows a busy cluster, and can load the displaced changes again", async () => {
+  const { buffer, recording } = createBuffer();
+  await buffer.loadOlder(recording);
+  const lengths = [0, 1, 2, 3, 4].map((step) => {
+    buffer.setRecent(topicValue(Array.from({ length: 2_001 }, (_, index) => 3 + step * 2_000 + index)));
+    return buffer.changes.length;
+  });
+  expect(lengths[4]).toBe(lengths[3]);
+  expect(buffer.canLoadOlder).toBe(true);
+});
+
 it("stops loading at the end of the history", async () => {
   const { buffer, recording, cursors } = createBuffer();
   buffer.setRecent(topicValue([]));
