@@ -76,6 +76,8 @@ class BusyWorkload:
         self._streams = [
             self._start(shape, changes_per_second * share / self._weights[-1]) for shape, share in shares.items()
         ]
+        # Take the locks last, so that they are not held for the whole setup.
+        self.setup.sort(key=lambda operation: "-lock-" in operation.path)
         self._owed = [0] * len(shares)
         self._step: deque[Operation] = deque()
 

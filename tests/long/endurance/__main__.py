@@ -37,7 +37,8 @@ SAMPLES_PER_STAGE = 3
 SAMPLE_INTERVAL_MS = 3_000
 
 # Tabs that paint every frame without a GPU would need several cores. They still receive every update.
-ONE_FRAME_PER_SECOND_SCRIPT = "window.requestAnimationFrame = (run) => setTimeout(() => run(performance.now()), 1000)"
+ONE_FRAME_PER_SECOND_SCRIPT = """window.requestAnimationFrame = (run) =>
+    setTimeout(() => (window.isMeasured ? requestAnimationFrame(run) : run(performance.now())), 1000)"""
 
 # The run proves nothing if the machine could not generate the load.
 MIN_SHARE_OF_RATE = 0.8
@@ -62,11 +63,13 @@ def measure_process(process: psutil.Process, census_directory: Path) -> dict[str
 def measure_page(page: Page) -> dict[str, Counter[str]]:
     expect(page.locator(".connection .state-label")).to_have_text("LIVE", timeout=TIMEOUT_SECONDS * 1000)
     session = page.context.new_cdp_session(page)
+    page.evaluate("window.isMeasured = true")  # A render after the collection would leave new garbage.
     session.send("HeapProfiler.collectGarbage")
     figures = {
         "DOM nodes": Counter({"": session.send("Memory.getDOMCounters")["nodes"]}),  # Includes detached nodes.
         "JS heap (kB)": Counter({"": session.send("Runtime.getHeapUsage")["usedSize"] // 1_000}),
     }
+    page.evaluate("window.isMeasured = false")
     session.detach()
     return figures
 
