@@ -9,8 +9,9 @@ from typing import NamedTuple
 # How much each measure may grow in the second half of the run. RSS depends on the allocator, so it has no limit.
 TOLERANCES = {"objects": 1_500, "open files": 5, "DOM nodes": 300, "JS heap (kB)": 500}
 
-# These have limits, but take longer to reach them than the test runs. Their objects are only reported.
+# These have limits, but do not settle while the test runs. Their objects are only reported.
 SLOW_CACHES = (
+    "ChangeLog._entries",  # MAX_LOG_ENTRIES. Changes that arrive together share objects, so the count varies.
     "ClientNames._names",  # MAX_NAMES
     "EventLog._events",  # MAX_EVENTS_PER_CATEGORY
     "EndedSessionLog._categories",  # MAX_SESSIONS_PER_CATEGORY
