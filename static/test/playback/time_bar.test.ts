@@ -187,7 +187,7 @@ it("places at most four ticks at round times, and labels midnight with the date"
 });
 
 it("clips histogram buckets that extend beyond the track", () => {
-  const root = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+  const root = document.createDocumentFragment();
   const layout = { height: 44, baseline: 30, maxBarHeight: 20, tickLabelY: 42 };
   const trackWidth = 1_800;
   const handleX = trackWidth;
