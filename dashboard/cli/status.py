@@ -156,18 +156,20 @@ def build_application_rows(applications: list[Json]) -> list[list[object]]:
         return "unconfirmed" if app["is_unconfirmed"] else str(app["state"])
 
     rows: list[list[object]] = []
-    similar: dict[tuple[str, str], list[Json]] = {}
+    similar: dict[str, list[Json]] = {}
     for app in applications:
-        similar.setdefault((app["application"], get_state(app)), []).append(app)
+        if get_state(app) not in ("warning", "critical"):
+            similar.setdefault(app["application"], []).append(app)
     for app in applications:
         state = get_state(app)
-        instances = similar[app["application"], state]
+        instances = similar.get(app["application"], [])
         if state in ("warning", "critical") or len(instances) <= MAX_ROWS_PER_TYPE:
             rows.append([app["application"] or app["name"], app["path"], state, app["leader"], len(app["members"])])
         elif app is instances[0]:
             name = app["application"] or "Unrecognized layouts"
             member_count = sum(len(instance["members"]) for instance in instances)
-            rows.append([name, f"{len(instances):,} instances", state, "", member_count])
+            states = ", ".join(sorted(set(map(get_state, instances))))
+            rows.append([name, f"{len(instances):,} instances", states, "", member_count])
     return rows
 
 
