@@ -128,11 +128,11 @@ class RestartPlan:
         return self.value.ended_at is not None
 
     def on_clock_step(self, step_ms: Ms) -> None:
-        if self.value is not None:
+        if self.value is not None and self.value.ended_at is None:
             servers = {
                 key: shift_fields(entry, step_ms, "down_at", "up_at") for key, entry in self.value.servers.items()
             }
-            progress = shift_fields(self.value, step_ms, "started_at", "ended_at")
+            progress = shift_fields(self.value, step_ms, "started_at")
             self.value = msgspec.structs.replace(progress, servers=servers)
 
     def _require_in_progress(self) -> RollingRestart:

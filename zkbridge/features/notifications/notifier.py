@@ -118,6 +118,8 @@ class Notifier:
 
     def on_clock_step(self, step_ms: Ms) -> None:
         self._started_at_ms = shift(self._started_at_ms, step_ms)
+        for outbox in self.outboxes.values():
+            outbox.on_clock_step(step_ms)
 
 
 def _create_collection(outbox: Outbox) -> Collection[Alert]:

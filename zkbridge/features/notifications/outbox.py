@@ -24,6 +24,7 @@ from zkbridge.features.notifications.messages import (
     describe_end,
 )
 from zkbridge.features.notifications.receivers import Failure, Receiver, record_attempt
+from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
@@ -136,6 +137,12 @@ class Outbox:
                 with contextlib.suppress(TimeoutError):  # A new notification ends the delay.
                     async with asyncio.timeout(add_jitter(backoff.fail())):
                         await self._wake.wait()
+
+    def on_clock_step(self, step_ms: Ms) -> None:
+        for name, alert in self.alerts.items():
+            firing = shift_fields(alert.firing, step_ms, "since", "at")
+            resolution = alert.resolution and shift_fields(alert.resolution, step_ms, "since", "at")
+            self.alerts[name] = replace(alert, firing=firing, resolution=resolution)
 
     async def deliver_next(self, now_ms: Ms) -> bool:
         """Try once to deliver the most urgent notification, and return whether that succeeded. One must be due."""

@@ -300,3 +300,13 @@ async def test_standby_resolves_what_it_sent_while_in_doubt(receiver: Receiver) 
         await run.evaluate(outage)
         run.is_standby = True
         assert await run.evaluate(resolve(outage), make_problem("disk")) == [("chat", "outage", "resolved")]
+
+
+async def test_resolution_has_the_true_duration_after_a_clock_step(receiver: Receiver) -> None:
+    problem = make_problem("disk")
+    async with start(receiver) as run:
+        await run.evaluate(problem)
+        run.now += 3_600_000
+        run.notifier.on_clock_step(3_600_000)
+        await run.evaluate(replace(resolve(problem), since=3_601_000.0, resolved_at=3_609_000.0))
+        assert "after 8" in receiver.received[0]["message"]
