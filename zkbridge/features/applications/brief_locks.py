@@ -66,7 +66,7 @@ class NewContenders:
         self._checked_at = now_ms
         added, self._added = self._added, {}
         for path, ctime in added.items():
-            if ctime is not None and now_ms - ctime >= self.wait_ms:
+            if is_live and ctime is not None and now_ms - ctime >= self.wait_ms:
                 yield path
             else:
                 self._seen_at[path] = self._live_ms

@@ -64,6 +64,9 @@ UNRECOGNIZED_RETENTION_MS = 60_000
 # How long an application is retained once none of its znodes match its patterns.
 EMPTY_RETENTION_MS = 24 * 3_600_000
 
+# How long a generic lock is retained after one slow holder. See `retain_lock`.
+LOCK_RETENTION_MS = 60_000
+
 _RESERVED_PREFIX = "/zookeeper/"
 
 _build_index = lru_cache(4)(DeclarationIndex)
@@ -104,6 +107,7 @@ class ApplicationDetector:
         self._empty_since: dict[str, Ms] = {}
         self._deferred_since: dict[str, Ms] = {}
         self._monitored_paths: Set[str] = frozenset()
+        self._retained_locks: set[str] = set()
 
         self.required_znodes = RequiredZnodes()
         self.known = KnownApplications()
@@ -148,7 +152,7 @@ class ApplicationDetector:
 
     def rescan(self) -> None:
         """Rebuild all indexes after the whole tree was reread."""
-        self._dirty = set(self._groups) | set(self._pinned)
+        self._dirty = {*self._groups, *self._pinned, *self._retained_locks}
         for pattern in self._index.default_roots:
             self._dirty.update(expand_pattern(self._tree, "/", pattern))
         self._dirty |= self._matches.rescan()
@@ -193,6 +197,10 @@ class ApplicationDetector:
         """Examine the locks at these paths without waiting for a contender that lasts."""
         self._dirty |= paths ^ self._monitored_paths
         self._monitored_paths = paths
+
+    def retain_lock(self, path: str) -> None:
+        """Treat a lock that has had a long term like any other application, until it is gone."""
+        self._retained_locks.add(path)
 
     def next_fetches(self, now: Ms, limit: int) -> list[str]:
         """Return the paths of the znodes whose full data is needed. Fetch that data and pass it to `on_full_data`."""
@@ -256,9 +264,7 @@ class ApplicationDetector:
         previous: dict[str, Group | None] = {}
         monotonic_ms = self._to_monotonic(now)
         expired = {
-            path
-            for path, since in self._empty_since.items()
-            if monotonic_ms - since >= (EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS)
+            path for path, since in self._empty_since.items() if monotonic_ms - since >= self._get_retention_ms(path)
         }
         self._tallies.start_refresh()
         self._dirty |= expired
@@ -316,7 +322,7 @@ class ApplicationDetector:
         group_paths = {parent_of(path), *(group_path for group_path, _ in self._index.match_member(path, b""))}
         return not group_paths.isdisjoint(self._dirty)
 
-    def is_brief_lock(self, path: str) -> bool:
+    def _is_brief_lock(self, path: str) -> bool:
         """Return whether there is a generic lock at ``path``, none of whose contenders has lasted yet."""
         return path not in self._monitored_paths and self._new_contenders.are_alone_at(path)
 
@@ -461,6 +467,7 @@ class ApplicationDetector:
                 self._dirty.add(path)
         if has_expired:
             del self._empty_since[path]
+            self._retained_locks.discard(path)
             self._reader.forget_declaration(path)
         elif path not in self._dirty or self._is_throttled(path, self._to_monotonic(now)):
             return
@@ -474,6 +481,7 @@ class ApplicationDetector:
                 self.known.remember(path, group.layout, has_members=bool(group.members))
         else:
             self._groups.pop(path, None)
+            self._retained_locks.discard(path)
             if self._tree.get(path) is None:
                 self._evaluated_at.pop(path, None)
         if group is not None and self._is_empty(path, group):
@@ -483,7 +491,7 @@ class ApplicationDetector:
 
     def _read_group(self, path: str, previous_group: Group | None, now: Ms) -> Group | None:
         is_excluded = f"{path}/".startswith(_RESERVED_PREFIX) or _is_too_deep(path)
-        is_excluded |= previous_group is None and self.is_brief_lock(path)
+        is_excluded |= previous_group is None and path not in self._retained_locks and self._is_brief_lock(path)
         if is_excluded or self._tree.get(path) is None or self.enclosing_application(path):
             self._reader.forget(path, now)
             return None
@@ -493,14 +501,19 @@ class ApplicationDetector:
     def _is_empty(self, path: str, group: Group) -> bool:
         """Return whether the znodes that identified the group are gone.
 
-        Such a group is removed after `EMPTY_RETENTION_MS` or, if it is unrecognized, after `UNRECOGNIZED_RETENTION_MS`.
+        Such a group is removed after `_get_retention_ms`.
         """
         if path in self._pinned:
             return False
         is_recognized = bool(group.kind)
         if is_recognized:
-            return not self._matches.get(path) or self.is_brief_lock(path)
+            return not self._matches.get(path) or self._is_brief_lock(path)
         return not _has_several_sessions(group)
+
+    def _get_retention_ms(self, path: str) -> Ms:
+        if self.get_detection_delay_ms(path) and path not in self._retained_locks:
+            return LOCK_RETENTION_MS
+        return EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS
 
     def _defer(self, path: str, previous: dict[str, Group | None], now: Ms) -> None:
         """Mark a group as out of date if it has waited too long for CPU time."""

@@ -17,7 +17,7 @@ from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.applications.zooscope import ZOOSCOPE
-from zkbridge.model.clock_steps import shift, shift_values
+from zkbridge.model.clock_steps import shift, shift_fields, shift_values
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.text import capitalize_name, format_count, format_list, format_names, sanitize_name
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -241,6 +241,8 @@ class GroupHistory:
         new = replace(new, members=members, missing=self._update_missing(group, old, left, interval), terms=terms)
         if self._is_unstable(group, terms, now_ms):
             self._unstable.add(path)
+        if group.kind == "lock" and _has_long_term(terms[-2:], now_ms):
+            self._detector.retain_lock(path)
 
         if not group.kind:
             del self._histories[path]
@@ -294,9 +296,7 @@ class GroupHistory:
         self._changed_at = None
         if not self._context.session.is_serving:
             return
-        # A lock that an earlier run saw keeps its history until it is known whether its contenders last.
-        undecided = (path for path in self._pending_since if self._detector.get(path) is None)
-        pending = {*self._detector.pending_groups, *filter(self._detector.is_brief_lock, undecided)}
+        pending = self._detector.pending_groups
         for path in self._unreadable_since.keys() - pending:
             self.update(path, self._detector.get(path), now_ms)
         for path in self._pending_since.keys() - pending:
@@ -508,6 +508,9 @@ class GroupHistory:
         if not self._has_read_tree:  # If the database was unusable until now, this run has its own histories.
             self._histories.update(histories)
             self._pending_since = dict.fromkeys(histories, stopped_at)
+            for path, history in histories.items():
+                if history.is_lock and _has_long_term(history.terms, stopped_at):
+                    self._detector.retain_lock(path)
 
     def _on_clock_step(self, step_ms: Ms) -> None:
         self._changed_since = shift(self._changed_since, step_ms)
@@ -515,6 +518,14 @@ class GroupHistory:
         self._started_at = shift(self._started_at, step_ms)
         self._pending_since = shift_values(self._pending_since, step_ms)
         self._unreadable_since = shift_values(self._unreadable_since, step_ms)
+        for path, history in self._histories.items():
+            terms = [shift_fields(term, step_ms, "since") if term.until is None else term for term in history.terms]
+            self._histories[path] = replace(history, terms=terms)
+        self.changed.send()
+
+
+def _has_long_term(terms: Sequence[Leadership], now_ms: Ms) -> bool:
+    return any(term.leader and (term.until or now_ms) - term.since >= MIN_LOCK_TERM_MS for term in terms)
 
 
 def _add_problem(group: Group, warning: ApplicationProblem) -> Group:

@@ -11,7 +11,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.bridge import Features
 from zkbridge.common.alert_rules import Rule
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
-from zkbridge.features.applications.detector import EMPTY_RETENTION_MS
+from zkbridge.features.applications.detector import EMPTY_RETENTION_MS, LOCK_RETENTION_MS
 from zkbridge.features.applications.history import MIN_LOCK_TERM_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.events import Event
@@ -49,12 +49,13 @@ def test_lock_appears_once_a_contender_has_lasted(parent: str, kind: str) -> Non
     assert list_paths(cluster.advance(1).features) == ["/job"]
 
 
-def test_recognized_lock_survives_a_change_of_holder_and_its_wait_counts_toward_the_term() -> None:
+@pytest.mark.parametrize("step_ms", [0, -3_600_000])
+def test_recognized_lock_survives_a_change_of_holder_and_its_wait_counts_toward_the_term(step_ms: int) -> None:
     cluster = SimulatedCluster(lab=False).advance(1_000)
     events: list[Event] = []
     cluster.context.event_observed.connect(events.append)
     first = contend(cluster, 1)
-    cluster.advance(MIN_LOCK_TERM_MS).delete(first)
+    cluster.advance(MIN_LOCK_TERM_MS).step_clock(step_ms).delete(first)
     contend(cluster, 2)
     assert [(event.kind, event.name) for event in events if event.application == "/job"] == [
         ("application-leader-lost", "host-1"),
@@ -62,14 +63,28 @@ def test_recognized_lock_survives_a_change_of_holder_and_its_wait_counts_toward_
     ]
 
 
-def test_lock_that_was_stuck_once_is_forgotten_although_it_is_in_use() -> None:
+@pytest.mark.parametrize(
+    ("held_ms", "retention_ms"), [(LOCK_WAIT_MS, LOCK_RETENTION_MS), (MIN_LOCK_TERM_MS, EMPTY_RETENTION_MS)]
+)
+def test_lock_that_was_stuck_once_is_forgotten_although_it_is_in_use(held_ms: int, retention_ms: int) -> None:
     cluster = SimulatedCluster(lab=False)
     stuck = contend(cluster, 1)
-    cluster.advance(LOCK_WAIT_MS).delete(stuck)
-    cluster.now += EMPTY_RETENTION_MS - 1_000
+    cluster.advance(held_ms).delete(stuck)
+    cluster.now += retention_ms - 1_000
     contend(cluster, 2)
     assert list_paths(cluster.features) == ["/job"]
     assert list_paths(cluster.advance(1_000).features) == []
+
+
+def test_leader_selector_stays_recognized_across_a_restart() -> None:
+    before = SimulatedCluster(lab=False)
+    contend(before, 1)
+    before.advance(MIN_LOCK_TERM_MS)
+    after = SimulatedCluster(lab=False, live=False, now=before.now)
+    after.features.applications.history._restore(before.features.applications.history._histories, before.now)
+    after.put(f"/job/{PREFIX}-lock-0000000001", owner=2, notify=False)
+    after.inputs.session.send(SessionStatus("live", after.now, 1), after.now)
+    assert [term.session for term in after.value("groups").leader_history["/job"]] == ["0x1", "0x2"]
 
 
 def test_old_lock_is_reported_with_the_first_read() -> None:
