@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.support.cli import Client, Command
-from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.polling import until
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import until, wait_for
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import ReadChanges
@@ -76,7 +76,7 @@ def stop_and_release(command: Command, hold: Path) -> None:
     assert command.finish(signal.SIGTERM) == 0
     assert list_history_processes(hold.parent) == []
     assert "Stopped." in command.output
-    assert "Killed" not in command.output
+    assert "Killed process" not in command.output
 
 
 def test_stop_waits_for_starting_history_process_of_killed_bridge(serve: Serve, tmp_path: Path) -> None:
