@@ -128,9 +128,8 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool) -> Iterato
 
 def _format_change(change: Json) -> Row:
     if change["kind"] == "gap":
-        period = (
-            f"may be incomplete since {format_time(change['from'])}" if change["from"] else "not recorded before this"
-        )
+        start = "only rare changes are kept before this" if change.get("is_archived") else "not recorded before this"
+        period = f"may be incomplete since {format_time(change['from'])}" if change["from"] else start
         return format_time(change["at"]), "gap", f"({period})", None, None, None, None
     # A change that was detected after a gap has no exact time.
     at = f"{'before ' if change['from'] else ''}{format_time(change['at'])}"

@@ -219,7 +219,7 @@ RESTRICTED_DATA_WARNING = (
 
 ARCHIVED_DATA_WARNING = (
     "This state is older than the complete history, and comes from the archive of rare changes. "
-    "Descendants that changed often may be missing."
+    "Descendants may be missing. If the search for deleted znodes finds one, restore it separately."
 )
 
 # The reasons for skipping a znode, other than the user's choice to keep existing ones.

@@ -31,22 +31,29 @@ RELATIVES_RATIO = 0.1
 # A group that exceeds its share is cut to this fraction of it, so that the archive is not full again at once.
 NOISE_FILL_RATIO = 0.5
 
-# Estimates a version's size on disk. ACLs and authors repeat, so they compress well.
+# Estimates a version's size on disk. ACLs and authors repeat, so they compress well, unless they are long.
 _BYTES = f"""(48 + strlen(parent) + strlen(name) + (strlen(acl) + strlen(author) + strlen(end_author)) // 4
-    + if({HAS_DIGEST}, size + 100, coalesce(octet_length(data), 0)))"""
+    + if(strlen(acl) > 1000, strlen(acl), 0) + if({HAS_DIGEST}, size + 100, coalesce(octet_length(data), 0)))"""
 
+# Each version gets a copy of its znode's ACL, and so does each of the steps that lead to it.
 _SELECT_SLICE_ENDS = """
 SELECT max(zxid) FROM (
     SELECT zxid, sum(bytes) OVER (ORDER BY zxid) // $slice_bytes AS slice FROM (
         SELECT max(zxid) AS zxid,
-            sum(300 + strlen(parent) + strlen(name) + strlen(acl) + coalesce(octet_length(data), 0)) AS bytes
-        FROM sorted WHERE zxid > $first AND zxid <= $last GROUP BY zxid // 64
+            sum(300 + strlen(parent) + strlen(name) + coalesce(octet_length(data), 0) + 2 * coalesce(acl_bytes, 50))
+                AS bytes
+        FROM sorted LEFT JOIN (
+            SELECT path_hash >> 16 AS bucket, max(strlen(acl)) AS acl_bytes FROM sorted
+            WHERE zxid <= $last AND strlen(acl) > 100 GROUP BY bucket
+        ) ON path_hash >> 16 = bucket
+        WHERE zxid > $first AND zxid <= $last GROUP BY zxid // 64
     )
 ) GROUP BY slice ORDER BY 1
 """
 
 # Copies the versions that ended in a slice. The earlier rows that they build on are the last one of each kind. A write
-# that is followed by a creation ended at an unknown time, so it is left out.
+# that is followed by a creation ended at an unknown time, so it is left out. So is one that was overwritten across the
+# watermark, where a reconciliation can still add a write.
 _INSERT_VERSIONS = """
 INSERT INTO archive BY NAME
 WITH rows AS (
@@ -81,6 +88,7 @@ SELECT * EXCLUDE (creation, ending) REPLACE (
     end_session: ending.session, end_author: ending.author, end_is_exact: ending.is_exact,
     end_since_ms: ending.since_ms, is_restricted: false
 FROM versions WHERE kind <> 'deleted' AND ending.kind <> 'created' AND ending.zxid > $first
+    AND NOT (ending.kind = 'data' AND zxid <= $watermark AND ending.zxid > $watermark)
 ORDER BY parent_hash, path_hash
 """
 
@@ -123,13 +131,20 @@ _PERIOD_COLUMNS = {
     "is_lifted": "BOOLEAN",
 }
 
+# Adds the column `ancestor` to rows with a path in `descendant`, which counts as its own ancestor. A path can have
+# 2,000 of them, so this yields only those that are as long as a path that was unreadable up to $zxid.
+WITH_ANCESTORS = """
+SELECT *, left(descendant, characters) AS ancestor FROM ({rows}), (
+    SELECT DISTINCT length(path(parent, name)) AS characters FROM sorted WHERE NOT readable AND zxid <= $zxid
+) WHERE characters = 1 OR substr(descendant || '/', characters + 1, 1) = '/'
+"""
+
 # Pairs each version with its own path and those of its ancestors, as far as they were unreadable before the horizon.
-_CREATE_GUARDS = """
+_CREATE_GUARDS = f"""
 CREATE OR REPLACE TEMP TABLE guards AS
-SELECT id, path, path = own_path AS is_own FROM (
-    SELECT rowid AS id, path(parent, name) AS own_path, unnest(with_ancestors(path(parent, name))) AS path
-    FROM archive WHERE zxid <= $zxid
-) WHERE hash_path(path) IN (SELECT path_hash FROM sorted WHERE NOT readable AND zxid <= $zxid)
+SELECT id, ancestor AS path, ancestor = descendant AS is_own FROM (
+    {WITH_ANCESTORS.format(rows="SELECT id: rowid, descendant: path(parent, name) FROM archive WHERE zxid <= $zxid")}
+) WHERE hash_path(ancestor) IN (SELECT path_hash FROM sorted WHERE NOT readable AND zxid <= $zxid)
 """
 
 # For each guard, finds the first of some periods that ends after a position in the version.
@@ -178,11 +193,10 @@ def read_end_zxid(database: duckdb.DuckDBPyConnection) -> int:
 def add(database: duckdb.DuckDBPyConnection, zxid: int) -> None:
     """Copy the versions that ended up to ``zxid``. Call this in a transaction."""
     first_zxid = read_end_zxid(database)
-    # After the watermark, a reconciliation can still add rows, which would end a version earlier.
-    last_zxid = min(zxid, query_int(database, "SELECT zxid FROM watermark"))
-    if first_zxid < last_zxid:
+    watermark = query_int(database, "SELECT zxid FROM watermark")
+    if first_zxid < zxid:
         statement = _INSERT_VERSIONS.format(existing=lifetimes.select_existing(first_zxid))
-        database.execute(statement, {"first": first_zxid, "last": last_zxid})
+        database.execute(statement, {"first": first_zxid, "last": zxid, "watermark": watermark})
     database.execute("UPDATE retention SET archived_zxid = greatest(archived_zxid, ?)", [zxid])
 
 

@@ -213,9 +213,6 @@ CREATE TEMP TABLE {format_table("snapshot", SNAPSHOT_COLUMNS)};
 CREATE OR REPLACE MACRO hash_path(path) AS (md5_number_lower(path) % 4294967296)::UINTEGER;
 CREATE OR REPLACE MACRO path(parent, name) AS CASE parent WHEN '/' THEN '/' || name ELSE parent || '/' || name END;
 CREATE OR REPLACE MACRO sort_key(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
-CREATE OR REPLACE MACRO with_ancestors(path) AS ['/'] || [
-    array_to_string(string_split(path, '/')[:depth], '/') FOR depth IN generate_series(2, len(string_split(path, '/')))
-];
 """
 
 INSERT_ROWS = (

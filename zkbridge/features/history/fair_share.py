@@ -25,10 +25,12 @@ SELECT id, bytes::INTEGER AS bytes, end_zxid, category, branch: 0::UBIGINT,
 FROM ({{candidates}})
 """
 
+# Siblings also count as one if their parts would be too small for a version, because none would keep anything.
 # With the children in ascending order of size, the equal part of what is left rises until a child does not fit.
 _DIVIDE_LEVEL = f"""
 CREATE OR REPLACE TEMP TABLE wide AS
-SELECT branch FROM undecided GROUP BY branch HAVING count(DISTINCT names[1]) > {MAX_DISTINCT_NAMES};
+SELECT branch FROM undecided JOIN shares USING (branch) WHERE len(names) > 0 GROUP BY branch, share
+HAVING count(DISTINCT names[1]) > least({MAX_DISTINCT_NAMES}, share / min(bytes) / 2);
 
 CREATE OR REPLACE TEMP VIEW children AS
 SELECT *, hash(branch, if(len(names) = 0, category, if(branch IN (FROM wide), 0, names[1]))) AS child FROM undecided;

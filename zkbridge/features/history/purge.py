@@ -25,6 +25,7 @@ _PATH_DIGESTS = f"SELECT md5_number(path(parent, name)) FROM changes WHERE {_IN_
 # Zooscope username.
 _EPHEMERAL_OWNERS = f"""
 SELECT session FROM changes WHERE znode_kind = 'ephemeral' AND session <> 0 AND {_IN_SUBTREE}
+UNION SELECT owner FROM archive WHERE znode_kind = 'ephemeral' AND owner <> 0 AND {_IN_SUBTREE}
 EXCEPT SELECT session FROM session_events WHERE name = $own_name
 """
 

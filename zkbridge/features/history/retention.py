@@ -90,33 +90,36 @@ UPDATE sorted SET data = NULL, missing = 'expired' WHERE zxid <= $zxid AND data 
 )
 """
 
+_SELECT_PARENTS = "SELECT DISTINCT parent AS descendant FROM sorted WHERE zxid <= $zxid AND path_hash IN {existing}"
+
 # Deletes the rows under each unreadable znode that was deleted up to a zxid. Their own deletions may not have been
 # recorded, and they must not outlast the rows that restrict them.
-_DELETE_ORPHANS = """
+_DELETE_ORPHANS = f"""
 DELETE FROM sorted WHERE zxid <= $zxid AND (parent, zxid) IN (
     WITH deletions AS (
         SELECT path(parent, name) AS ancestor, max(zxid) AS deleted_zxid FROM sorted
         WHERE kind = 'deleted' AND zxid <= $zxid AND path_hash IN (SELECT path_hash FROM sorted WHERE NOT readable)
         GROUP BY ALL
     ), parents AS (
-        SELECT parent, max(deleted_zxid) AS deleted_zxid FROM (
-            SELECT parent, unnest(with_ancestors(parent)) AS ancestor
-            FROM (SELECT DISTINCT parent FROM sorted WHERE zxid <= $zxid AND path_hash IN {existing})
-        ) JOIN deletions USING (ancestor) GROUP BY parent
+        SELECT descendant AS parent, max(deleted_zxid) AS deleted_zxid
+        FROM ({archive.WITH_ANCESTORS.format(rows=_SELECT_PARENTS)}) JOIN deletions USING (ancestor) GROUP BY ALL
     )
     SELECT (parent, zxid) FROM sorted JOIN parents USING (parent) WHERE zxid <= $zxid AND zxid < deleted_zxid
 )
 """
 
+# A gap with the horizon's own zxid follows the horizon.
+_PRECEDES_HORIZON = "zxid <= $zxid AND NOT (kind = 'gap' AND zxid = $zxid AND since_ms > 0)"
+
 # A restrictive ACL that was found after a gap counts from the start of that gap, so such a gap is kept.
 _DELETE_GAPS = f"""
-DELETE FROM sorted WHERE {IS_GAP} AND zxid <= $zxid
+DELETE FROM sorted WHERE {IS_GAP} AND {_PRECEDES_HORIZON}
     AND since_ms NOT IN (SELECT since_ms FROM changes WHERE kind = 'acl' AND NOT readable AND since_ms > 0)
 """
 
 # Selects the time of the horizon. A row that is dated in the future must not make the history begin there.
 _SELECT_HORIZON_TIME = f"""
-SELECT max(time_ms) FROM sorted WHERE zxid <= $zxid AND time_ms <= {MAX_STEP_MS} + (
+SELECT max(time_ms) FROM sorted WHERE {_PRECEDES_HORIZON} AND time_ms <= {MAX_STEP_MS} + (
     SELECT greatest($now, arg_max(time_ms, zxid)) FROM sorted WHERE zxid <= $zxid
 ) AND (kind = 'gap' OR coalesce(time_ms <= {MAX_STEP_MS} + (
     SELECT max(time_ms) FROM progress WHERE rowid <= (SELECT min(rowid) FROM progress WHERE zxid >= $zxid)
@@ -306,7 +309,11 @@ class Retention:
         # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
         # blocks, removing rows would not help, so large values are expired instead.
         if value_bytes > row_bytes or row_bytes + value_bytes <= self._usable_bytes:
-            return self._expire_replaced_values(database) or self._expire_current_values(database)
+            return (
+                self._expire_replaced_values(database)
+                or self._shrink_archive(database)
+                or self._expire_current_values(database)
+            )
         # A large tree's last states cannot be evicted, and must not leave the large values all the remaining space.
         unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
         row_count = query_int(database, "SELECT count(*) + (SELECT count(*) FROM archive) FROM sorted")
@@ -317,8 +324,7 @@ class Retention:
             quantile = f"greatest(min(zxid), approx_quantile(zxid, {EVICTION_RATIO}))"
             self._evict(database, query_int(database, f"SELECT {quantile} FROM {_UNPRUNED_ROWS}"))
             return True
-        if self._trim_archive(database, MIN_ARCHIVE_RATIO):
-            self._tables.sweep_values(database)
+        if self._shrink_archive(database):
             return True
         # No more rows can be deleted, because only the last state of each znode is left. Expire the small values.
         with self._tables.rewrite_lock:
@@ -340,9 +346,19 @@ class Retention:
         if not zxid or zxid <= first_zxid:
             return False
         self._archive(database, zxid)
+        self._drop_replaced_values(database, zxid)
+        return True
+
+    def _drop_replaced_values(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
         with self._tables.rewrite_lock:
             database.execute(_EXPIRE_REPLACED_VALUES.format(existing=lifetimes.select_existing(zxid)), {"zxid": zxid})
         self._tables.sweep_values(database)
+
+    def _shrink_archive(self, database: duckdb.DuckDBPyConnection) -> bool:
+        """Make room for the current tree. Return whether the archive has become smaller."""
+        if not self._trim_archive(database, MIN_ARCHIVE_RATIO):
+            return False
+        self._drop_replaced_values(database, archive.read_end_zxid(database))
         return True
 
     def _expire_current_values(self, database: duckdb.DuckDBPyConnection) -> bool:

@@ -362,10 +362,10 @@ def format_hashes(paths: Iterable[Path]) -> str:
 def format_integers(values: Collection[int], column_type: str = "BIGINT") -> str:
     """Return the contents of an IN clause that DuckDB evaluates before it reads a row's other columns.
 
-    It does so for a subquery, but for a list of literals only if that is short.
+    It does so for a subquery, but not for a list of several literals.
     """
     literals = ", ".join(map(str, values)) or "NULL"
-    return literals if len(values) < 5 else f"SELECT unnest('[{literals}]'::{column_type}[])"
+    return literals if len(values) < 2 else f"SELECT unnest('[{literals}]'::{column_type}[])"
 
 
 def _position_of(row: Row) -> tuple[int, int]:

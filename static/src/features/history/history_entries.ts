@@ -128,5 +128,8 @@ function findOldValue(change: RecordedChange, olderChanges: readonly RecordedCha
   if (change.kind === "created") return null;
   // Skip the entries that carry no value: ACL changes, and gaps (periods that were not recorded).
   const previous = olderChanges.find(({ kind, path }) => path === change.path && kind !== "acl" && kind !== "gap");
+  // The archive can lack the versions in between. A deletion, or a later change, always has its predecessor.
+  const isConsecutive = previous?.version === (change.version ?? NaN) - change.writes;
+  if (change.is_archived && change.kind === "data" && !isConsecutive) return null;
   return previous && isDataWrite(previous) && !previous.missing_reason ? (previous.data ?? "") : null;
 }

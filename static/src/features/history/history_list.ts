@@ -154,7 +154,8 @@ export class HistoryList {
     const { from, is_archived: isArchived } = gaps.at(-1)!.change;
     const { serverNow } = this.host.view;
     const gapEnd = formatPointInTime(gaps[0].change.at, serverNow);
-    if (isArchived) return `The complete history starts at ${gapEnd}. Of the earlier changes, only rare ones are kept.`;
+    if (!from && isArchived)
+      return `The complete history starts at ${gapEnd}. Of the earlier changes, only rare ones are kept.`;
     if (!from) return `The history starts at ${gapEnd}.`;
     const gapStart = formatPointInTime(from, serverNow);
     if (gaps.length === 1) return `Gap from ${gapStart} to ${gapEnd}: changes may be missing.`;

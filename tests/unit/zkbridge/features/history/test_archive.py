@@ -15,7 +15,7 @@ from tests.support.rare_changes import RareChanges
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands
 from zkbridge.features.history import retention
-from zkbridge.features.history.messages import ReadAccess, ReadChanges, ReadReach, ReadTreeAndChanges
+from zkbridge.features.history.messages import ReadAccess, ReadChanges, ReadReach, ReadTreeAndChanges, Reconcile
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
 from zkbridge.storage.config import DAY_MS
@@ -62,7 +62,7 @@ def test_rare_changes_outlast_noise(
     history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch, shapes: list[str], rounds: int
 ) -> None:
     monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.0002)  # 200 kB, or about 1,200 versions
-    rare = RareChanges(history, old_count=240, config_bytes=9_000)
+    rare = RareChanges(history, old_count=240, config_bytes=7_500)  # Just below its share of the mixture.
     history.running_ms += 2 * DAY_MS
     rare.make_mistakes()
     for _ in range(rounds):
@@ -96,6 +96,7 @@ def test_kept_znode_keeps_its_ancestors_and_is_not_mistaken_for_a_later_one(
     assert history.list_values("/again") == [b"older"]
 
 
+@pytest.mark.thorough
 def test_large_value_outlasts_a_burst_of_others(tmp_path: Path) -> None:
     with closing(SimulatedHistory(tmp_path, 20_000_000)) as history:
         history.write("created", "/config", b"rare" * 1_000)
@@ -145,7 +146,10 @@ def test_purge_covers_the_archive(history: SimulatedHistory, tmp_path: Path) -> 
     for path, data in {"/h/secret": b"", "/r/small": b"secret", "/r/large": b"secret" * 100, "/a": b"kept"}.items():
         history.write("created", path, data, author="secret")
         history.write("deleted", path, author="secret")
+    history.write("created", "/h/member", session=7, znode_kind="ephemeral")
+    history.write("deleted", "/h/member")
     history.evict()
+    history.write("created", "/later", session=7, author="secret")
     history.restart(hidden=["/h"], redacted=["/r"])
     assert history.restore("/a") | history.restore("/r/small") == {"/a": b"kept", "/r/small": "was-redacted"}
     assert "secret" not in repr(history.store.reader.read(ReadChanges("/", recursive=True, include_archive=True)))
@@ -166,3 +170,50 @@ def test_requests_are_answered_during_evictions(history: SimulatedHistory, monke
                 history.flush()
                 assert history.restore("/a") == {"/a": b"rare" * 100}
             eviction.result()
+
+
+@pytest.mark.thorough
+def test_nested_subtree_that_exceeds_its_share_is_kept_in_part(
+    history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.00006)
+    paths = ["/a", *(f"/a/{n}" for n in range(20)), *(f"/a/{n // 20}/{n % 20}" for n in range(400))]
+    for path in paths:
+        history.write("created", path, bytes(100))
+    for path in reversed(paths):
+        history.write("deleted", path)
+    history.evict()
+    assert 100 < len(history.restore("/a")) < len(paths)
+
+
+def test_deletion_during_a_gap_is_archived(history: SimulatedHistory) -> None:
+    for data in (b"old", b"new"):
+        history.flush()
+        history.write("created", "/a", data)
+        history.write("deleted", "/a")
+    history.store.writer.append(history.rows, complete_until_ms=0)
+    history.rows = []
+    history.evict()
+    assert history.restore("/a") == {"/a": b"new"}
+
+
+def test_reconnect_after_the_last_change_does_not_shorten_the_reach(history: SimulatedHistory) -> None:
+    history.write("deleted", "/a")
+    changed_ms = history.now_ms
+    history.run(29 * DAY_MS)
+    history.store.reconciler.reconcile(Reconcile(history.zxid, history.now_ms))
+    history.run(2 * DAY_MS)
+    assert history.store.reader.read_reach(ReadReach()).complete_since_ms == changed_ms
+
+
+@pytest.mark.thorough
+def test_large_acl_and_deep_paths_can_be_evicted(history: SimulatedHistory) -> None:
+    history.write("created", "/private", readable=False)
+    history.write("created", "/busy", b"1", acl="x" * 7_800)
+    for _ in range(30_000):
+        history.write("data", "/busy", b"1")
+    for kind in ("created", "deleted"):
+        for depth in range(1_900, 2_000):
+            history.write(kind, "/a" * depth)
+    history.evict()
+    assert history.list_values("/busy") == [b"1"] * 999  # The creation is listed, but its value has expired.
