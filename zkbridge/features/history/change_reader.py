@@ -14,8 +14,11 @@ from zkbridge.features.history.change_tables import (
     IS_GAP,
     IS_PATH,
     ROW_COLUMNS,
+    SELECT_HISTORY_START,
     ChangeTables,
     bind_path,
+    find_zxid_at,
+    format_until,
     query_int,
     transaction,
     translate_errors,
@@ -156,8 +159,6 @@ QUALIFY coalesce(time_ms - lag(time_ms) OVER by_key NOT BETWEEN -{MAX_STEP_MS} A
 ORDER BY key DESC LIMIT 1
 """
 
-_SELECT_HISTORY_START = f"SELECT max(time_ms) FROM changes WHERE {IS_GAP} AND since_ms = 0"
-
 # Matches the rows that `ReadChanges.excluded` omits. `in_range` matches all rows of one range.
 _IS_EXCLUDED = """
 {in_range} AND sort_key(zxid, number) NOT IN (
@@ -259,6 +260,8 @@ class ChangeReader:
         rows = []
         gap = f"{IS_GAP} AND {in_range} AND since_ms <= $last"
         where += f" AND {in_range} AND time_ms <= $last"
+        if request.last_ms < query_int(self._database, "SELECT until_ms FROM watermark"):
+            where += f" AND {format_until(self._database, request.last_ms)}"
         if request.recursive:
             # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
             min_zxid, max_zxid = self._find_zxid_range(request, source, where, range_values | filter_values)
@@ -361,7 +364,7 @@ class ChangeReader:
         """Return how far back the history reaches."""
         with translate_errors():
             oldest = "SELECT arg_min(end_ms, end_zxid) FROM archive WHERE end_zxid <= (SELECT zxid FROM pruned)"
-            return Reach(query_int(self._database, _SELECT_HISTORY_START), query_int(self._database, oldest))
+            return Reach(query_int(self._database, SELECT_HISTORY_START), query_int(self._database, oldest))
 
     def read_latest(self, request: ReadLatestStates) -> LatestStates:
         """Read the last recorded state of znodes."""
@@ -394,7 +397,7 @@ class ChangeReader:
         If the values exceed the request's size limits, the largest values are omitted.
         """
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
-            if query_int(database, "FROM pruned") and request.first_ms < query_int(database, _SELECT_HISTORY_START):
+            if query_int(database, "FROM pruned") and request.first_ms < query_int(database, SELECT_HISTORY_START):
                 return TreeAndChanges(0, 0, is_before_horizon=True)
             result = PastTreeReader(database, self._values, ROW_COLUMNS).read_tree_and_changes(request)
             rows = [*result.tree, *result.rows]
@@ -450,12 +453,7 @@ class ChangeReader:
         where, values = ("true", {}) if path == "/" else (IN_SUBTREE, bind_path(path))
         with translate_errors():
             if not request.after or self._cached_diff != (path, first_ms, last_ms):
-                zxids = [
-                    query_int(
-                        self._database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND time_ms <= {ms:d}"
-                    )
-                    for ms in (first_ms, last_ms)
-                ]
+                zxids = [find_zxid_at(self._database, ms) for ms in (first_ms, last_ms)]
                 states = [
                     _DIFF_STATE_COLUMNS.format(side=side, zxid=zxid)
                     for side, zxid in zip(("old", "new"), zxids, strict=True)
@@ -485,7 +483,7 @@ class ChangeReader:
                 page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
-            since_ms = query_int(self._database, _SELECT_HISTORY_START)
+            since_ms = query_int(self._database, SELECT_HISTORY_START)
             contains_either_time = (
                 f"{first_ms:d} BETWEEN since_ms AND time_ms OR {last_ms:d} BETWEEN since_ms AND time_ms"
             )
@@ -512,7 +510,7 @@ class ChangeReader:
         # The series may have begun before the horizon, with deletions that the archive lacks.
         is_cut_off = (
             previous_key < to_key(horizon)
-            and first_ms <= query_int(self._database, _SELECT_HISTORY_START) + MAX_DELETION_PAUSE_MS
+            and first_ms <= query_int(self._database, SELECT_HISTORY_START) + MAX_DELETION_PAUSE_MS
         )
         if before < first:  # The transaction did more than delete, so show the tree before all of it.
             first = last = before

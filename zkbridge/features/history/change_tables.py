@@ -21,6 +21,7 @@ import duckdb
 
 from zkbridge.features.history import lifetimes
 from zkbridge.features.history.messages import (
+    MIN_RECONCILED_NUMBER,
     Row,
     SessionEvent,
 )
@@ -225,6 +226,8 @@ IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, $path || '/')
 
 IS_GAP = "parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap'"
 
+SELECT_HISTORY_START = f"SELECT max(time_ms) FROM changes WHERE {IS_GAP} AND since_ms = 0"
+
 
 def bind_path(path: str) -> dict[str, Any]:
     """Return the query parameters for `IS_PATH` and `IN_SUBTREE`."""
@@ -301,6 +304,28 @@ class ChangeTables:
         result = database.execute(f"{' UNION ALL '.join(digests)} ORDER BY data")
         self.values.sweep(digest for (digest,) in iter(result.fetchone, None))
         result.fetchall()  # An unfinished result would keep its transaction open.
+
+
+def format_until(database: duckdb.DuckDBPyConnection, time_ms: int) -> str:
+    """Return a condition for the rows up to a time.
+
+    An observed change that is dated long before the history began comes from a wrong clock. It must not count as
+    earlier than the changes before it, or every earlier time would select the state after it.
+    """
+    condition = f"time_ms <= {time_ms:d}"
+    misdated = f"""SELECT count(*) FROM changes WHERE zxid > (SELECT zxid FROM pruned)
+        AND time_ms < {query_int(database, SELECT_HISTORY_START) - MAX_STEP_MS} AND number < {MIN_RECONCILED_NUMBER}"""
+    later = f"""SELECT min(zxid) FROM changes WHERE kind <> 'gap' AND zxid > (SELECT zxid FROM pruned)
+        AND time_ms > {time_ms:d} AND time_ms <= (SELECT until_ms + {MAX_STEP_MS} FROM watermark)"""
+    if query_int(database, misdated) and (next_zxid := query_int(database, later)):
+        condition += f" AND zxid < {next_zxid:d}"
+    return condition
+
+
+def find_zxid_at(database: duckdb.DuckDBPyConnection, time_ms: int) -> int:
+    """Return the zxid of the last change up to a time, or 0 if there is none."""
+    until = format_until(database, time_ms)
+    return query_int(database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND {until}")
 
 
 def query_int(database: duckdb.DuckDBPyConnection, query: str) -> int:

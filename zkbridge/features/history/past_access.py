@@ -15,6 +15,7 @@ from typing import NamedTuple
 import duckdb
 from msgspec.structs import replace
 
+from zkbridge.features.history.change_tables import find_zxid_at
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     LAST_POSITION,
@@ -186,9 +187,7 @@ def _apply_periods(
         return [PastAccess()] * len(rows)
     before = None if request.before is None else to_key(request.before)
     if request.at_ms is not None:
-        query = "SELECT coalesce(max(zxid), 0) FROM changes WHERE kind <> 'gap' AND time_ms <= ?"
-        ((zxid,),) = database.execute(query, [request.at_ms]).fetchall()
-        before = to_key((zxid, GAP_NUMBER))
+        before = to_key((find_zxid_at(database, request.at_ms), GAP_NUMBER))
 
     above = {row: list(_list_periods_above(*row, periods, request)) for row in rows}
     lifetimes = _read_lifetimes(database, [row for row in rows if any(period.start <= row[1] for period in above[row])])

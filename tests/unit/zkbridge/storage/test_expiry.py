@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,7 @@ from tests.support.simulated_history import START_MS, SimulatedHistory
 from zkbridge.features.ensemble.time_series import TimeSeries
 from zkbridge.features.events.log import EventLog
 from zkbridge.features.history.frame_store import Chunk, FrameStore
-from zkbridge.features.history.messages import ReadChanges, ReadReach, Reconcile
+from zkbridge.features.history.messages import ReadChanges, ReadDifferences, ReadReach, Reconcile
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.protocol.events import Event
 from zkbridge.storage.config import DAY_MS, HistoryConfig
@@ -127,6 +128,20 @@ async def test_downtime_counts_after_half_an_hour_of_accumulated_running_time(st
         await stores.run(20 * MINUTE_MS)
         assert stores.find(1) == expected
     assert not any(ring.list_records() for ring in stores.charts.rings.values())
+
+
+def test_change_dated_a_year_back_does_not_move_earlier_times(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.store.reconciler.reconcile(Reconcile(0, START_MS))
+        for days, data in ((1, b"good"), (2, b"broken"), (-365, b"misdated"), (3, b"later")):
+            history.clock_error_ms = days * DAY_MS
+            history.write("data", "/config", data)
+        history.flush()
+        reader = history.store.reader
+        (last,) = reader.read(ReadChanges("/", recursive=True, last_ms=START_MS + DAY_MS, latest=True, limit=1)).rows
+        (pair,) = reader.read_differences(ReadDifferences("/", START_MS + DAY_MS, history.now_ms)).pairs
+    assert last.data == b"good"
+    assert [znode and znode.data for znode in pair] == [b"good", b"later"]
 
 
 def test_each_jump_has_its_own_wait() -> None:
