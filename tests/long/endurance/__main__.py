@@ -34,6 +34,8 @@ PAGES = {
     "Usage": "/usage",
 }
 SAMPLES_PER_STAGE = 3
+# An update that arrives between a collection and the reading adds garbage.
+HEAP_READINGS_PER_SAMPLE = 4
 SAMPLE_INTERVAL_MS = 3_000
 
 # Tabs that paint every frame without a GPU would need several cores. They still receive every update.
@@ -64,10 +66,13 @@ def measure_page(page: Page) -> dict[str, Counter[str]]:
     expect(page.locator(".connection .state-label")).to_have_text("LIVE", timeout=TIMEOUT_SECONDS * 1000)
     session = page.context.new_cdp_session(page)
     page.evaluate("window.isMeasured = true")  # A render after the collection would leave new garbage.
-    session.send("HeapProfiler.collectGarbage")
+    heap_sizes = []
+    for _ in range(HEAP_READINGS_PER_SAMPLE):
+        session.send("HeapProfiler.collectGarbage")
+        heap_sizes.append(session.send("Runtime.getHeapUsage")["usedSize"])
     figures = {
         "DOM nodes": Counter({"": session.send("Memory.getDOMCounters")["nodes"]}),  # Includes detached nodes.
-        "JS heap (kB)": Counter({"": session.send("Runtime.getHeapUsage")["usedSize"] // 1_000}),
+        "JS heap (kB)": Counter({"": min(heap_sizes) // 1_000}),
     }
     page.evaluate("window.isMeasured = false")
     session.detach()
