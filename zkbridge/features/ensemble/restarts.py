@@ -126,7 +126,8 @@ class RestartDetector:
             and leader.latest.sent_at > last.probe.at
             and self._evidence.epoch == last.epoch
         )
-        return has_same_leader and probe.mode != "leader" and probe.sent_at - last.probe.at <= MAX_UNSEEN_RESTART_MS
+        has_same_role = last.probe.mode == probe.mode != "leader"
+        return has_same_leader and has_same_role and probe.sent_at - last.probe.at <= MAX_UNSEEN_RESTART_MS
 
 
 def _is_new_process(before: ServerMetricsReport, after: ServerMetricsReport, *, has_rejoined: bool) -> bool:

@@ -89,3 +89,13 @@ def test_metrics_keep_a_partition_from_advancing_the_guided_restart() -> None:
     servers.elect()
     servers.serve()
     assert {entry.state for entry in plan.value.servers.values()} == {"pending"}
+
+
+def test_server_that_rejoins_after_a_long_pause_has_not_restarted(servers: Servers) -> None:
+    servers.failure = "timeout"
+    servers.poll_for(22, servers.epoch, **UP | {"s1": ""})
+    servers.poll_for(1, servers.epoch, **UP)
+    servers.serving_since["1"] = servers.now
+    servers.looking_counts["1"] += 1
+    servers.serve()
+    assert servers.features.ensemble.unplanned_restart.count == 0
