@@ -99,7 +99,9 @@ class RestartDetector:
                 last.was_outside_quorum |= probe.mode in ("looking", "read-only")
                 last.was_ensemble_silent |= not any(each.probe.mode for each in self._evidence.servers.values())
             return
-        if last is not None and last.probe == probe:
+        # A server that resumes from a pause briefly repeats its old role. It has still been away since before the
+        # pause.
+        if last is not None and (last.probe == probe or (record.is_resuming and not last.shows_rejoin(probe))):
             return
         self._sightings[server_id] = _Sighting(probe, self._evidence.epoch)
         if last is None or not last.shows_rejoin(probe):
