@@ -83,6 +83,7 @@ class HistorySource:
     Attributes:
         has_restricted_data: Whether it has yielded data that is for admins only.
         is_archived: Whether the subtree is older than the complete history, so that znodes may be missing.
+        follows_deletions: See `zkbridge.protocol.history.PastSubtreePage`.
     """
 
     is_partial = True
@@ -94,12 +95,14 @@ class HistorySource:
         self._before = before
         self.has_restricted_data = False
         self.is_archived = False
+        self.follows_deletions = False
         self.acl = acl
 
     async def items(self) -> AsyncIterator[ZnodeItem]:
         found_any = False
         async for items, page in self._client.iterate_past_pages(self._path, self._before, include_archive=True):
             self.is_archived |= page.is_incomplete
+            self.follows_deletions |= page.follows_deletions
             shown = {entry.path for entry in page.entries if not entry.unreadable}
             self.has_restricted_data |= not shown.isdisjoint(page.restricted)
             for item in items:

@@ -217,6 +217,11 @@ RESTRICTED_DATA_WARNING = (
     "clients and users may be able to read the restored data. Set the ACL again afterward."
 )
 
+EARLIER_DELETIONS_WARNING = (
+    "Descendants may be missing: some were deleted a few seconds earlier, while other znodes in this subtree were "
+    "still changing. To include them, run 'zooscope restore PATH --at TIME' with a time before the first deletion."
+)
+
 ARCHIVED_DATA_WARNING = (
     "This state is older than the complete history, and comes from the archive of rare changes. "
     "Descendants may be missing. If the search for deleted znodes finds one, restore it separately."
@@ -321,6 +326,8 @@ class Transfer(SubtreeOperation):
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
         if isinstance(self._source, HistorySource) and self._source.is_archived:
             self._warnings.messages.append(ARCHIVED_DATA_WARNING)
+        if isinstance(self._source, HistorySource) and self._source.follows_deletions:
+            self._warnings.messages.append(EARLIER_DELETIONS_WARNING)
         if largest_op := self._largest_op[1]:
             await self._check_operation_size(largest_op)
         self._report.fields |= counters.report()

@@ -164,6 +164,8 @@ class PastSubtreePage(PastValues, frozen=True):
     next: Path = ""
     is_incomplete: bool = False
     """Whether the subtree comes from the archive, so that znodes may be missing."""
+    follows_deletions: bool = False
+    """Whether descendants were deleted just before the recursive delete, which may therefore have begun earlier."""
 
 
 class ReadTopic(ReadValues, frozen=True):

@@ -159,6 +159,12 @@ QUALIFY coalesce(time_ms - lag(time_ms) OVER by_key NOT BETWEEN -{MAX_STEP_MS} A
 ORDER BY key DESC LIMIT 1
 """
 
+# Finds a deletion that would belong to the series, had a creation or an ACL change not come between them.
+_SELECT_PRECEDING_DELETION = f"""
+SELECT 1 FROM changes
+WHERE {IN_SUBTREE} AND kind = 'deleted' AND time_ms >= $since AND sort_key(zxid, number) < $first LIMIT 1
+"""
+
 # Matches the rows that `ReadChanges.excluded` omits. `in_range` matches all rows of one range.
 _IS_EXCLUDED = """
 {in_range} AND sort_key(zxid, number) NOT IN (
@@ -177,6 +183,7 @@ class _Moment(NamedTuple):
     first: Position
     last: Position
     is_incomplete: bool
+    follows_deletions: bool = False
 
 
 class ChangeReader:
@@ -350,7 +357,9 @@ class ChangeReader:
             counters = dict(self._database.execute(query, [before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
             self._cached_subtree = {key: moment}
-            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete)
+            return PastSubtree(
+                znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete, moment.follows_deletions
+            )
 
     def _build_past_subtree(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
         moment = self._find_moment(path, before, horizon_zxid)
@@ -514,7 +523,9 @@ class ChangeReader:
         )
         if before < first:  # The transaction did more than delete, so show the tree before all of it.
             first = last = before
-        return _Moment(first, last, is_incomplete=first < horizon or is_cut_off)
+        values = bind_path(path) | {"first": to_key(first), "since": first_ms - MAX_DELETION_PAUSE_MS}
+        follows_deletions = bool(self._database.execute(_SELECT_PRECEDING_DELETION, values).fetchall())
+        return _Moment(first, last, first < horizon or is_cut_off, follows_deletions)
 
     def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
         """Aggregate the writes in a time range by subtree."""

@@ -504,6 +504,8 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     has_more: bool
     # Whether that position may precede the horizon, so that znodes may be missing.
     is_incomplete: bool = False
+    # See `zkbridge.protocol.history.PastSubtreePage`.
+    follows_deletions: bool = False
 
 
 class LatestStates(msgspec.Struct, frozen=True, tag=True):

@@ -174,6 +174,7 @@ class HistoryCommands:
             format_position(*result.before),
             result.znodes[-1].path if result.has_more else "",
             is_incomplete=result.is_incomplete,
+            follows_deletions=result.follows_deletions,
             restricted=values.restricted_paths,
         )
 
