@@ -49,6 +49,9 @@ TOKEN_LIMIT = Limit(burst=30, interval_seconds=10)
 # A bucket's row is deleted after this long without an attempt. This is long enough for any bucket to drain.
 BUCKET_RETENTION = timedelta(days=1)
 
+# How far the times of concurrent attempts can differ, also between web processes.
+MAX_CLOCK_SKEW = timedelta(minutes=1)
+
 # A (subject, limit) pair. The subject identifies the bucket's database row.
 Bucket = tuple[str, Limit]
 
@@ -139,6 +142,8 @@ def _select_buckets(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
 
 def _lock_row(subject: str, now: datetime) -> RateLimitBucket:
     RateLimitBucket.objects.get_or_create(subject=subject, defaults={"at": now})
+    # After the clock was set back, a full bucket would otherwise stay full for as long as the step.
+    RateLimitBucket.objects.filter(subject=subject, at__gt=now + MAX_CLOCK_SKEW).update(at=now)
     return RateLimitBucket.objects.select_for_update().get(subject=subject)
 
 

@@ -57,6 +57,7 @@ class TracingFeature:
         inputs = context.inputs
         self.client_traced.connect(self.topic.on_client)
         inputs.revocation.connect(lambda revocation, now_ms: self.topic.on_revocation(now_ms))
+        inputs.clock_stepped.connect(self.topic.on_clock_step)
         inputs.changes.connect(self.topic.on_changes)
         inputs.session.connect(self._on_session)
         inputs.tick.connect(self._on_tick)

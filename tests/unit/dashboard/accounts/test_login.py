@@ -159,11 +159,13 @@ async def test_attempts_are_limited_per_address_across_accounts(database: None) 
     assert not await rate_limit.count_attempt(rate_limit.password_buckets("another", "10.0.0.2"), now)
 
 
-async def test_rate_limit_never_locks_account(database: None) -> None:
+@pytest.mark.parametrize("clock_step", [timedelta(), timedelta(hours=-12)])
+async def test_rate_limit_never_locks_account(database: None, clock_step: timedelta) -> None:
     now = timezone.now()
     buckets = rate_limit.password_buckets("ann", "10.0.0.1")
     for _ in range(2 * rate_limit.ACCOUNT_LIMIT.burst):
         await rate_limit.count_attempt(buckets, now)
+    now += clock_step
     wait = await rate_limit.count_attempt(buckets, now)
     assert 0 < wait <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
     assert not await rate_limit.count_attempt(buckets, now + timedelta(seconds=wait + 1))

@@ -631,3 +631,16 @@ def test_late_trace_does_not_reveal_a_name_under_a_protected_znode_that_was_recr
 
     (client,) = cluster.value("tracing").clients.values()
     assert [step.path for step in client.steps] == ["/app/public"]
+
+
+def test_revocation_conceals_requests_from_before_the_clock_was_set_back() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.features.tracing.topic.reset("localhost:2182")
+    cluster.put("/app")
+    steps = [ClientStep(cluster.advance(10).now, "delete", "/app/secret")]
+    cluster.features.tracing.client_traced.send(ClientTrace(1, "h:1", cluster.now, cluster.now, steps=steps))
+    cluster.step_clock(-3_600_000)
+    cluster.protect("/app")
+    cluster.advance(10).delete("/app")
+    cluster.put("/app")
+    assert "secret" not in repr(cluster.value("tracing"))
