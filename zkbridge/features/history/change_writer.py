@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import threading
 from collections.abc import Callable, Sequence
 
 import msgspec
@@ -66,10 +67,12 @@ class ChangeWriter:
 
     Attributes:
         added_bytes: The total size of the rows and values that were added since the store was opened.
+        times_changed: Set by the maintenance thread, which must not call ``invalidate`` itself.
     """
 
     def __init__(self, tables: ChangeTables, invalidate: Callable[[int], None]) -> None:
         self.added_bytes = 0
+        self.times_changed = threading.Event()
         self._tables = tables
         self._database = tables.database
         self._values = tables.values
@@ -95,6 +98,9 @@ class ChangeWriter:
         since_ms: int = 0,
     ) -> None:
         """Append rows in one transaction. See `zkbridge.features.history.messages.Append` for the arguments."""
+        if self.times_changed.is_set():
+            self.times_changed.clear()
+            self._invalidate(0)
         self._invalidate(0 if overwrite_from_zxid else min((row.time_ms for row in rows), default=complete_until_ms))
         with translate_errors(), contextlib.ExitStack() as stack:
             if overwrite_from_zxid:

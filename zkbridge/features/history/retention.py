@@ -9,7 +9,7 @@ from typing import NamedTuple
 import duckdb
 import msgspec
 
-from zkbridge.features.history import archive, lifetimes
+from zkbridge.features.history import archive, lifetimes, misdated
 from zkbridge.features.history.change_tables import (
     CHANGES_FILE,
     IS_GAP,
@@ -229,6 +229,8 @@ class Retention:
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
             if self.is_maintenance_due or query_int(database, "SELECT count(*) FROM recent") > SORT_THRESHOLD_ROWS:
                 self._sort_recent(database)
+            if misdated.correct_times(self._tables, database, int(self._clock() * 1000)):
+                self._writer.times_changed.set()
             self._expire_if_due(database)
             if self._measure(database).total_bytes > self._usable_bytes:
                 self._sort_recent(database)

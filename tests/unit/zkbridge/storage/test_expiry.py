@@ -110,7 +110,7 @@ async def test_misdated_record_neither_expires_its_neighbors_nor_blocks_them(
         await stores.run(25 * MINUTE_MS)
     await stores.run(60 * MINUTE_MS)
     history.store.reconciler.reconcile(Reconcile(history.zxid, history.now_ms))
-    (gap,) = history.store.reader.read(ReadChanges("/", include_gaps=True)).rows
+    *_, gap = history.store.reader.read(ReadChanges("/", include_gaps=True)).rows
     assert START_MS < gap.since_ms <= gap.time_ms == history.now_ms
     await stores.run(29 * DAY_MS)
     assert stores.find(1) == stores.find(3) == ALL_STORES

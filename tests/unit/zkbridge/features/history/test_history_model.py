@@ -13,7 +13,14 @@ from msgspec.structs import replace
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands
 from zkbridge.features.history import lifetimes, retention
-from zkbridge.features.history.messages import Reconcile, Row, SnapshotChunk
+from zkbridge.features.history.messages import (
+    ReadChanges,
+    ReadDifferences,
+    ReadTreeAndChanges,
+    Reconcile,
+    Row,
+    SnapshotChunk,
+)
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, join, name_of, pack, parent_of
 from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
@@ -130,12 +137,31 @@ class Model:
         history.store.writer.append([], 0, overwrite_from_zxid=zxid, since_ms=1 << 62)
 
     def step_clock(self) -> None:
-        """Make a change while the clock is wrong by a year."""
+        """Make changes while Zooscope's or ZooKeeper's clock is wrong, and check the answers by time around them."""
         history = self.history
-        for error_days in (self.random.choice([-365, 365]), 0):
+        history.run(3_600_000)
+        moments = []
+        for error_days in (0, self.random.choice([-365, -2]), 0, self.random.choice([2, 365]), 0):
             history.clock_error_ms = error_days * DAY_MS
-            self.change(["/open", "/a"])
-            history.run()
+            self.change(["/open"])
+            moments.append((history.now_ms - history.clock_error_ms + 1, history.zxid, self.state))
+            if self.random.random() < 0.5:  # Only ZooKeeper's clock is wrong.
+                history.clock_error_ms = 0
+            history.run(1_000)
+            if not error_days:
+                self.change(["/open"])
+        for index, (time_ms, zxid, state) in enumerate(moments):
+            reader = history.store.reader
+            if index % 2 and reader.read_differences(ReadDifferences("/", time_ms, time_ms)).gaps:
+                continue
+            (last,) = reader.read(ReadChanges("/", recursive=True, last_ms=time_ms, latest=True, limit=1)).rows
+            assert last.zxid == zxid
+            limits = dict.fromkeys(("max_znodes", "max_changes", "max_value_bytes", "max_total_bytes"), 1 << 20)
+            tree = reader.read_tree_and_changes(ReadTreeAndChanges(time_ms, time_ms, **limits)).tree
+            values = {join(row.parent, row.name): row.data for row in tree if row.kind != "acl"}
+            assert {path: data for path, data in values.items() if covers("/open", path)} == {
+                path: data for path, (data, _) in state.items() if covers("/open", path)
+            }
         history.run(3_600_000)
 
     def assert_allowed(self, data: bytes | None, *, is_admin: bool) -> None:
@@ -188,10 +214,11 @@ async def test_every_answer_is_right_or_incomplete_and_reveals_nothing(
     with closing(SimulatedHistory(tmp_path)) as history:
         model = Model(history, seed)
         history.run()
-        for _ in range(2 if seed == 1 else 8):
+        for round_number in range(2 if seed == 1 else 8):
             for _ in range(40):
                 model.change(["/open", "/a", "/a"])
-            model.random.choice([model.restart, model.retract, model.step_clock])()
+            fault = model.random.choice([model.restart, model.retract, model.step_clock])
+            (fault if round_number else model.step_clock)()
             model.horizon = model.random.randint(model.horizon + 1, history.zxid)
             history.evict(model.horizon)
             await model.check(is_archive_unlimited=is_archive_unlimited)
