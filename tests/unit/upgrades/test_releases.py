@@ -12,6 +12,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import duckdb
 import msgspec
 import pytest
 
@@ -19,14 +20,18 @@ from tests import ROOT
 from tests.support.simulated_history import START_MS, SimulatedHistory
 from tests.unit.upgrades import support
 from zkbridge.bridge import Bridge, BridgeConfig
+from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS
+from zkbridge.features.history.messages import ReadChanges, Reconcile
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.runtime.connection import ConnectionConfig
-from zkbridge.storage.config import HistoryConfig
+from zkbridge.storage.config import DAY_MS, HistoryConfig
 
 for_each_release = pytest.mark.parametrize("archive", support.RELEASES, ids=lambda archive: archive.name)
+
+RC3 = Path(__file__).parent / "releases/1.0.0rc3.tar.xz"
 
 READ_DATABASE_SCRIPT = """
 import datetime, json, sys
@@ -81,6 +86,17 @@ def test_changes_are_readable_and_outlast_the_complete_history(archive: Path, tm
         history.evict()
         assert history.list_values("/app/config") == values
     assert values == [*support.SMALL_VALUES, support.LARGE_VALUE, b"new" * 100]
+
+
+def test_downtime_is_a_gap_although_rc3_once_saw_a_clock_that_was_ahead(tmp_path: Path) -> None:
+    stopped_ms = int(support.unpack(RC3, tmp_path)["stopped_at"])
+    with duckdb.connect(tmp_path / "history/saved" / CHANGES_FILE) as database:
+        database.execute("UPDATE watermark SET until_ms = until_ms + ?", [365 * DAY_MS])
+    with closing(SimulatedHistory(tmp_path / "history/saved")) as history:
+        history.store.reconciler.reconcile(Reconcile(1 << 40, stopped_ms + DAY_MS))
+        *_, gap = history.store.reader.read(ReadChanges("/absent", include_gaps=True)).rows
+    assert stopped_ms - DAY_MS < gap.since_ms <= stopped_ms
+    assert gap.time_ms == stopped_ms + DAY_MS
 
 
 def add_unknown_fields(file: Path) -> None:

@@ -179,7 +179,11 @@ FROM sorted LIMIT 0;
 CREATE TABLE lifetimes (path_hash UINTEGER, digest UHUGEINT, first_zxid BIGINT, last_key HUGEINT, deleted_zxid BIGINT);
 CREATE TABLE progress (zxid BIGINT, time_ms BIGINT);
 CREATE TABLE retention (archived_zxid BIGINT, clock VARCHAR);
-INSERT INTO progress FROM watermark WHERE until_ms > 0;
+-- In format 1, the watermark and later gaps kept the time of a clock that had once been ahead.
+INSERT INTO progress SELECT zxid, least(until_ms, (
+    SELECT greatest(arg_max(time_ms, zxid) FILTER (kind <> 'gap'), max(time_ms) FILTER (kind = 'gap' AND since_ms = 0))
+    FROM (FROM sorted UNION ALL FROM recent)
+)) FROM watermark WHERE until_ms > 0;
 INSERT INTO retention SELECT 0, json_object('wall_ms', until_ms) FROM watermark;
 """
 

@@ -145,6 +145,14 @@ SELECT least((SELECT zxid FROM unexpired), greatest(
 ))
 """
 
+# Takes back the times from a clock that was ahead for long enough to be believed, which would block later expiry. If
+# the clock is behind instead, it shows a time before all rows, or one that the rows continue from without a jump.
+_CORRECT_PROGRESS = f"""
+UPDATE progress SET time_ms = $now WHERE time_ms > $now AND (
+    SELECT arg_min(time_ms, rowid) <= $now AND min(time_ms) FILTER (time_ms > $now) > $now + {MAX_STEP_MS} FROM progress
+)
+"""
+
 # Selects the zxid by which, counting from $first, large values of a given total size were written, or else the last.
 _SELECT_ZXID_BY_VALUES = f"""
 SELECT coalesce(min(zxid), (SELECT max(zxid) FROM sorted)) FROM (
@@ -282,6 +290,7 @@ class Retention:
 
     def _record_progress(self, database: duckdb.DuckDBPyConnection, now_ms: int) -> None:
         """Note how far the history has come, and end the gaps that a wrong clock has extended into the future."""
+        database.execute(_CORRECT_PROGRESS, {"now": now_ms})
         database.execute("INSERT INTO progress SELECT coalesce(max(zxid), 0), ? FROM changes", [now_ms])
         with self._tables.rewrite_lock:
             for table in ("sorted", "recent"):

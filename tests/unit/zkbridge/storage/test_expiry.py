@@ -144,6 +144,30 @@ def test_change_dated_a_year_back_does_not_move_earlier_times(tmp_path: Path) ->
     assert [znode and znode.data for znode in pair] == [b"good", b"later"]
 
 
+def test_clock_that_was_ahead_for_an_hour_does_not_delay_later_expiry(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for days in (0, 25, 25, 0, 0):
+            history.clock_error_ms = days * DAY_MS
+            history.run(31 * MINUTE_MS)
+        history.write("created", "/config", b"secret")
+        history.write("deleted", "/config")
+        history.run(31 * DAY_MS)
+        assert history.restore("/config") == {}
+
+
+def test_change_dated_1970_erases_nothing_when_the_clock_is_behind_later(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/config", b"value")
+        history.write("deleted", "/config")
+        history.run()
+        history.clock_error_ms = 5_000 - START_MS
+        history.write("created", "/misdated")
+        for days in (0, -365, -365):
+            history.clock_error_ms = days * DAY_MS
+            history.run(61 * MINUTE_MS)
+        assert history.restore("/config") == {"/config": b"value"}
+
+
 def test_each_jump_has_its_own_wait() -> None:
     running_seconds = 0
     clock = ExpiryClock(ClockState(DAY_MS), lambda: running_seconds)
