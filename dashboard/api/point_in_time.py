@@ -111,7 +111,8 @@ async def explain_reach(request: ApiRequest) -> str:
     if reach is None:
         return ""
     rare = f", and for rare changes to {format_utc(reach.archived_since)}" if reach.archived_since else ""
-    return f"The history reaches back to {format_utc(reach.complete_since)}{rare}."
+    values = f", for large values only to {format_utc(reach.values_since)}" if reach.values_since else ""
+    return f"The history reaches back to {format_utc(reach.complete_since)}{values}{rare}."
 
 
 async def check_not_set_aside(request: ApiRequest, at: float) -> None:

@@ -82,8 +82,12 @@ def _add_status(metrics: _MetricBuilder, cluster: str, status: Status) -> None:
         "session_epoch", "Connections made to the ensemble since the bridge started.", status.epoch, cluster=cluster
     )
     if status.history is not None:
-        help_text = "When the complete change history, or the archive of rare changes, begins."
-        for part, since_ms in (("complete", status.history.complete_since), ("archive", status.history.archived_since)):
+        help_text = "When the complete change history, its large values, or the archive of rare changes begin."
+        for part, since_ms in (
+            ("complete", status.history.complete_since),
+            ("values", status.history.values_since or status.history.complete_since),
+            ("archive", status.history.archived_since),
+        ):
             seconds = None if since_ms is None else since_ms / 1000
             metrics.gauge("history_start_timestamp_seconds", help_text, seconds, cluster=cluster, part=part)
     if status.overhead is not None and status.state in (*CURRENT_STATES, "on-demand"):

@@ -96,6 +96,8 @@ class HistoryReach(Message, frozen=True):
     """Retention has removed no change after this time. The history can still have gaps, and lack large values."""
     archived_since: Ms | None = None
     """The oldest overwrite or deletion that the archive of rare changes can undo."""
+    values_since: Ms | None = None
+    """Large values that were replaced up to this time remain only in the archive. Absent if they last like the rest."""
 
 
 class Status(Message, frozen=True):

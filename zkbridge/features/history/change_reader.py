@@ -373,7 +373,12 @@ class ChangeReader:
         """Return how far back the history reaches."""
         with translate_errors():
             oldest = "SELECT arg_min(end_ms, end_zxid) FROM archive WHERE end_zxid <= (SELECT zxid FROM pruned)"
-            return Reach(query_int(self._database, SELECT_HISTORY_START), query_int(self._database, oldest))
+            values = """SELECT arg_max(time_ms, zxid) FROM changes WHERE kind <> 'gap'
+                AND zxid > (SELECT zxid FROM pruned) AND zxid <= (SELECT archived_zxid FROM retention)"""
+            complete_ms, archived_ms, values_ms = (
+                query_int(self._database, query) for query in (SELECT_HISTORY_START, oldest, values)
+            )
+            return Reach(complete_ms, archived_ms, values_ms if values_ms > complete_ms else 0)
 
     def read_latest(self, request: ReadLatestStates) -> LatestStates:
         """Read the last recorded state of znodes."""

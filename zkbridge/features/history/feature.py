@@ -170,7 +170,9 @@ class HistoryFeature:
             with contextlib.suppress(CommandError):
                 stored = await self.change_recorder.read_reach(ReadReach())
                 if stored.complete_since_ms:
-                    reach = HistoryReach(stored.complete_since_ms, stored.archived_since_ms or None)
+                    reach = HistoryReach(
+                        stored.complete_since_ms, stored.archived_since_ms or None, stored.values_since_ms or None
+                    )
             self._ensemble.set_history_reach(reach)
             await asyncio.sleep(REACH_INTERVAL_SECONDS)
 

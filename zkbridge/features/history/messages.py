@@ -446,6 +446,8 @@ class Reach(msgspec.Struct, frozen=True, tag=True):
     complete_since_ms: int
     # The earliest overwrite or deletion before that whose version is in the archive; 0 if there is none.
     archived_since_ms: int
+    # Large values that were replaced up to this time have expired before their rows; 0 if none have.
+    values_since_ms: int
 
 
 class Failed(msgspec.Struct, frozen=True, tag=True):

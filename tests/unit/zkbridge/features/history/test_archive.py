@@ -217,3 +217,19 @@ def test_large_acl_and_deep_paths_can_be_evicted(history: SimulatedHistory) -> N
             history.write(kind, "/a" * depth)
     history.evict()
     assert history.list_values("/busy") == [b"1"] * 999  # The creation is listed, but its value has expired.
+
+
+def test_reach_says_when_large_values_expire_before_their_changes(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path, 12_000_000)) as history:
+        history.store.reconciler.reconcile(Reconcile(0, history.now_ms))
+        for number in range(30):
+            history.running_ms += 1_000
+            history.write("data", "/large", random.Random(number).randbytes(400_000))
+        history.flush()
+        reader = history.store.reader
+        assert reader.read_reach(ReadReach()).values_since_ms == 0
+        history.run()
+        reach = reader.read_reach(ReadReach())
+        rows = reader.read(ReadChanges("/large", include_data=False)).rows
+    expired_ms = max(row.time_ms for row in rows if row.missing == "expired")
+    assert reach.complete_since_ms < expired_ms < reach.values_since_ms < history.now_ms
