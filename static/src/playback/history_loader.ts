@@ -120,6 +120,13 @@ export class HistoryLoader {
     if (zxid !== this.treeVersion.zxid || timeline !== this.treeVersion.timeline) this.treeVersion = { zxid, timeline };
   }
 
+  /** Loads a topic that is getting its first subscriber. The store has dropped any value that was loaded earlier. */
+  loadNewTopic(topic: string): void {
+    this.validityByTopic.delete(topic);
+    // The store lists the topic only once that subscriber has been added.
+    queueMicrotask(() => void this.loadPendingTopics());
+  }
+
   /** Loads the pending topics one at a time, because history queries can be slow. */
   async loadPendingTopics(): Promise<void> {
     if (this.isLoading) return;

@@ -21,7 +21,7 @@ const FRAME_INTERVAL_MS = 50;
 const PREFETCH_WINDOW_MS = 5_000;
 
 /** The store keeps an error next to each value. Recorded values have none. */
-const NO_PROBLEM = null;
+const NO_ERROR = null;
 
 interface SeekTarget {
   at: number;
@@ -222,7 +222,7 @@ export class Player {
 
     const { store } = this.options;
     for (const topic of store.topics)
-      if (segment.has(topic)) store.pin(topic, segment.value(topic, displayedAt), NO_PROBLEM, { isJump });
+      if (segment.has(topic)) store.pin(topic, segment.value(topic, displayedAt), NO_ERROR, { isJump });
 
     // The other topics are fetched. After a jump, their old values must not stay on screen if that takes long.
     if (isJump) this.historyLoader.clearStaleValuesSoon();
@@ -234,7 +234,7 @@ export class Player {
   private readonly handleNewTopic = async (topic: string): Promise<void> => {
     const { store } = this.options;
     // Hide the live value until the past value is known.
-    store.pin(topic, null, NO_PROBLEM, { isJump: true });
+    store.pin(topic, null, NO_ERROR, { isJump: true });
     // A page that is only frozen has no segment yet. Load one, unless a seek is already doing so.
     if (!this.isShowingRecording && !this.seekTarget) {
       const { at } = this;
@@ -244,7 +244,7 @@ export class Player {
     }
     if (this.at === null || !this.currentSegment) return;
     if (this.currentSegment.has(topic))
-      store.pin(topic, this.currentSegment.value(topic, this.at), NO_PROBLEM, { isJump: true });
-    else void this.historyLoader.loadPendingTopics();
+      store.pin(topic, this.currentSegment.value(topic, this.at), NO_ERROR, { isJump: true });
+    else this.historyLoader.loadNewTopic(topic);
   };
 }

@@ -43,6 +43,10 @@ def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_pa
         offline_page.wait_for_status("Recording")
         time_field = offline_page.tab.get_by_label("Go to a time")
         expect(time_field).to_have_value(saved_time)  # Playback starts at the time that was selected when saving.
+        for _ in range(2):  # The tree must also load if it has been shown before.
+            offline_page.tab.get_by_role("link", name="Znodes").first.click()
+            expect(offline_page.tab.get_by_role("treeitem", name="zookeeper")).to_be_visible()
+            offline_page.tab.go_back()
         time_field.fill(time_before_kill)
         time_field.press("Enter")
         offline_page.wait_until("the old leader is shown", lambda: offline_page.leader() == leader)
