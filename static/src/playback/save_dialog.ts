@@ -16,7 +16,9 @@ import type { TimeWindow } from "./time_scale";
 const DEFAULT_MARGIN_MS = 300_000;
 const ESTIMATE_DEBOUNCE_MS = 300;
 /** The approximate size of the player, which is the code that every saved file contains in addition to its data. */
-const PLAYER_BYTES = 1_100_000;
+const PLAYER_BYTES = 1_450_000;
+/** What a znode or a change adds to the file. Measured beside lock traffic, without data. */
+const ROW_BYTES = 300;
 const BASE64_EXPANSION = 4 / 3;
 
 const CONTENT_NOTE =
@@ -76,7 +78,9 @@ export class SaveDialog extends Dialog {
   }
 
   private get estimatedBytes(): number {
-    return PLAYER_BYTES + (this.estimate.value?.size_bytes ?? 0) * BASE64_EXPANSION;
+    const overview = this.estimate.value;
+    const rowCount = (this.initialView.status?.znodes ?? 0) + (overview?.change_counts[0] ?? 0);
+    return PLAYER_BYTES + rowCount * ROW_BYTES + (overview?.size_bytes ?? 0) * BASE64_EXPANSION;
   }
 
   private parseTime(text: string): number | null {
