@@ -83,6 +83,7 @@ export class IncidentPage extends AppComponent {
       view.dispatch({ type: "navigate", page: "overview" });
       view.dispatch({ type: "seek", at: since, after: true });
     };
+    const showCharts = () => this.querySelector("zs-metric-charts > *")?.scrollIntoView();
     const exportUrl = clusterUrl(`/api/incidents/${encodeURIComponent(id)}/export`);
     return html`<h1 class="status-headline">Incident: ${escapeInvisible(problem.title)}</h1>
       <p>${renderStatusLabel(problem.severity)} ${renderMessage(problem.message)}</p>
@@ -90,6 +91,7 @@ export class IncidentPage extends AppComponent {
       <div class="problem-actions">
         ${until === undefined ? renderLink(this, getProblemTarget(problem), "View problem", "btn-small") : nothing}
         ${view.recording ? html`<button class="btn-small" @click=${seek}>Time travel to the start</button>` : nothing}
+        <button class="btn-small" @click=${showCharts}>Charts</button>
         <a class="btn-small" href=${exportUrl} download>Export as Markdown</a>
       </div>`;
   }

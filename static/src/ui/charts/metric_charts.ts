@@ -135,7 +135,9 @@ export class MetricCharts extends AppComponent {
   private formatCursor(): string {
     const { cursorIndex } = this;
     const data = this.parsed?.data;
-    if (!data || cursorIndex === null || cursorIndex >= data.times.length) return "";
+    if (!data || cursorIndex === null || cursorIndex >= data.times.length) {
+      return !this.period && this.range.value === "30d" ? "averages of the last full half hour" : "";
+    }
     const timeMs = data.times[cursorIndex]! * 1000;
     return `at ${formatPointInTime(timeMs, this.view.now)}${data.hasData[cursorIndex] ? "" : ": no data"}`;
   }
