@@ -15,6 +15,8 @@ def correct_times(tables: ChangeTables, database: duckdb.DuckDBPyConnection, now
     A change is misdated if it is more than `MAX_STEP_MS` in the future, or that much older than an earlier change.
     Its new time is an estimate, so the period between the neighbors is recorded as a gap.
     """
+    if not query_int(database, "SELECT zxid FROM watermark"):
+        return False  # Nothing was recorded live. The times in a data directory's logs must stay as they are.
     ((zxid, trusted_ms),) = database.execute("SELECT max(zxid), max(time_ms) FROM progress").fetchall()
     if trusted_ms is None or now_ms < trusted_ms:  # A clock that is behind would take correct times for future ones.
         return False

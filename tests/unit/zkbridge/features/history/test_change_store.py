@@ -16,6 +16,7 @@ from tests.unit.zkbridge.features.history.support import NOW, row
 from zkbridge.features.history import change_reader, change_tables, retention
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import (
+    GAP_NUMBER,
     FillMetadata,
     PastSubtree,
     ReadChanges,
@@ -403,3 +404,11 @@ def test_past_subtree_keeps_the_sequence_counter_after_children_are_deleted(stor
     store.writer.append([*rows, row(4, "created", "/q/config"), row(9, "created", "/q/e-0000000050")], NOW)
     znodes = store.reader.read_subtree(ReadSubtree("/q", (5, 0))).znodes
     assert {znode.path: znode.sequence_counter for znode in znodes} == {"/q": 50, "/q/config": 0}
+
+
+def test_imported_changes_keep_their_times(store: ChangeStore) -> None:
+    store.retention.run_maintenance()
+    logged = Row(1, 0, NOW - 3 * DAY_MS, "created", "/", "a")
+    store.writer.append([logged, Row(2, GAP_NUMBER, NOW, "gap")], 0)
+    store.retention.run_maintenance()
+    assert [row.time_ms for row in store.reader.read(ReadChanges("/a")).rows] == [logged.time_ms]
