@@ -219,7 +219,7 @@ RESTRICTED_DATA_WARNING = (
 
 EARLIER_DELETIONS_WARNING = (
     "Descendants may be missing: some were deleted a few seconds earlier, while other znodes in this subtree were "
-    "still changing. To include them, run 'zooscope restore PATH --at TIME' with a time before the first deletion."
+    "still changing. To include them, restore on the command line, with --at and a time before the first deletion."
 )
 
 ARCHIVED_DATA_WARNING = (
