@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
 
 from tests.support.busy_workload import BusyWorkload, Operation
 from tests.support.ensemble import SESSION_TIMEOUT_SECONDS, ManagedService
@@ -17,6 +19,7 @@ from zkbridge.zookeeper.requests import CreateRequest, DeleteRequest, SetDataReq
 from zkbridge.zookeeper.session import Session
 
 _MAX_PENDING_REQUESTS = 500
+_PAUSE_POLL_SECONDS = 0.1
 _OPEN_ACL = [AclEntry("world", "anyone", "cdrwa")]
 
 
@@ -25,10 +28,13 @@ class BusyClients(ManagedService):
 
     Attributes:
         change_count: The changes sent since the setup. It shows whether the machine keeps up with the rate.
+        paused_seconds: The time spent in `pause`.
     """
 
     def __init__(self, hosts: str, workload: BusyWorkload) -> None:
         self.change_count = 0
+        self.paused_seconds = 0.0
+        self._pausing = threading.Event()
         self._hosts = parse_connect_string(hosts)
         self._workload = workload
         self._sessions: dict[int, tuple[Session, asyncio.Task[None]]] = {}
@@ -49,13 +55,28 @@ class BusyClients(ManagedService):
         self._executor.shutdown()
         self._running.result()
 
+    @contextmanager
+    def pause(self) -> Iterator[None]:
+        """Send no changes meanwhile, and do not make up for them. The sessions stay open."""
+        paused_at = time.monotonic()
+        self._pausing.set()
+        try:
+            yield
+        finally:
+            self.paused_seconds += time.monotonic() - paused_at
+            self._pausing.clear()
+
     async def _run(self) -> None:
         for operation in self._workload.setup:
             await self._send(operation)
             await self._wait_for_replies()  # Another session may need this znode as a parent.
         started_at = time.monotonic()
         while not self._stopping.is_set():
-            await asyncio.sleep(started_at + self.change_count / self._workload.changes_per_second - time.monotonic())
+            if self._pausing.is_set():
+                await asyncio.sleep(_PAUSE_POLL_SECONDS)
+                continue
+            due_at = started_at + self.paused_seconds + self.change_count / self._workload.changes_per_second
+            await asyncio.sleep(due_at - time.monotonic())
             operation = next(self._workload)
             await self._send(operation)
             await self._wait_for_replies(_MAX_PENDING_REQUESTS)

@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import psutil
-from playwright.sync_api import Page, expect, sync_playwright
+from playwright.sync_api import CDPSession, Page, expect, sync_playwright
 
 from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.long.endurance import census
@@ -33,14 +33,12 @@ PAGES = {
     "Health": "/health",
     "Usage": "/usage",
 }
-SAMPLES_PER_STAGE = 3
-# An update that arrives between a collection and the reading adds garbage.
-HEAP_READINGS_PER_SAMPLE = 4
-SAMPLE_INTERVAL_MS = 3_000
+SAMPLES_PER_STAGE = 2
+# Longer than a page keeps the row of an ended session or a deleted znode. The number of these rows varies widely.
+SAMPLE_INTERVAL_MS = 15_000
 
 # Tabs that paint every frame without a GPU would need several cores. They still receive every update.
-ONE_FRAME_PER_SECOND_SCRIPT = """window.requestAnimationFrame = (run) =>
-    setTimeout(() => (window.isMeasured ? requestAnimationFrame(run) : run(performance.now())), 1000)"""
+ONE_FRAME_PER_SECOND_SCRIPT = "window.requestAnimationFrame = (run) => setTimeout(() => run(performance.now()), 1000)"
 
 # The run proves nothing if the machine could not generate the load.
 MIN_SHARE_OF_RATE = 0.8
@@ -62,19 +60,30 @@ def measure_process(process: psutil.Process, census_directory: Path) -> dict[str
     }
 
 
+def measure_heap(session: CDPSession) -> dict[str, Counter[str]]:
+    """Sum a heap snapshot by class. Unlike the size of the heap, a snapshot includes no garbage."""
+    chunks: list[str] = []
+    session.on("HeapProfiler.addHeapSnapshotChunk", lambda event: chunks.append(event["chunk"]))
+    session.send("HeapProfiler.takeHeapSnapshot")
+    snapshot = json.loads("".join(chunks))
+    meta = snapshot["snapshot"]["meta"]
+    fields = meta["node_fields"]
+    columns = [snapshot["nodes"][fields.index(field) :: len(fields)] for field in ("type", "name", "self_size")]
+    sizes = Counter[str]()
+    for type_index, name_index, size in zip(*columns, strict=True):
+        node_type = meta["node_types"][0][type_index]
+        sizes[snapshot["strings"][name_index][:40] if node_type == "object" else f"({node_type})"] += size
+    del sizes["(native)"]  # The browser's own objects are outside the JS heap.
+    code = Counter({"": sizes.pop("(code)")})  # V8 keeps optimizing functions, as each one becomes hot.
+    return {"JS heap (bytes)": sizes, "compiled code (bytes)": code}
+
+
 def measure_page(page: Page) -> dict[str, Counter[str]]:
     expect(page.locator(".connection .state-label")).to_have_text("LIVE", timeout=TIMEOUT_SECONDS * 1000)
     session = page.context.new_cdp_session(page)
-    page.evaluate("window.isMeasured = true")  # A render after the collection would leave new garbage.
-    heap_sizes = []
-    for _ in range(HEAP_READINGS_PER_SAMPLE):
-        session.send("HeapProfiler.collectGarbage")
-        heap_sizes.append(session.send("Runtime.getHeapUsage")["usedSize"])
-    figures = {
-        "DOM nodes": Counter({"": session.send("Memory.getDOMCounters")["nodes"]}),  # Includes detached nodes.
-        "JS heap (kB)": Counter({"": min(heap_sizes) // 1_000}),
-    }
-    page.evaluate("window.isMeasured = false")
+    figures = measure_heap(session)
+    session.send("HeapProfiler.collectGarbage")
+    figures["DOM nodes"] = Counter({"": session.send("Memory.getDOMCounters")["nodes"]})  # Includes detached nodes.
     session.detach()
     return figures
 
@@ -114,15 +123,17 @@ def run(directory: Path, workload: BusyWorkload, seconds: float) -> list[Trend]:
         pages = open_pages(stack, serve.link("Admin"))
         stages = []
         for offset_seconds in (0, seconds / 2, seconds):
+            remaining_seconds = started_at + clients.paused_seconds + offset_seconds - time.monotonic()
+            # Unlike time.sleep, this lets Playwright consume the pages' events.
+            pages["Overview"].wait_for_timeout(max(0, remaining_seconds) * 1000)
             samples = []
-            for _ in range(SAMPLES_PER_STAGE):
-                remaining_ms = (started_at + offset_seconds - time.monotonic()) * 1000
-                # Unlike time.sleep, this lets Playwright consume the pages' events.
-                pages["Overview"].wait_for_timeout(max(SAMPLE_INTERVAL_MS, remaining_ms))
-                samples.append(take_sample(processes, pages, census_directory))
+            with clients.pause():
+                for _ in range(SAMPLES_PER_STAGE):
+                    pages["Overview"].wait_for_timeout(SAMPLE_INTERVAL_MS)
+                    samples.append(take_sample(processes, pages, census_directory))
             stages.append(samples)
             print(f"{clients.change_count:,} changes after {time.monotonic() - started_at:.0f} s", flush=True)
-        rate = clients.change_count / (time.monotonic() - started_at)
+        rate = clients.change_count / (time.monotonic() - started_at - clients.paused_seconds)
     assert rate >= MIN_SHARE_OF_RATE * workload.changes_per_second, f"only {rate:.0f} changes per second were made"
     return compute_trends(*stages)
 

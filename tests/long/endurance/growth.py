@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 # How much each measure may grow in the second half of the run. RSS depends on the allocator, so it has no limit.
-TOLERANCES = {"objects": 1_500, "open files": 5, "DOM nodes": 300, "JS heap (kB)": 500}
+TOLERANCES = {"objects": 1_500, "open files": 5, "DOM nodes": 300, "JS heap (bytes)": 500_000}
 
 # These have limits, but do not settle while the test runs. Their objects are only reported.
 SLOW_CACHES = (
