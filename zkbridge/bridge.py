@@ -83,7 +83,9 @@ class Features:
         self.ensemble = EnsembleFeature(context)
         self.tracing = TracingFeature(context, self.applications)
         self.sessions = SessionsFeature(context, self.applications, self.events.log, self.ensemble)
-        self.health = HealthFeature(context, self.applications, self.ensemble, self.sessions, is_one_shot=is_one_shot)
+        self.health = HealthFeature(
+            context, self.applications, self.ensemble, self.sessions, self.znodes.authors, is_one_shot=is_one_shot
+        )
         self.notifications = NotificationsFeature(context, self.health, notifications or NotificationConfig())
         self.charts = ChartSampler(context, self.ensemble, self.sessions)
         self.history = HistoryFeature(

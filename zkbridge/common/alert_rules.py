@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Literal, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 import msgspec
 
@@ -25,16 +25,26 @@ MAX_DURATION_SECONDS = 86_400
 DEFAULT_CLEAR_RATIO = 0.8
 
 _RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
-_COMMON_KEYS = ("kind", "severity", "for", "clear_for", "to", "text")
-_KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
-    "lag": ("above", "clear"),
-    "latency": ("above", "clear"),
-    "sessions": ("above", "clear"),
-    "requests": ("above", "clear"),
-    "response_bytes": ("above", "clear"),
-    "members": ("path", "below", "clear"),
+_COMMON_KEYS = ("kind", "severity", "clear_for", "to", "text")
+
+
+class _Keys(NamedTuple):
+    required: tuple[str, ...]
+    optional: tuple[str, ...] = ("for", "clear")
+
+
+_KEYS_BY_KIND = {
+    "lag": _Keys(("above",)),
+    "latency": _Keys(("above",)),
+    "sessions": _Keys(("above",)),
+    "requests": _Keys(("above",)),
+    "response_bytes": _Keys(("above",)),
+    "members": _Keys(("path", "below")),
+    "missing": _Keys(("path",), ("for",)),
+    "children": _Keys(("path", "above")),
+    "changed": _Keys(("path",), ("recursive",)),
+    "failover": _Keys((), ("path",)),
 }
-"""Maps each rule kind to the keys that it accepts besides the common ones. All but ``clear`` are required."""
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -48,7 +58,10 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     ``requests`` and ``response_bytes`` are per server and second.
 
     A ``members`` rule is breached when the group at ``path`` has fewer than ``below`` members, and clears when the
-    group has at least ``clear`` members.
+    group has at least ``clear`` members. ``missing`` and ``children`` are about the znode at ``path``.
+
+    ``changed`` and ``failover`` have no pending period, and last until nothing has happened for ``clear_for`` seconds.
+    Without a ``path``, ``failover`` is about the ensemble.
     """
 
     kind: RuleKind
@@ -63,6 +76,12 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     """The names of the receivers to notify. If there are none, the routes decide."""
     text: str = ""
     """Text to add to notifications, such as a link to a runbook."""
+    recursive: bool = False
+    """Whether a ``changed`` rule includes the descendants of ``path``."""
+
+    @property
+    def is_about_occurrences(self) -> bool:
+        return self.kind in ("changed", "failover")
 
     @property
     def threshold(self) -> float:
@@ -145,14 +164,15 @@ def _parse_rule(name: str, table: Any) -> Rule:
         )
     if name in BUILT_IN_CHECKS:
         raise InvalidRuleError("the name belongs to a built-in check. Choose another one.", name)
-    valid_keys = (*_COMMON_KEYS, *_KEYS_BY_KIND[kind])
+    keys = _KEYS_BY_KIND[kind]
+    valid_keys = (*_COMMON_KEYS, *keys.required, *keys.optional)
     for key in table:
         if key not in valid_keys:
             raise InvalidRuleError(
                 f"unknown key for the kind {kind}. Valid keys: {', '.join(valid_keys)}.", name, str(key)[:60]
             )
-    for key in _KEYS_BY_KIND[kind]:
-        if key not in table and key != "clear":
+    for key in keys.required:
+        if key not in table:
             raise InvalidRuleError(f"is required for the kind {kind}.", name, key)
     _check_thresholds(name, kind, table)
     _check_notification(name, table)
@@ -171,11 +191,13 @@ def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
             raise InvalidRuleError("must be a non-negative number.", name, key)
     if "below" in table and not (type(table["below"]) is int and 1 <= table["below"] <= 100_000):
         raise InvalidRuleError("must be an integer from 1 to 100,000.", name, "below")
+    if not isinstance(table.get("recursive", False), bool):
+        raise InvalidRuleError("must be true or false.", name, "recursive")
     if "path" in table:
         try:
             check_path(table["path"] if isinstance(table["path"], str) else "")
         except InvalidTopicError as error:
-            raise InvalidRuleError(f"must be the path of a group. {error.info.message}", name, "path") from None
+            raise InvalidRuleError(f"must be a znode path. {error.info.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
         raise InvalidRuleError("must not exceed the value of above.", name, "clear")
     if "clear" in table and kind == "members" and table["clear"] < table["below"]:

@@ -43,5 +43,5 @@ def _find_check_subtree(check: str, subject_kind: str, subject: str, text: str) 
     if subject_kind == "session" or check == "quota" or _SESSION.search(text):  # Quotas are stored under /zookeeper.
         return "/"
     if subject_kind == "znode":
-        return subject
+        return get_application_root(subject)  # A notification does not say whether its path is an application's.
     return "/" if _PATH.search(text) else ""

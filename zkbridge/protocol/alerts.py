@@ -12,7 +12,9 @@ from msgspec import Meta
 from zkbridge.protocol.base import Actor, Message, Ms, Request
 from zkbridge.protocol.problems import Severity
 
-RuleKind = Literal["lag", "latency", "members", "sessions", "requests", "response_bytes"]
+RuleKind = Literal[
+    "lag", "latency", "members", "sessions", "requests", "response_bytes", "missing", "children", "changed", "failover"
+]
 
 Sender = Literal["", "this", "another", "unknown"]
 """Which bridge is elected to send notifications, or '' without an election. Only ``another`` stops this bridge."""

@@ -102,6 +102,7 @@ class Problem(Message, frozen=True):
         members: Identifies the subject's missing or failed members, so that a silence can exclude further ones.
         expected_effects: For an outage, a sentence for each kind of application: what is expected, not observed.
         application: The name of the application that has the problem, such as ``Kafka at /kafka``.
+        link: The page that shows what happened, as a path to append to the cluster's URL.
     """
 
     id: str
@@ -132,6 +133,7 @@ class Problem(Message, frozen=True):
     members: tuple[str, ...] = ()
     expected_effects: tuple[str, ...] = ()
     application: str = ""
+    link: str = ""
     silence: Silence | None = None
     """Present while the problem is silenced."""
 

@@ -138,7 +138,7 @@ class _Filter:
         kind = "application" if check == "application" else "znode" if subject.startswith("/") else ""
         if not self._overlaps(find_problem_subtree(notification | {"check": check, "subject_kind": kind})):
             return notification
-        return notification | {"subject": "", "message": message, "evidence": "", "remedy": ""}
+        return notification | {"subject": "", "message": message, "evidence": "", "remedy": "", "url": ""}
 
     def _overlaps(self, subtree: str) -> bool:
         """Return whether ``subtree`` is a path at, under or above an added one."""

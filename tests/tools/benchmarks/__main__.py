@@ -39,6 +39,7 @@ PARTS: dict[str, Part] = {
     "on-demand browsing": on_demand.run_rounds,
     "bulk load": bulk_load.run_rounds,
     "busy cluster: CPU time": busy_cluster.run_cpu_rounds,
+    "busy cluster: rules": busy_cluster.run_rule_rounds,
     "busy cluster: highest rate": busy_cluster.run_rate_rounds,
     "cleanup of a leak": cleanup.run_rounds,
     "copy and delete": plans.run_speed_rounds,

@@ -96,6 +96,27 @@ def run_cpu_rounds() -> Rounds:
             yield metrics
 
 
+def run_rule_rounds() -> Rounds:
+    """Compare the cost with and without 50 rules, of which the recursive ones see every change."""
+    kinds: list[dict[str, object]] = [
+        {"kind": "changed", "recursive": True},
+        {"kind": "changed"},
+        {"kind": "missing"},
+        {"kind": "children", "above": 10},
+        {"kind": "failover"},
+    ]
+    paths = ["/", "/locks", "/entity-locks", *(f"/application-{number}" for number in range(7))]
+    tables = (kind | {"path": path} for kind in kinds for path in paths)
+    rules = {f"rule {number}": table for number, table in enumerate(tables)}
+    with start() as setup:
+        while True:
+            costs_us = []
+            for active in (rules, {}):
+                assert len(setup.api.put("/api/alerts", {"rules": active})["rules"]) == len(active)
+                costs_us.append(setup.measure(LOCKS, CHANGES_PER_SECOND).zooscope_us)
+            yield [Metric("CPU with 50 rules", costs_us[0], "µs/change", costs_us[1], "no rules", max_ratio=1.1)]
+
+
 def run_rate_rounds() -> Rounds:
     """Raise the rate until the mirror or the clients fall behind. With a ratio of 1, it was the clients."""
     with start() as setup:

@@ -84,8 +84,8 @@ class EnsembleFeature:
         self.sampled: Signal[[Ensemble | None, Ms]] = Signal()
         self._status_changed: Signal[[]] = Signal()
         self._server_details = ServerDetails(self.state, context.started_at)
-        self._history = self._server_details.leader_history
-        self._events = EnsembleEvents(self.state, self._history, context.event_observed.send)
+        self.leader_history = self._server_details.leader_history
+        self._events = EnsembleEvents(self.state, self.leader_history, context.event_observed.send)
         self._restarts = RestartDetector(self.state.evidence, self.restart_plan.note_rejoin, self._on_restart)
         self._overhead_meter = OverheadMeter()
         self._history_reach: HistoryReach | None = None
@@ -167,7 +167,7 @@ class EnsembleFeature:
         """Keep the leader terms, the failures without a recovery and the last seen zxids across restarts."""
         if self._context.profile.remembers_zxids:
             self.data_loss.persist(records)
-        history, events = self._history, self._events
+        history, events = self.leader_history, self._events
         records.register(
             Collection("ensemble-terms", LeaderTerm, history.list_records, history.restore, lambda: self.changed.count)
         )
@@ -306,7 +306,7 @@ class EnsembleFeature:
             self._status_changed.send()
 
     def _report(self, role_changes: list[tuple[str, Role, Role]], now_ms: Ms) -> None:
-        self._history.update(now_ms)
+        self.leader_history.update(now_ms)
         self._events.update(self._context.session, now_ms)
         if role_changes:
             self.roles_changed.send(role_changes, now_ms)

@@ -16,6 +16,7 @@ from zkbridge.features.health.applications import ApplicationMonitor
 from zkbridge.features.health.check import CheckResult, Monitor
 from zkbridge.features.health.holds import RecoveryHolds
 from zkbridge.features.health.incidents import IncidentLog
+from zkbridge.features.health.occurrences import ChangeWatcher
 from zkbridge.features.health.oversized_sessions import OversizedSessionMonitor
 from zkbridge.features.health.quorum import QuorumMonitor
 from zkbridge.features.health.report import (
@@ -40,6 +41,7 @@ from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import TreeMonitor
 from zkbridge.features.health.zooscope import ZooscopeMonitor
 from zkbridge.features.sessions.feature import SessionsFeature
+from zkbridge.features.znodes.changes_topic import ChangeAuthors
 from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
@@ -125,6 +127,7 @@ class HealthFeature:
         applications: ApplicationsFeature,
         ensemble: EnsembleFeature,
         sessions: SessionsFeature,
+        authors: ChangeAuthors,
         *,
         is_one_shot: bool = False,
     ) -> None:
@@ -148,7 +151,17 @@ class HealthFeature:
         servers = ServerChecks(context, ensemble.state, sessions)
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
-        self.rule_monitor = RuleMonitor(context, applications, ensemble, sessions, servers.reports, self.tracker)
+        self._changes = ChangeWatcher(context, applications, authors)
+        self.rule_monitor = RuleMonitor(
+            context,
+            applications,
+            ensemble,
+            sessions,
+            servers.reports,
+            self.tracker,
+            changes=self._changes,
+            is_one_shot=is_one_shot,
+        )
         self._application_monitor = ApplicationMonitor(context, applications, sessions.ended, self.tracker)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         self._restart_monitor = RestartMonitor(ensemble)
@@ -214,6 +227,7 @@ class HealthFeature:
                 services.spawn(self.finish_indexing())
 
         self._context.inputs.tick.connect(start_indexing)
+        services.connection.user_wrote.connect(self._changes.attribute_to_user)
         self.persist(records)
         services.dispatcher.register(calls.HEALTH_SILENCE, silence)
         services.dispatcher.register(calls.HEALTH_UNSILENCE, unsilence)

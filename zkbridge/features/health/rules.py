@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
+from urllib.parse import urlencode
 
 from msgspec.structs import replace
 
@@ -16,15 +17,30 @@ from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.ensemble.feature import EnsembleFeature
 from zkbridge.features.health.check import DOCS_PAGE, ENSEMBLE, MAX_PROBLEM_MEMBERS, Check, CheckResult, format_path
 from zkbridge.features.health.load_source import LoadSources
+from zkbridge.features.health.occurrences import ChangeWatcher, FailoverWatcher
 from zkbridge.features.health.server_reports import ServerReports, explain_missing_mntr
 from zkbridge.features.health.tracker import ProblemTracker
+from zkbridge.features.health.tree_monitor import NO_ROOT_REASON, explain_unusable_tree
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 from zkbridge.protocol.alerts import RuleKind
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
-from zkbridge.protocol.problems import Measurement, SubjectKind, Unit
+from zkbridge.protocol.prefixes import covers
+from zkbridge.protocol.problems import Measurement, Problem, SubjectKind, Unit
 from zkbridge.runtime.context import Context
+
+CATCHING_UP_REASON = "Zooscope's copy of the tree is catching up."
+UNREADABLE_PATH_REASON = "Zooscope may not read the rule's znode, or one of its ancestors."
+UNREADABLE_DESCENDANT_REASON = "Zooscope may not read some of the znodes under the rule's path."
+NO_ENSEMBLE_LEADER_REASON = "Zooscope sees no leader of the ensemble."
+ONE_SHOT_REASON = "Only a running Zooscope notices changes."
+
+# Even with ``clear_for = 0``, a problem must last until the next evaluation, and long enough to be sent.
+MIN_OCCURRENCE_MS = 3_000
+
+# A change that is found after a reconnect is older than its problem.
+LINK_MARGIN_MS = 3_600_000
 
 
 class _Kind(NamedTuple):
@@ -34,7 +50,7 @@ class _Kind(NamedTuple):
     unit: Unit
     impact: str
     remedy: str
-    missing_data: str
+    missing_data: str = ""
 
 
 _KINDS: dict[RuleKind, _Kind] = {
@@ -81,6 +97,31 @@ _KINDS: dict[RuleKind, _Kind] = {
         "on the Servers page rank the clients and paths.",
         "No server has reported its response bytes twice yet. This requires `mntr`, and ZooKeeper 3.7 or newer.",
     ),
+    "missing": _Kind(
+        "znode",
+        "count",
+        "Clients that need the znode may fail.",
+        "If the znode was ephemeral, check the process that owned it. Otherwise, look for its deletion in the history.",
+    ),
+    "children": _Kind(
+        "znode",
+        "count",
+        "Work may be piling up, and listing the children becomes slower.",
+        "Check the clients that should consume or delete the children.",
+    ),
+    "changed": _Kind(
+        "znode",
+        "count",
+        "Clients that read the znode may behave differently.",
+        "Check in the history whether this and any further changes were intended.",
+    ),
+    "failover": _Kind(
+        "application",
+        "count",
+        "Clients may have been interrupted while there was no leader.",
+        "If this was not planned, read the log of the previous leader.",
+        "Zooscope does not recognize an application with a leader at the rule's path, or cannot read its leader.",
+    ),
 }
 
 # The title and the rule of each built-in check. It applies unless a user has defined a rule of the same kind.
@@ -109,7 +150,13 @@ class RuleMonitor:
         sessions: SessionsFeature,
         reports: ServerReports,
         tracker: ProblemTracker,
+        *,
+        changes: ChangeWatcher,
+        is_one_shot: bool,
     ) -> None:
+        self._changes = changes
+        self._failovers = FailoverWatcher(context, applications, ensemble.leader_history)
+        self._is_one_shot = is_one_shot
         self._rules: Mapping[str, Rule] = {}
         self._context = context
         self._detector = applications.detector
@@ -127,6 +174,8 @@ class RuleMonitor:
     @rules.setter
     def rules(self, rules: Mapping[str, Rule]) -> None:
         self._rules = rules
+        self._changes.watch([rule for rule in rules.values() if rule.kind == "changed"])
+        self._failovers.watch([rule for rule in rules.values() if rule.kind == "failover"])
         self._detector.set_monitored_paths({rule.path for rule in rules.values() if rule.path})
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
@@ -141,13 +190,56 @@ class RuleMonitor:
         check = Check(
             name,
             title or name,
-            kind.subject_kind,
+            "ensemble" if rule.kind == "failover" and not rule.path else kind.subject_kind,
             kind.impact,
             kind.remedy,
-            pending_ms=rule.for_seconds * 1000,
-            recovery_ms=rule.clear_for * 1000,
-            trusts_ephemerals=rule.kind == "members",
+            pending_ms=0 if rule.is_about_occurrences else rule.for_seconds * 1000,
+            # Nothing is sent during a recovery period, so an occurrence is reported for that long instead.
+            recovery_ms=0 if rule.is_about_occurrences else rule.clear_for * 1000,
+            trusts_ephemerals=rule.kind in ("members", "missing"),
         )
+        if rule.is_about_occurrences:
+            return self._report_occurrence(check, rule, now_ms)
+        if rule.kind in ("missing", "children") and (reason := self._explain_unknown_znode(rule.path)):
+            return CheckResult(check, skip_reason=reason)
+        if rule.kind == "missing":
+            if rule.path in self._context.tree:
+                return CheckResult(check)
+            return CheckResult(
+                check, [_build_problem(check, rule, rule.path, f"{format_path(rule.path)} does not exist.")]
+            )
+        return self._compare_with_threshold(check, rule, now_ms)
+
+    def _explain_unknown_znode(self, path: Path) -> str:
+        if (reason := explain_unusable_tree(self._context)) not in ("", NO_ROOT_REASON):
+            return reason
+        if self._context.session.state == "catching-up":
+            return CATCHING_UP_REASON
+        return UNREADABLE_PATH_REASON if self._context.tree.is_unreadable_at_or_above(path) else ""
+
+    def _report_occurrence(self, check: Check, rule: Rule, now_ms: Ms) -> CheckResult:
+        if self._is_one_shot:
+            return CheckResult(check, skip_reason=ONE_SHOT_REASON)
+        reason = self._explain_unknown_znode(rule.path) if rule.path else ""
+        if rule.kind == "changed":
+            latest = self._changes.find_latest(rule, now_ms)
+        else:
+            if not (reason or self._failovers.update(rule.path, now_ms)):
+                reason = _KINDS[rule.kind].missing_data if rule.path else NO_ENSEMBLE_LEADER_REASON
+            latest = self._failovers.get_latest(rule.path)
+        problems = []
+        duration_ms = max(rule.clear_for * 1000, MIN_OCCURRENCE_MS)
+        if latest is not None and self._context.to_monotonic(now_ms) - latest.monotonic_ms < duration_ms:
+            problem = _build_problem(check, rule, rule.path or ENSEMBLE, latest.message)
+            problems.append(
+                replace(problem, link=_build_history_link(problem, self._tracker.get_start(problem.id) or now_ms))
+            )
+        if not reason and rule.recursive and any(covers(rule.path, path) for path in self._context.tree.unreadable):
+            return CheckResult(check, problems, UNREADABLE_DESCENDANT_REASON, is_partial=True)
+        return CheckResult(check, problems, reason)
+
+    def _compare_with_threshold(self, check: Check, rule: Rule, now_ms: Ms) -> CheckResult:
+        kind = _KINDS[rule.kind]
         readings = self._measure(rule, now_ms)
         unchecked = [subject for subject, reading in readings.items() if reading is None]
         problems = []
@@ -163,17 +255,12 @@ class RuleMonitor:
                 comparison = "fewer" if rule.kind == "members" else "more"
                 limit = format_bytes(threshold) if rule.kind == "response_bytes" else _format_number(threshold)
                 source = reading.explain()
-                problem = check.build_problem(
-                    rule.severity,
-                    subject,
-                    f"{reading.text}, {comparison} than {limit}.{source}",
-                    evidence=f"The rule applies when {describe_rule(rule)}.",
-                    measurement=Measurement(reading.value, kind.unit),
-                )
+                problem = _build_problem(check, rule, subject, f"{reading.text}, {comparison} than {limit}.{source}")
+                problem = replace(problem, measurement=Measurement(reading.value, kind.unit))
                 if rule.kind == "members":  # The rule only counts, so a missing member is known by its position.
                     positions = range(int(reading.value) + 1, int(rule.clear_threshold) + 1)[:MAX_PROBLEM_MEMBERS]
                     problem = replace(problem, members=tuple(f"#{position}" for position in positions))
-                problems.append(problem if title else replace(problem, docs=f"{DOCS_PAGE}#rules"))
+                problems.append(problem)
             elif rule.kind == "sessions" and (churn := self._sessions.churn.value) and not churn.complete:
                 unchecked.append(subject)  # The count is a lower bound, so it can raise a problem but not clear one.
         skip_reason = kind.missing_data if len(unchecked) == len(readings) else ""
@@ -185,6 +272,11 @@ class RuleMonitor:
         """Return the reading for each subject, or None where there is no data."""
         if rule.kind == "members":
             return {rule.path: self._count_members(rule.path)}
+        if rule.kind == "children":
+            count = self._context.tree.count_children(rule.path)
+            return {
+                rule.path: _Reading(count, f"{format_path(rule.path)} has {format_count(count, 'child', 'children')}")
+            }
         if rule.kind == "sessions":
             return {ENSEMBLE: self._count_ended_sessions()}
         # Without all final IDs, it is not known whether the server that a problem is about has left the ensemble.
@@ -249,18 +341,38 @@ class RuleMonitor:
         return _Reading(churn.ended, f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute")
 
 
+def _build_problem(check: Check, rule: Rule, subject: str, message: str) -> Problem:
+    problem = check.build_problem(
+        rule.severity, subject, message, evidence=f"The rule applies when {describe_rule(rule)}."
+    )
+    return problem if check.id in DEFAULT_RULES else replace(problem, docs=f"{DOCS_PAGE}#rules")
+
+
+def _build_history_link(problem: Problem, since_ms: Ms) -> str:
+    query = {"from": f"{since_ms - LINK_MARGIN_MS:.0f}"}
+    if problem.subject != ENSEMBLE:
+        query["path"] = problem.subject
+    return f"/activity?{urlencode(query)}"
+
+
 def describe_rule(rule: Rule) -> str:
     """Describe the condition under which the rule reports a problem."""
     threshold = _format_number(rule.threshold)
+    path = sanitize_name(rule.path)
     condition = {
         "lag": f"a server is more than {threshold} transactions behind the leader",
         "latency": f"a server's average latency exceeds {threshold} ms",
-        "members": f"{sanitize_name(rule.path)} has fewer than {threshold} members",
+        "members": f"{path} has fewer than {threshold} members",
+        "missing": f"{path} does not exist",
+        "children": f"{path} has more than {threshold} children",
+        "changed": f"a persistent znode {'at or under' if rule.recursive else 'at'} {path} changes",
+        "failover": f"{f'the application at {path}' if path else 'the ensemble'} has a new leader",
         "sessions": f"more than {threshold} sessions end within a minute",
         "requests": f"a server receives more than {threshold} requests per second",
         "response_bytes": f"a server sends more than {format_bytes(rule.threshold)} of responses per second",
     }[rule.kind]
-    return f"{condition} for at least {rule.for_seconds:g} s" if rule.for_seconds else condition
+    is_immediate = rule.is_about_occurrences or not rule.for_seconds
+    return condition if is_immediate else f"{condition} for at least {rule.for_seconds:g} s"
 
 
 def _is_beyond(rule: Rule, value: float, threshold: float) -> bool:

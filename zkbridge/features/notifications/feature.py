@@ -263,7 +263,7 @@ class NotificationsFeature:
             for receiver in sorted(set(rule.to) - in_use):
                 self._check_receiver(receiver, f"Rule {name!r}, to: unknown receiver")
             if rule.path and self._context.hidden.hides(rule.path):
-                message = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
+                message = f"Rule {name!r}, path: is hidden on this cluster, so it cannot be monitored."
                 raise CommandError("bad-request", message)
         return rules
 

@@ -78,6 +78,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
     if problem.unconfirmed_since is not None:
         message = f"Unconfirmed, because the check has no current data. Last observed: {message}"
     query = urlencode({"incident": problem.incident}) if problem.incident else ""
+    link = problem.link or f"/health?{query}".removesuffix("?")
     return Notification(
         # The ID depends only on what the tracker stores, so that a repetition after a restart has the same one.
         id=_hash(cluster, problem.id, round(since_ms), problem.state, problem.severity, *problem.members),
@@ -93,7 +94,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         incident=problem.incident,
         evidence=abbreviate(problem.evidence.replace("`", ""), MAX_EVIDENCE_CHARS),
         remedy=abbreviate(problem.remedy.replace("`", ""), MAX_REMEDY_CHARS),
-        url=f"{public_url}/c/{cluster}/health?{query}".removesuffix("?") if public_url else "",
+        url=f"{public_url}/c/{cluster}{link}" if public_url else "",
         problem=problem.id,
         text=abbreviate(text, MAX_TEXT_LENGTH),
         application=abbreviate(problem.application, MAX_APPLICATION_CHARS),

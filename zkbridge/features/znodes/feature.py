@@ -83,7 +83,7 @@ class ZnodesFeature:
         self._children = ChildrenTopic(
             context.tree, context.change_log, applications.detector, applications.names.get_by_id
         )
-        self._authors = ChangeAuthors()
+        self.authors = ChangeAuthors()
         self._versions = PathVersions()
         self._uses_transaction_stream = False
 
@@ -93,7 +93,7 @@ class ZnodesFeature:
         inputs.changes.connect(self._on_changes, Phase.EARLY)
         inputs.session.connect(self._on_session)
         inputs.transactions.connect(
-            lambda transactions, chroot, now_ms: self._authors.add_transactions(transactions, chroot)
+            lambda transactions, chroot, now_ms: self.authors.add_transactions(transactions, chroot)
         )
         inputs.stream_error.connect(self._on_stream_error)
         inputs.tick.connect(self._on_tick)
@@ -167,7 +167,7 @@ class ZnodesFeature:
         return build_znode(topic.parameters["path"], self._context.tree, self._detector, self._names.get_by_id)
 
     def _build_changes(self, topic: Topic, now_ms: Ms) -> Changes:
-        return build_changes(topic, self._context.change_log, self._context.tree, self._authors, self._get_author_name)
+        return build_changes(topic, self._context.change_log, self._context.tree, self.authors, self._get_author_name)
 
     def _get_author_name(self, session: int) -> str:
         if session and session == self._context.session.session:
@@ -193,7 +193,7 @@ class ZnodesFeature:
             self._versions.invalidate_all()  # Only the stream reveals which znodes are containers or have a TTL.
 
     def _on_stream_error(self, error: ErrorInfo | None) -> None:
-        self._authors.error = error
+        self.authors.error = error
 
     def _on_client_changed(self, session: Hex) -> None:
         """Invalidate the session's ephemeral znodes, because their rows show the client's name."""

@@ -12,7 +12,8 @@ import { note } from "../../ui/form";
 import { TopicController } from "../../ui/topic_controller";
 import { renderSection } from "./fragments";
 import { renderStatusLabel } from "./problems";
-import { RuleDialog, TEST_TIMEOUT_MS } from "./rule_dialog";
+import { openRuleDialog } from "./rule_actions";
+import { TEST_TIMEOUT_MS } from "./rule_dialog";
 
 const DELIVERY_LABELS = {
   ok: renderStatusLabel("healthy", "Delivering"),
@@ -83,7 +84,9 @@ export class Notifications extends AppComponent {
 
   private renderRules({ rules = {}, changed_at: changedAt }: Alerts): TemplateResult {
     const items = Object.entries(rules).map(([name, rule]) => this.renderRule(name, rule));
-    const emptyNote = html`<p class="health-note">None. A rule reports a problem at a threshold that you choose.</p>`;
+    const emptyNote = html`<p class="health-note">
+      None. A rule reports a changed znode, a new leader, or a threshold that you choose.
+    </p>`;
     const editedNote = (at: number) =>
       html`<p class="health-note">
         Edited here (${formatPointInTime(at, this.view.now)}), which overrides the configuration.
@@ -91,7 +94,7 @@ export class Notifications extends AppComponent {
       </p>`;
     return renderSection("Rules", items, {
       count: items.length,
-      action: this.renderButton("Add rule…", "", () => this.editRule(null)),
+      action: this.renderButton("Add rule…", "", () => openRuleDialog(this.services, null)),
       footer: html`${items.length ? nothing : emptyNote} ${changedAt === undefined ? nothing : editedNote(changedAt)}`,
     });
   }
@@ -99,7 +102,7 @@ export class Notifications extends AppComponent {
   private renderRule(name: string, { severity, description, receivers = [] }: AlertRule): TemplateResult {
     return html`<li>
       <p class="health-item-header">
-        <b>${escapeInvisible(name)}</b> ${this.renderButton("Edit…", name, () => this.editRule(name))}
+        <b>${escapeInvisible(name)}</b> ${this.renderButton("Edit…", name, () => openRuleDialog(this.services, name))}
       </p>
       <p class="health-note">
         ${capitalize(severity)} if ${renderMessage(description)}.
@@ -116,14 +119,6 @@ export class Notifications extends AppComponent {
     return html`<button class="health-link" aria-label=${name} ?disabled=${connection.stale} @click=${run}>
       ${label}
     </button>`;
-  }
-
-  /** Edits the named rule, or a new one. The topic has only a summary of each rule, so this loads their settings. */
-  private async editRule(name: string | null): Promise<void> {
-    const { api, dialogs, toasts } = this.services;
-    const outcome = await api.request("GET", "/api/alerts");
-    if (outcome.ok) dialogs.open(new RuleDialog(outcome.value, name));
-    else reportOutcome(toasts, "Edit rules", outcome);
   }
 
   private async resetRules(): Promise<void> {

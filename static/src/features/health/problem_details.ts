@@ -213,7 +213,7 @@ export class ProblemDetails extends AppComponent {
         ${renderRecoverButton(this.view, problem)} ${incidentLink || nothing} ${this.renderSubjectButton()}
         ${this.renderSilenceButton()} ${this.renderDismissButton()}
       </div>
-      <footer>${this.renderSince()} ${this.renderDocsLink()}</footer>
+      <footer>${this.renderSince()} ${this.renderLinks()}</footer>
     </section>`;
   }
 
@@ -255,12 +255,14 @@ export class ProblemDetails extends AppComponent {
     return html`<p>First observed: ${timeTravelLink(view, since, formatPointInTime(since, view.now))}</p>`;
   }
 
-  private renderDocsLink(): unknown {
+  private renderLinks(): unknown {
     // A recording that is opened as a file has no web server behind it, so there is no documentation to link to.
     const isRecordingFile = this.view.playback?.liveStatus === null;
     if (isRecordingFile || !this.problem.docs) return nothing;
     const href = clusterUrl(this.problem.docs);
-    return html`<p><a class="health-link" href=${href} target="_blank">Documentation of this check</a></p>`;
+    const { link } = this.problem;
+    return html`${link ? html`<p><a class="health-link" href=${clusterUrl(link)}>Show in the history</a></p>` : nothing}
+      <p><a class="health-link" href=${href} target="_blank">Documentation of this check</a></p>`;
   }
 
   private renderSubjectButton(): unknown {

@@ -6,22 +6,23 @@ import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note } from "../../ui/form";
-import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
+import { checkbox, type Choice, radioGroup, selectField, textField } from "../../ui/form_fields";
 import "./rules.css";
 
 type RuleKind = AlertRule["kind"];
 /**
- * `below` and `above` are thresholds, and `path` is the group that a "members" rule counts. A problem is reported once
+ * `below` and `above` are thresholds, and `path` is the znode or group that a rule is about. A problem is reported once
  * its rule has been breached for `for` seconds, and resolves once the condition has been clear for `clear_for` seconds.
  */
 type RuleSetting = "path" | "below" | "above" | "for" | "clear_for";
 
 /** A rule as written in the configuration. The API validates it, but its schema declares only a plain object. */
-type RuleConfig = {
+export type RuleConfig = {
   kind: RuleKind;
   severity?: AlertRule["severity"];
   to?: string[];
   text?: string;
+  recursive?: boolean;
 } & Partial<Record<RuleSetting, string | number>>;
 
 interface RuleField {
@@ -29,23 +30,49 @@ interface RuleField {
   label: string;
   hint?: string;
   placeholder?: string;
+  isOptional?: boolean;
 }
 
-const RULE_KINDS: Record<RuleKind, { label: string; description: string; requiredFields: RuleField[] }> = {
+const RULE_KINDS: Record<RuleKind, { label: string; description: string; kindFields: RuleField[] }> = {
+  changed: {
+    label: "Changed znode",
+    description: "A persistent znode is created, written or deleted.",
+    kindFields: [{ setting: "path", label: "Path" }],
+  },
+  missing: {
+    label: "Missing znode",
+    description: "A znode does not exist.",
+    kindFields: [{ setting: "path", label: "Path" }],
+  },
+  children: {
+    label: "Too many children",
+    description: "A znode has too many children, as in a queue’s backlog.",
+    kindFields: [
+      { setting: "path", label: "Path" },
+      { setting: "above", label: "Maximum children" },
+    ],
+  },
+  failover: {
+    label: "New leader",
+    description: "An application or the ensemble has a new leader.",
+    kindFields: [
+      { setting: "path", label: "Application path", hint: "Leave it empty for the ensemble.", isOptional: true },
+    ],
+  },
   lag: {
     label: "Replication lag",
     description: "A server is too many transactions behind the leader.",
-    requiredFields: [{ setting: "above", label: "Threshold (transactions)" }],
+    kindFields: [{ setting: "above", label: "Threshold (transactions)" }],
   },
   latency: {
     label: "High latency",
     description: "A server’s average request latency is too high.",
-    requiredFields: [{ setting: "above", label: "Threshold (ms)" }],
+    kindFields: [{ setting: "above", label: "Threshold (ms)" }],
   },
   members: {
     label: "Too few members",
     description: "A group has fewer members than required.",
-    requiredFields: [
+    kindFields: [
       { setting: "path", label: "Group path", hint: "For example, /registry/web." },
       { setting: "below", label: "Minimum members" },
     ],
@@ -53,17 +80,17 @@ const RULE_KINDS: Record<RuleKind, { label: string; description: string; require
   sessions: {
     label: "Session churn",
     description: "Too many sessions close or expire per minute.",
-    requiredFields: [{ setting: "above", label: "Threshold (sessions per minute)" }],
+    kindFields: [{ setting: "above", label: "Threshold (sessions per minute)" }],
   },
   requests: {
     label: "Request rate",
     description: "A server receives too many requests. Replaces the built-in check.",
-    requiredFields: [{ setting: "above", label: "Threshold (requests per second)" }],
+    kindFields: [{ setting: "above", label: "Threshold (requests per second)" }],
   },
   response_bytes: {
     label: "Response bytes",
     description: "A server sends too much data to clients. Replaces the built-in check.",
-    requiredFields: [{ setting: "above", label: "Threshold (bytes per second)" }],
+    kindFields: [{ setting: "above", label: "Threshold (bytes per second)" }],
   },
 };
 
@@ -72,11 +99,9 @@ export const TEST_TIMEOUT_MS = 70_000;
 
 const NEW_RULE: RuleConfig = { kind: "lag" };
 
-const KIND_CHOICES = Object.entries(RULE_KINDS).map(([kind, { label, description }]) => ({
-  value: kind as RuleKind,
-  label,
-  description,
-}));
+const KIND_CHOICES = Object.entries(RULE_KINDS).map(([value, { label }]) => ({ value, label }));
+
+const MAX_SUGGESTED_NAME_LENGTH = 40;
 
 const SEVERITY_CHOICES: Choice<AlertRule["severity"]>[] = [
   { value: "critical", label: "Critical", description: "Needs immediate action." },
@@ -99,6 +124,13 @@ const PERIOD_FIELDS: RuleField[] = [
   },
 ];
 
+const QUIET_PERIOD_FIELD: RuleField = {
+  setting: "clear_for",
+  label: "Recovery period (seconds)",
+  hint: "Fires at once, and resolves after this long without a change. Further changes send nothing meanwhile.",
+  placeholder: "10",
+};
+
 /** Adds, edits, tests or deletes one rule. The API replaces all rules at once, so each save sends every rule. */
 @customElement("zs-rule-dialog")
 export class RuleDialog extends Dialog {
@@ -118,14 +150,15 @@ export class RuleDialog extends Dialog {
     onSuccess: () => this.close(),
   });
 
-  /** `originalName` is the name of the rule to edit, or null to add a rule. */
+  /** `originalName` is the name of the rule to edit, or null to add a rule, starting from `template`. */
   constructor(
     private readonly ruleSet: AlertRules,
     private readonly originalName: string | null,
+    template?: RuleConfig,
   ) {
     super();
-    this.name = originalName ?? "";
-    this.draft = originalName === null ? NEW_RULE : (ruleSet.rules[originalName] as RuleConfig);
+    this.name = originalName ?? (template ? suggestName(template) : "");
+    this.draft = originalName === null ? (template ?? NEW_RULE) : (ruleSet.rules[originalName] as RuleConfig);
   }
 
   override get isDirty(): boolean {
@@ -137,8 +170,12 @@ export class RuleDialog extends Dialog {
   }
 
   /** The fields that are specific to this kind of rule, such as a threshold. */
-  private get requiredFields(): RuleField[] {
-    return RULE_KINDS[this.draft.kind].requiredFields;
+  private get kindFields(): RuleField[] {
+    return RULE_KINDS[this.draft.kind].kindFields;
+  }
+
+  private get periodFields(): RuleField[] {
+    return ["changed", "failover"].includes(this.draft.kind) ? [QUIET_PERIOD_FIELD] : PERIOD_FIELDS;
   }
 
   private get isNameTaken(): boolean {
@@ -148,7 +185,9 @@ export class RuleDialog extends Dialog {
 
   private get isValid(): boolean {
     if (this.isNameTaken) return false;
-    return this.name.trim() !== "" && this.requiredFields.every((field) => this.getFieldText(field) !== "");
+    return (
+      this.name.trim() !== "" && this.kindFields.every((field) => field.isOptional || this.getFieldText(field) !== "")
+    );
   }
 
   private getFieldText({ setting }: RuleField): string {
@@ -165,6 +204,11 @@ export class RuleDialog extends Dialog {
     this.markEdited();
   }
 
+  private changeKind(kind: RuleKind): void {
+    if (this.name === suggestName(this.draft)) this.name = suggestName({ ...this.draft, kind });
+    this.edit({ kind });
+  }
+
   private markEdited(): void {
     this.isEdited = true;
     this.testResult = null;
@@ -177,7 +221,8 @@ export class RuleDialog extends Dialog {
     const rule: RuleConfig = { kind, severity };
     if (to?.length) rule.to = to;
     if (text) rule.text = text;
-    for (const field of [...this.requiredFields, ...PERIOD_FIELDS]) {
+    if (kind === "changed" && this.draft.recursive) rule.recursive = true;
+    for (const field of [...this.kindFields, ...this.periodFields]) {
       const value = this.getFieldText(field);
       if (value !== "") rule[field.setting] = isNumeric(field) ? Number(value) : value;
     }
@@ -218,7 +263,10 @@ export class RuleDialog extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { severity = "warning", text = "" } = this.draft;
+    const { kind, severity = "warning", text = "", recursive = false } = this.draft;
+    const recursiveField = checkbox("Include the znodes under it", "", recursive, (value) =>
+      this.edit({ recursive: value }),
+    );
     const nameField = textField({
       label: "Name",
       value: this.name,
@@ -236,8 +284,9 @@ export class RuleDialog extends Dialog {
       onInput: (value) => this.edit({ text: value }),
     });
     const fields = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
-      ${nameField} ${this.renderKind()} ${this.requiredFields.map((field) => this.renderField(field))}
-      <div class="rules-periods">${PERIOD_FIELDS.map((field) => this.renderField(field))}</div>
+      ${nameField} ${this.renderKind()} ${this.kindFields.map((field) => this.renderField(field))}
+      ${kind === "changed" ? recursiveField : nothing}
+      <div class="rules-periods">${this.periodFields.map((field) => this.renderField(field))}</div>
       ${radioGroup("severity", "Severity", severity, SEVERITY_CHOICES, (value) => this.edit({ severity: value }))}
       ${this.renderReceivers()} ${additionalTextField} ${this.renderActions()}
       ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
@@ -246,11 +295,10 @@ export class RuleDialog extends Dialog {
 
   /** Renders the choice of condition for a new rule. An existing rule only displays its condition, which is fixed. */
   private renderKind(): TemplateResult {
-    if (this.originalName === null) {
-      return radioGroup("kind", "Condition", this.draft.kind, KIND_CHOICES, (kind) => this.edit({ kind }));
-    }
     const { label, description } = RULE_KINDS[this.draft.kind];
-    return html`<p class="rules-note">${label}: ${description}</p>`;
+    if (this.originalName !== null) return html`<p class="rules-note">${label}: ${description}</p>`;
+    return html`${selectField("Condition", this.draft.kind, KIND_CHOICES, (kind) => this.changeKind(kind as RuleKind))}
+      <p class="field-message">${description}</p>`;
   }
 
   private renderField(field: RuleField): TemplateResult {
@@ -303,6 +351,16 @@ export class RuleDialog extends Dialog {
       ${this.ruleSet.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
     </div>`;
   }
+}
+
+/** Returns a name such as "solrconfig.xml changed", with only the characters that a rule's name may have. */
+function suggestName({ kind, path = "ensemble" }: RuleConfig): string {
+  const name = String(path).split("/").at(-1) ?? "";
+  const allowed = name
+    .slice(0, MAX_SUGGESTED_NAME_LENGTH)
+    .replace(/[^\w.-]+/g, "-")
+    .replace(/^[._-]+/, "");
+  return `${allowed} ${kind}`.trim();
 }
 
 function isNumeric({ setting }: RuleField): boolean {

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { FakeApi } from "../../../gallery/fake_api";
 import { HEALTH_SAMPLES } from "../../../gallery/health";
 import "../../../src/features/health/notifications";
+import { openRuleDialog } from "../../../src/features/health/rule_actions";
 import type { Fixture } from "../../support/mount";
 import { mountWithHealth } from "./support";
 
@@ -50,6 +51,18 @@ it.each(["Add rule", "Edit… lag"])("rejects the name of another rule after '%s
   await page.fill("Name", " down ");
   expect(page.text("#field-name-message")).toBe("A rule with this name already exists.");
   expect(page.button("Save rule").disabled).toBe(true);
+});
+
+it.each([
+  ["solrconfig.xml changed", { kind: "changed", path: "/configs/solrconfig.xml", recursive: true }],
+  ["a-b changed", { kind: "changed", path: "/_a:b" }],
+  ["ensemble failover", { kind: "failover" }],
+] as const)("saves the filled-in rule '%s' without any typing", async (name, template) => {
+  const page = await mountRules();
+  await openRuleDialog(page.services, null, template);
+  await page.settle();
+  await page.click("Save rule");
+  expect(savedRules(page)).toEqual({ rules: { ...RULES, [name]: { ...template, severity: "warning" } } });
 });
 
 it("deletes a rule", async () => {

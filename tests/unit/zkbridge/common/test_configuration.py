@@ -317,7 +317,7 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
             "[clusters.a.alerts.x], for: must be a number of seconds from 0 to 86,400.",
         ),
         ("kind = 'members'\nbelow = 2", "[clusters.a.alerts.x], path: is required for the kind members."),
-        ("kind = 'members'\nbelow = 2\npath = 'a'", "[clusters.a.alerts.x], path: must be the path of a group. The"),
+        ("kind = 'members'\nbelow = 2\npath = 'a'", "[clusters.a.alerts.x], path: must be a znode path. The"),
         ("kind = 'members'\nbelow = 0\npath = '/a'", "below: must be an integer from 1 to 100,000."),
         ("kind = 'members'\nbelow = 3\nclear = 2\npath = '/a'", "clear: must be at least the value of below."),
     ],

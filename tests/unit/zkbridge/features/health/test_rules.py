@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+import uuid
+
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
@@ -10,6 +13,10 @@ from zkbridge.common.alert_rules import Rule
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionStatus
 from zkbridge.model.znode import Znode
+from zkbridge.protocol.alerts import RuleKind
+from zkbridge.protocol.base import ErrorInfo
+
+TOO_LARGE = ErrorInfo("too-large", "The tree is too large.")
 
 
 def test_configuration_knows_every_built_in_check() -> None:
@@ -81,3 +88,86 @@ def test_members_rule_is_skipped_for_an_unreadable_group(path: str) -> None:
     cluster.advance(2_000)
     assert cluster.is_rule_skipped
     assert cluster.measured == {}
+
+
+def create_election(rule: Rule) -> MonitoredCluster:
+    cluster = MonitoredCluster(rule)
+    for number, name in enumerate((b"alpha", b"beta", b"gamma")):
+        cluster.put(f"/app/election/_c_{uuid.UUID(int=number)}-latch-{number:010}", name, owner=number + 1)
+    cluster.advance(2_000)
+    return cluster
+
+
+def remove_leader(cluster: MonitoredCluster) -> None:
+    cluster.delete(f"/app/election/{min(cluster.tree.names('/app/election'))}")
+    cluster.advance(2_000)
+
+
+def test_missing_and_children_rules_follow_their_znode() -> None:
+    missing = MonitoredCluster(Rule("missing", for_seconds=0, clear_for=0, path="/queue"))
+    backlog = MonitoredCluster(Rule("children", for_seconds=0, clear_for=0, path="/queue", above=1))
+    counts = []
+    for path in ("/other", "/queue/a", "/queue/b"):
+        for cluster in (missing, backlog):
+            cluster.put(path)
+            cluster.advance(2_000)
+        counts.append((len(missing.rule_problems), backlog.measured))
+    assert counts == [(1, {}), (0, {}), (0, {"/queue": 2})]
+
+
+def test_changed_rule_has_one_incident_until_the_changes_stop() -> None:
+    cluster = MonitoredCluster(Rule("changed", path="/configs", recursive=True))
+    incidents = set()
+    for number in range(1_000):
+        cluster.put(f"/configs/set/{number}", b"secret value")
+        if number % 200 == 0:
+            cluster.advance(8_000)
+            (problem,) = cluster.rule_problems
+            assert problem.resolved_at is None, "a receiver that was down must still be notified"
+            assert "secret" not in str(problem)
+            incidents.add(problem.incident)
+    cluster.advance(12_000)
+    assert (len(incidents), cluster.rule_problems) == (1, [])
+
+
+def test_failover_rule_names_both_leaders_of_an_application() -> None:
+    cluster = create_election(Rule("failover", path="/app/election"))
+    assert (cluster.rule_problems, cluster.is_rule_skipped) == ([], False)
+    remove_leader(cluster)
+    (problem,) = cluster.rule_problems
+    assert re.findall("alpha|beta|gamma", problem.message) == ["beta", "alpha"]
+    cluster.advance(10_000)
+    assert cluster.rule_problems == []
+
+
+def test_failover_rule_of_the_ensemble_needs_no_mirror() -> None:
+    cluster = MonitoredCluster(Rule("failover"))
+    cluster.inputs.session.send(SessionStatus("on-demand", cluster.now, 1, on_demand=TOO_LARGE), cluster.now)
+    cluster.probe()
+    cluster.advance(3_000)
+    assert (cluster.rule_problems, cluster.is_rule_skipped) == ([], False)
+    cluster.modes |= {"2": "follower", "3": "leader"}
+    cluster.probe(6)
+    cluster.advance(3_000)
+    (problem,) = cluster.rule_problems
+    assert re.findall(r"server (\d)", problem.message) == ["3", "2"]
+
+
+@pytest.mark.parametrize("kind", ["missing", "children", "changed", "failover"])
+def test_rule_about_a_path_is_skipped_while_the_path_is_unknown(kind: RuleKind) -> None:
+    cluster = create_election(Rule(kind, for_seconds=0, clear_for=0, path="/app/election", above=10))
+    cluster.advance(5_000)
+    outcomes = []
+    for status in (
+        SessionStatus("stale", cluster.now, 1),
+        SessionStatus("catching-up", cluster.now, 1),
+        SessionStatus("on-demand", cluster.now, 1, on_demand=TOO_LARGE),
+        SessionStatus("live", cluster.now, 2),
+    ):
+        cluster.inputs.session.send(status, cluster.now)
+        cluster.advance(2_000)
+        outcomes.append(cluster.is_rule_skipped)
+    cluster.protect("/app")
+    cluster.advance(2_000)
+    assert [*outcomes, cluster.is_rule_skipped] == [True, True, True, False, True]
+    assert cluster.rule_problems == []

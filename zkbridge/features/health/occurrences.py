@@ -1,0 +1,204 @@
+"""Notice what the rules ``changed`` and ``failover`` are about: something that happened, rather than a condition.
+
+Nothing here is stored, so what happens while Zooscope is stopped does not count.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+from zkbridge.common.abbreviation import abbreviate_path
+from zkbridge.common.alert_rules import Rule
+from zkbridge.features.applications.feature import ApplicationsFeature, GroupChanges
+from zkbridge.features.ensemble.terms import LeaderHistory
+from zkbridge.features.health.check import format_path
+from zkbridge.features.znodes.changes_topic import ChangeAuthors
+from zkbridge.mirror.tree import Difference
+from zkbridge.model.observations import format_hex
+from zkbridge.model.text import sanitize_name
+from zkbridge.model.visibility import ancestors
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.protocol.groups import format_application
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.context import Context
+
+MAX_USER_WRITES = 1_000
+
+_VERBS = {"created": "created", "data": "written", "deleted": "deleted"}
+
+
+class Occurrence(NamedTuple):
+    message: str
+    monotonic_ms: Ms
+
+
+@dataclass
+class _WatchedPath:
+    """The state of the ``changed`` rules of one znode or subtree.
+
+    Attributes:
+        known_zxid: A znode that enters the tree without a later write has only become readable.
+        unreported: The first change since the last evaluation.
+    """
+
+    known_zxid: int
+    unreported: Difference | None = None
+    latest: Occurrence | None = None
+
+
+class ChangeWatcher:
+    """Follow the tree's differences.
+
+    The change log would not do. It lacks the owner of a lock that was gone before it could be read, it reports a znode
+    that has become readable as created, and it is truncated after a gap.
+    """
+
+    def __init__(self, context: Context, applications: ApplicationsFeature, authors: ChangeAuthors) -> None:
+        self._context = context
+        self._applications = applications
+        self._authors = authors
+        self._tree = context.tree
+        self._last_zxid = 0
+        self._znodes: dict[Path, _WatchedPath] = {}
+        self._subtrees: dict[Path, _WatchedPath] = {}
+        self._prefixes: tuple[Path, ...] = ()
+        self._user_writes: deque[tuple[Hex, str]] = deque(maxlen=MAX_USER_WRITES)
+        context.tree.observers.append(self._on_differences)
+
+    def watch(self, rules: Collection[Rule]) -> None:
+        def keep(watched: dict[Path, _WatchedPath], *, recursive: bool) -> dict[Path, _WatchedPath]:
+            paths = (rule.path for rule in rules if rule.recursive == recursive)
+            return {path: watched.get(path) or _WatchedPath(self._tree.zxid) for path in paths}
+
+        self._znodes = keep(self._znodes, recursive=False)
+        self._subtrees = keep(self._subtrees, recursive=True)
+        self._prefixes = tuple({rule.path for rule in rules})
+
+    def attribute_to_user(self, user: str, zxid: int) -> None:
+        self._user_writes.append((format_hex(zxid), user))
+
+    def find_latest(self, rule: Rule, now_ms: Ms) -> Occurrence | None:
+        watched = (self._subtrees if rule.recursive else self._znodes).get(rule.path)
+        if watched is None:
+            return None
+        if watched.unreported is not None:
+            watched.latest = Occurrence(self._describe(watched.unreported, now_ms), self._context.to_monotonic(now_ms))
+            watched.unreported = None
+        return watched.latest
+
+    def _on_differences(self, differences: Sequence[Difference] | None) -> None:
+        is_first_read = differences is None or self._context.session.on_demand is not None
+        has_lost_data = self._tree.zxid < self._last_zxid
+        self._last_zxid = self._tree.zxid
+        if is_first_read or has_lost_data:
+            for watched in (*self._znodes.values(), *self._subtrees.values()):
+                watched.known_zxid = self._tree.zxid
+        if differences and not is_first_read:
+            for difference in differences:
+                if difference.path.startswith(self._prefixes) and _is_persistent_write(difference):
+                    self._note(difference)
+
+    def _note(self, difference: Difference) -> None:
+        path, old, new = difference.path, difference.old, difference.new
+        lineage = [path, *ancestors(path)]
+        if any(member in self._tree.unreadable for member in lineage):
+            return
+        for watched in filter(None, (self._znodes.get(path), *map(self._subtrees.get, lineage))):
+            was_readable = old is not None and not old.is_unreadable
+            if was_readable or (new is not None and new.mzxid > watched.known_zxid):
+                watched.unreported = watched.unreported or difference
+                watched.known_zxid = max(watched.known_zxid, new.mzxid if new else 0)
+
+    def _describe(self, difference: Difference, now_ms: Ms) -> str:
+        path, new = abbreviate_path(difference.path), difference.new
+        if new is None:  # Only the log has the zxid of a deletion.
+            logged = self._context.change_log.latest(1, path)
+            deletions = (change for change in logged if (change.kind, change.path) == ("deleted", path))
+            change = next(deletions, Change(0, now_ms, "deleted", path))
+        else:
+            kind: Literal["created", "data"] = "created" if new.mzxid == new.czxid else "data"
+            change = Change(0, now_ms, kind, path, format_hex(new.mzxid))
+        author = self._name_author(self._authors.attribute(change))
+        return f"{format_path(difference.path)} was {_VERBS[change.kind]}{author and f' by {author}'}."
+
+    def _name_author(self, change: Change) -> str:
+        if change.is_zxid_exact and (user := dict(self._user_writes).get(change.zxid)):
+            return f"the Zooscope user {user}"
+        if not change.session:
+            return ""
+        # The session precedes the name, so that `zkbridge.common.tree_content` finds it even in a shortened message.
+        name = self._applications.get_session_name(change.session)
+        return f"session {change.session}{name and f' ({sanitize_name(name)})'}"
+
+
+def _is_persistent_write(difference: Difference) -> bool:
+    """Return False for ephemeral znodes, and for a new ACL or child count."""
+    old, new = difference.old, difference.new
+    if old is not None and new is not None and old.mzxid == new.mzxid and not old.is_unreadable:
+        return False
+    return (old is not None and not old.session) or (new is not None and not new.session)
+
+
+class _Leader(NamedTuple):
+    term_key: object
+    name: str
+    takeover: Occurrence | None = None
+
+
+class FailoverWatcher:
+    """Compare the current term of each watched application with the last one seen. The ensemble has the path ''."""
+
+    def __init__(self, context: Context, applications: ApplicationsFeature, ensemble_terms: LeaderHistory) -> None:
+        self._context = context
+        self._applications = applications
+        self._ensemble_terms = ensemble_terms
+        self._leaders: dict[Path, _Leader | None] = {}
+        applications.groups_changed.connect(self._on_groups)
+
+    def watch(self, rules: Collection[Rule]) -> None:
+        self._leaders = {rule.path: self._leaders.get(rule.path) for rule in rules}
+
+    def get_latest(self, path: Path) -> Occurrence | None:
+        leader = self._leaders.get(path)
+        return leader.takeover if leader else None
+
+    def update(self, path: Path, now_ms: Ms) -> bool:
+        """Look at the current term, and return whether it is known."""
+        if not path:
+            election = self._ensemble_terms.election
+            if election is None or (term := self._ensemble_terms.terms[election.number]).until is not None:
+                return False
+            leader = _Leader(election.observed_at, f"server {sanitize_name(term.leader)}")
+            self._compare(path, leader, "leader of the ensemble", now_ms)
+            return True
+        group = self._applications.detector.get(path)
+        terms = self._applications.history.list_terms(path, now_ms)
+        if group is None or group.analysis_failed or not terms or terms[-1].until is not None:
+            return False
+        last = next((term for term in reversed(terms) if term.leader), None)
+        role = f"{group.leader_title or 'leader'} of {format_application(group.product, path, format_path)}"
+        self._compare(
+            path, _Leader(last.session or last.leader, last.leader) if last else _Leader("", ""), role, now_ms
+        )
+        return True
+
+    def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
+        for path in changes.keys() & self._leaders.keys():  # A term can be over before the next evaluation.
+            self.update(path, now_ms)
+
+    def _compare(self, path: Path, leader: _Leader, role: str, now_ms: Ms) -> None:
+        if path not in self._leaders:
+            return
+        previous = self._leaders[path] or leader
+        takeover = previous.takeover
+        if not leader.name:
+            leader = previous
+        elif leader.term_key != previous.term_key:
+            message = f"The new {role} is {leader.name}."
+            if previous.name:
+                message += f" The previous one was {'also ' if previous.name == leader.name else ''}{previous.name}."
+            takeover = Occurrence(message, self._context.to_monotonic(now_ms))
+        self._leaders[path] = leader._replace(takeover=takeover)
