@@ -23,6 +23,7 @@ from dashboard.cli.output import (
     announce_cluster,
     approve,
     confirm,
+    format_acl,
     format_time,
     is_json,
     note,
@@ -119,6 +120,9 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
     job = dry_run
     plan = dry_run.get("plan", {})  # It is missing if the author has just applied it elsewhere.
     counts = dry_run["report"]["counts"]
+    if dry_run["kind"] == "subtree.acl":
+        action = {"replace": "set"}.get(mode := dry_run["parameters"]["mode"], mode)
+        note(f"ACL to {action}: {format_acl(dry_run['parameters']['acl'])}")
     has_writes = any(map(counts.get, WRITE_STATUSES))
     obstacles = [advice for status, advice in OBSTACLES.items() if counts.get(status)]
     if plan.get("obstacle") and not obstacles:

@@ -97,6 +97,14 @@ def format_decoded(decoded: Json) -> str:
     return str(decoded["hex"] if decoded["text"] is None else decoded["text"])
 
 
+def format_acl(entries: Iterable[Json]) -> str:
+    """Use zkCli's notation. The password of an entry is masked."""
+    return ",".join(
+        f"{entry['scheme']}:{entry['user'] + ':•••' if 'user' in entry else entry['id']}:{entry['perms']}"
+        for entry in entries
+    )
+
+
 def format_diff(old: str, new: str) -> str:
     """Return the hunks of a unified diff."""
     old_lines, new_lines = (text.split("\n") if text else [] for text in (old, new))

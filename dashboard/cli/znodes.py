@@ -21,6 +21,7 @@ from dashboard.cli.output import (
     Table,
     announce_cluster,
     approve,
+    format_acl,
     format_decoded,
     format_diff,
     format_time,
@@ -31,7 +32,7 @@ from dashboard.cli.output import (
     write_json,
     write_result,
 )
-from dashboard.cli.reporting import Progress
+from dashboard.cli.reporting import Progress, escape
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.model.text import format_bytes, format_count
 from zkbridge.protocol import CLI_COMMAND
@@ -186,8 +187,18 @@ def parse_acl(text: str) -> list[Json]:
     return [{"scheme": match[1], "id": match[2], "perms": match[3]} for match in matches if match]
 
 
-def _format_acl(entries: list[Json]) -> str:
-    return ",".join(f"{entry['scheme']}:{entry['id']}:{entry['perms']}" for entry in entries)
+def _ask_for_passwords(entries: list[Json]) -> list[Json]:
+    """Complete each digest entry that names only a user."""
+
+    def complete(entry: Json) -> Json:
+        if entry["scheme"] != "digest" or ":" in entry["id"]:
+            return entry
+        note("The password will be hashed with SHA-1, which assumes that the servers do not set another digestAlg.")
+        prompt = escape(f"Password of {entry['id']}")
+        password = click.prompt(prompt, hide_input=True, confirmation_prompt=True, err=True)
+        return {"scheme": "digest", "user": entry["id"], "password": password, "perms": entry["perms"]}
+
+    return list(map(complete, entries))
 
 
 @options.command("zooscope acl get /app/config", name="get")
@@ -199,7 +210,7 @@ def get_acl(znode: Znode) -> None:
     if is_json():
         write_json(current)
     else:
-        write(escape_invisible(_format_acl(current["acl"])))
+        write(escape_invisible(format_acl(current["acl"])))
 
 
 @options.command("zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive", name="set", writes=True)
@@ -208,12 +219,16 @@ def get_acl(znode: Znode) -> None:
 @click.option("--version", type=int, metavar="N", help="Fail unless the znode has this ACL version.")
 @click.option("-r", "-R", "--recursive", is_flag=True, help="Also change the descendants.")
 def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: bool) -> None:
-    """Replace the ACL of a znode. ACL is SCHEME:ID:PERMISSIONS, or several of those separated by commas."""
+    """Replace the ACL of a znode. ACL is SCHEME:ID:PERMISSIONS, or several of those separated by commas.
+
+    digest:USER:PERMISSIONS asks for the password.
+    """
     if recursive and version is not None:
         raise click.UsageError("--version applies only to a single znode.")
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     path = znode.path
+    entries = _ask_for_passwords(entries)
     if recursive:
         jobs.review_and_run(api, "/acl", {"path": path, "confirm": path, "acl": entries, "mode": "replace"}, znode)
         return
@@ -228,7 +243,7 @@ def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: b
         note("Warning: Only the ZooKeeper superuser can change this ACL again.")
     elif not admin_schemes & {"world", "auth"}:
         note("Warning: Zooscope keeps admin access only if one of the entries matches its credentials.")
-    summary = f"The ACL of {path} would be replaced:\n-{_format_acl(current['acl'])}\n+{_format_acl(entries)}"
+    summary = f"The ACL of {path} would be replaced:\n-{format_acl(current['acl'])}\n+{format_acl(entries)}"
     if approve(znode, current, summary):
         write_result(api.send("PUT", "/acl", request, path=path), f"Changed the ACL of {path}.")
 
@@ -270,6 +285,7 @@ def create(
     api = Api(znode.cluster)
     _show_write_warning(api.get("/znodes", path=znode.path + ("0" * 10 if fields["sequential"] else "")))
     kind = "container" if container else "ttl" if ttl else "persistent"
+    entries = entries and _ask_for_passwords(entries)
     _create(api, {"path": znode.path, "data": data, "kind": kind, "ttl": (ttl or 0) * 1000, "acl": entries, **fields})
 
 

@@ -4,6 +4,7 @@ Password digests are never shown (CVE-2019-0201). They are replaced with a mask.
 contains the mask, the entry keeps its existing digest.
 """
 
+import base64
 import re
 from collections.abc import Iterable, Sequence
 
@@ -20,8 +21,8 @@ MAX_ENTRIES = 1_000
 # JSON allows unpaired surrogates, but they cannot be encoded as UTF-8.
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
-# A SHA-1 digest in base64.
-_DIGEST = re.compile(r"[A-Za-z0-9+/]{27}=")
+# The size of a SHA-1 digest. Servers can be configured to use a longer one.
+MIN_DIGEST_BYTES = 20
 
 
 class InvalidAclError(ValueError):
@@ -70,6 +71,12 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
         )
     ordered_perms = "".join(letter for letter in PERMISSION_LABELS if letter in perms)
     if user is None and password is None:
+        if scheme == "digest" and not (id.endswith(MASK) or _has_valid_digest(id)):
+            raise InvalidAclError(
+                f"{entry} is not USER:DIGEST, with a hash in base64. With a password in place of the hash, no client "
+                "could authenticate. Give the user and the password separately. On the command line, write "
+                "digest:USER:PERMISSIONS to be asked for the password."
+            )
         return AclEntry(scheme, id, ordered_perms)
     if scheme != "digest" or id or not user or password is None:
         raise InvalidAclError(
@@ -81,6 +88,13 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
             f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password."
         )
     return AclEntry(scheme, make_digest_acl_credential(user, password), ordered_perms)
+
+
+def _has_valid_digest(id: str) -> bool:
+    try:
+        return len(base64.b64decode(id.partition(":")[2], validate=True)) >= MIN_DIGEST_BYTES
+    except ValueError:
+        return False
 
 
 def is_masked(ace: AclEntry) -> bool:
@@ -109,7 +123,7 @@ def _restore_digest(ace: AclEntry, digests: dict[str, set[str]], position: int) 
     if len(candidates) > 1:
         raise InvalidAclError(f"{subject} for a user with several digests in the current ACL. {hint}")
     (digest_id,) = candidates
-    if not _DIGEST.fullmatch(digest_id.rpartition(":")[2]):
+    if not _has_valid_digest(digest_id):
         raise InvalidAclError(f"{subject} that ZooKeeper hides from Zooscope. {hint}")
     return AclEntry(ace.scheme, digest_id, ace.perms)
 

@@ -234,7 +234,10 @@ class Client:
 
     def run(self, line: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         command = [*ZOOSCOPE, *shlex.split(line)]
-        return subprocess.run(command, input=stdin, capture_output=True, env=self.environment, timeout=300)
+        # Without a session of its own, a password prompt would read the terminal of whoever runs the tests.
+        return subprocess.run(
+            command, input=stdin, capture_output=True, env=self.environment, timeout=300, start_new_session=True
+        )
 
     def text(self, line: str, status: int = 0) -> str:
         """Check the exit status, and return the standard output."""

@@ -256,6 +256,16 @@ def test_acl_that_was_printed_can_be_set_again(cli: Client, zk: KazooClient) -> 
     assert zk.get_acls("/acl")[0][::2] == [owner, make_acl("ip", "10.0.0.1", read=True)]
 
 
+def test_password_is_asked_for_and_never_taken_for_a_digest(cli: Client, zk: KazooClient) -> None:
+    zk.create("/typed")
+    for command in ("acl set -y /typed", "acl set -ry /typed", "create /typed/new --acl"):
+        cli.text(f"{command} digest:app:hunter22:cdrwa", 2)
+    preview = cli.run("acl set -r /typed digest:app:r,world:anyone:cdrwa --dry-run --format json", b"hunter22\n" * 2)
+    result = cli.run(f"jobs apply {json.loads(preview.stdout)['id']} -y", b"hunter22\n")
+    assert "digest:app:•••:r,world:anyone:cdrwa" in result.stderr.decode()
+    assert zk.get_acls("/typed")[0][0] == make_digest_acl("app", "hunter22", read=True)
+
+
 def test_created_znodes_inherit_the_acl(cli: Client, zk: KazooClient) -> None:
     owner = make_digest_acl("ann", "secret", all=True)
     acl = [owner, make_acl("ip", "127.0.0.0/8", all=True)]

@@ -121,3 +121,15 @@ values = st.recursive(
 @given(values)
 def test_json_round_trips(value: Any) -> None:
     assert decode_data("json", value) == json.dumps(value).encode()
+
+
+@pytest.mark.parametrize("secret", ["", "x", "hunter22", "correct-horse-battery-staple", "A" * 26 + "==", "é" * 28])
+def test_password_in_place_of_a_digest_is_refused(secret: str) -> None:
+    with pytest.raises(InvalidAclError):
+        parse_entry("digest", f"app:{secret}", "r", None, None, 1)
+
+
+@pytest.mark.parametrize("size_bytes", [20, 32, 64])
+def test_digest_of_any_algorithm_can_be_set_and_kept(size_bytes: int) -> None:
+    entry = parse_entry("digest", f"app:{base64.b64encode(bytes(size_bytes)).decode()}", "r", None, None, 1)
+    assert restore_digests([mask_digest(entry)], [entry]) == [entry]
