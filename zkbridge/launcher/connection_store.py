@@ -208,10 +208,26 @@ class ConnectionStore:
             if change.is_new and stored is not None:  # Only a test gets here, and must not use that entry's settings.
                 text, stored = "", None
             values = _get_new_values(change, stored, add_secret)
+            if stored is not None:
+                self._check_chroot(self._parse_tables(text)[change.name], change.connection.zookeeper)
         edited = config_file.edit_toml(
             text, str(self.file), lambda root: _merge(root, {"clusters": {change.name: values}})
         )
         return Draft(edited, self._parse(edited), new_secrets)
+
+    def _check_chroot(self, table: Mapping[str, Any], new_zookeeper: str) -> None:
+        """Raise `CommandError` if restricted paths would name other znodes, because they are relative to the chroot."""
+        # The stored connect string is not parsed, because the form must be able to correct an invalid one.
+        old_chroot = table.get("zookeeper", "").partition("/")[2].strip().rstrip("/")
+        restrictions = [
+            f"{key} ({', '.join(table[key])})" for key in ("redacted", "hidden", "protected") if table.get(key)
+        ]
+        if restrictions and old_chroot != parse_connect_string(new_zookeeper).chroot[1:]:
+            raise CommandError(
+                "bad-request",
+                f"Another chroot would lift these settings, whose paths are relative to it: {', '.join(restrictions)}.",
+                f"Change the chroot together with the paths in {self.file}, and restart Zooscope.",
+            )
 
     def _delete_secrets(self, names: set[str]) -> None:
         for name in names:

@@ -207,3 +207,12 @@ def test_outdated_form_does_not_lift_newer_restrictions(store: ConnectionStore) 
 def test_connect_string_that_could_not_be_loaded_again_is_rejected(store: ConnectionStore) -> None:
     with pytest.raises(CommandError):
         store.apply(AddConnection(Connection("test", "Test", "[[zk]:2181")))
+
+
+@pytest.mark.parametrize("key", ["redacted", "hidden", "protected"])
+@pytest.mark.parametrize(("old", "new"), [("", "/solr"), ("/solr", ""), ("/solr", "/solr/a")])
+def test_chroot_cannot_change_while_paths_are_restricted(store: ConnectionStore, key: str, old: str, new: str) -> None:
+    store.file.write_text(f'[clusters.a]\nzookeeper = "zk1{old}"\n{key} = ["/secret"]\n')
+    with pytest.raises(CommandError, match=f"{key} .*/secret"):
+        edit(store, "a", zookeeper=f"zk1{new}")
+    edit(store, "a", zookeeper=f"zk2{old}")
