@@ -55,7 +55,7 @@ def adopt(directory: str, key: str, yes: bool, history_root: Path | None) -> Non
         clusters = state.assign_keys(root, clusters, kind)
     directories = ClusterDirectories(root, clusters, kind)
     if not directory:
-        _print_directories(directories)
+        _print_directories(directories, configuration.state_dir)
         return
     cluster = _select_cluster(clusters, key)
     source = _find_directory(directories, directory)
@@ -124,8 +124,8 @@ def _find_directory(directories: ClusterDirectories, text: str) -> Path:
     return named[0] if named else Path(text).resolve()
 
 
-def _print_directories(directories: ClusterDirectories) -> None:
-    unused = directories.list_unused()
+def _print_directories(directories: ClusterDirectories, state_dir: Path) -> None:
+    unused = state.list_unused(directories, state_dir)
     for directory in directories.list_all():
         use = "unused" if directory in unused else "in use"
         click.echo(escape(f"{directory.path}  {use}, from {directory.owner.describe()}"))

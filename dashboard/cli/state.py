@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from dashboard.configuration import get_file, read_config_file
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.launcher.site import CONFIG_FILE
-from zkbridge.storage.ownership import ClusterDirectories, OwnerKind
+from zkbridge.storage.ownership import ClusterDirectories, Directory, OwnerKind
 
 # In the web process's directory: the path of the last run's configuration file, or nothing after a --zookeeper run.
 SOURCE_FILE = "clusters-source"
@@ -62,6 +62,13 @@ def read_clusters(file: Path) -> tuple[Cluster, ...]:
         return ()
 
 
+def list_unused(directories: ClusterDirectories, state_dir: Path) -> list[Directory]:
+    """Return the unused directories, except those that the form's clusters continue at the next plain ``serve``."""
+    form = ClusterDirectories(str(get_history_root(state_dir)), read_clusters(get_form_file(state_dir)))
+    kept = {path for path, _ in form.list_all()} - {path for path, _ in form.list_unused()}
+    return [directory for directory in directories.list_unused() if directory.path not in kept]
+
+
 def prepare_run(
     state_dir: Path, clusters: Sequence[Cluster], kind: OwnerKind, file: str, report: Callable[[str], None]
 ) -> tuple[Cluster, ...]:
@@ -78,7 +85,7 @@ def prepare_run(
     for cluster in clusters:
         directories.claim(cluster)
     matches = {path for cluster in clusters for path, _ in directories.list_matches(cluster)}  # Bridges report these.
-    if unused := [str(path) for path, _ in directories.list_unused() if path not in matches]:
+    if unused := [str(path) for path, _ in list_unused(directories, state_dir) if path not in matches]:
         advice = f"Retention, 'hidden' and 'redacted' do not apply there. For details, run: {format_adopt_command()}"
         report("\n".join(["Histories that this run does not use:", *unused, advice]))
     return clusters
