@@ -26,6 +26,7 @@ class AlertRule(Message, frozen=True):
     Attributes:
         description: The rule's condition.
         receivers: The names of the receivers that are notified of the rule's problems.
+        has_lost_receivers: Whether the routes apply because all of the rule's own receivers have been removed.
     """
 
     kind: RuleKind
@@ -33,6 +34,7 @@ class AlertRule(Message, frozen=True):
     severity: Severity
     description: str
     receivers: list[str] = []
+    has_lost_receivers: bool = False
 
 
 class Route(Message, frozen=True):

@@ -178,7 +178,11 @@ class NotificationsFeature:
         return Alerts(
             rules={
                 name: AlertRule(
-                    rule.kind, rule.severity, describe_rule(rule), [*self._config.route(name, rule.severity, rule)]
+                    rule.kind,
+                    rule.severity,
+                    describe_rule(rule),
+                    [*self._config.route(name, rule.severity, rule)],
+                    self._config.has_lost_receivers(rule),
                 )
                 for name, rule in self._monitor.rules.items()
             },

@@ -41,6 +41,10 @@ class NotificationConfig(msgspec.Struct, frozen=True):
     heartbeat_url: str = ""
     reload: Callable[[], NotificationConfig] | None = None
 
+    def has_lost_receivers(self, rule: Rule) -> bool:
+        """Return whether all of the rule's own receivers have been removed. The routes then apply again."""
+        return bool(rule.to) and all(receiver.name not in rule.to for receiver in self.receivers)
+
     def route(self, check: str, severity: Severity, rule: Rule | None) -> dict[str, str]:
         """Return the names of the receivers of a check's problems, each with the text to add for it."""
         routes = [
@@ -49,7 +53,7 @@ class NotificationConfig(msgspec.Struct, frozen=True):
             if SEVERITIES.index(severity) >= SEVERITIES.index(route.severity)
             and (not route.checks or check in route.checks)
         ]
-        if rule is not None and rule.to:
+        if rule is not None and rule.to and not self.has_lost_receivers(rule):
             routes = [Route(rule.to)]
         texts_by_receiver = {}
         for receiver in self.receivers:

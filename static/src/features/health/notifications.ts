@@ -99,14 +99,16 @@ export class Notifications extends AppComponent {
     });
   }
 
-  private renderRule(name: string, { severity, description, receivers = [] }: AlertRule): TemplateResult {
+  private renderRule(name: string, rule: AlertRule): TemplateResult {
+    const { severity, description, receivers = [] } = rule;
     return html`<li>
       <p class="health-item-header">
         <b>${escapeInvisible(name)}</b> ${this.renderButton("Edit…", name, () => openRuleDialog(this.services, name))}
       </p>
       <p class="health-note">
         ${capitalize(severity)} if ${renderMessage(description)}.
-        ${receivers.length ? `Notifies ${escapeInvisible(receivers.join(", "))}.` : nothing}
+        ${rule.has_lost_receivers ? html`<b>Its receivers have been removed, so the routes apply.</b>` : nothing}
+        Notifies ${escapeInvisible(receivers.join(", ")) || "nobody"}.
       </p>
     </li>`;
   }

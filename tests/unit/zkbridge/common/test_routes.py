@@ -5,7 +5,7 @@ from typing import Literal
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.common.alert_rules import resolve_routes
+from zkbridge.common.alert_rules import Rule, resolve_routes
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.features.notifications.receivers import Webhook
 from zkbridge.protocol.alerts import Route
@@ -45,3 +45,10 @@ def test_new_receiver_changes_nothing_for_the_others(
 ) -> None:
     after = list_deliveries(routes + its_routes, receivers | {"new": severity})
     assert {delivery for delivery in after if delivery[0] != "new"} == list_deliveries(routes, receivers)
+
+
+def test_rule_falls_back_to_the_routes_once_all_of_its_receivers_are_removed() -> None:
+    config = NotificationConfig(receivers=(Webhook("", "chat"), Webhook("", "pager")))
+    rules = (Rule("lag", to=to) for to in (("removed", "chat"), ("removed",)))
+    outcomes = [(list(config.route("slow", "warning", rule)), config.has_lost_receivers(rule)) for rule in rules]
+    assert outcomes == [(["chat"], False), (["chat", "pager"], True)]
