@@ -168,10 +168,10 @@ class ExportReader:
         InvalidExportError: The file is invalid.
     """
 
-    def __init__(self, lines: Iterable[bytes]) -> None:
+    def __init__(self, lines: Iterable[bytes], first_line_number: int = 1) -> None:
         self._lines = iter(lines)
         self._digest = sha256()
-        self._line_number = 1
+        self._line_number = first_line_number
         self.header = self._read_header()
 
     def __iter__(self) -> Iterator[ZnodeItem]:
@@ -192,10 +192,10 @@ class ExportReader:
     def _read_header(self) -> Header:
         text = next(self._lines, b"")
         self._check_line_length(text)
-        header = _decode_line(text, _header_decoder, 1)
+        header = _decode_line(text, _header_decoder, self._line_number)
         if header.format not in SUPPORTED_VERSIONS:
             raise InvalidExportError(
-                1,
+                self._line_number,
                 f"format {header.format} is not supported. "
                 f"Zooscope reads formats {' and '.join(map(str, SUPPORTED_VERSIONS))}.",
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import zlib
+from codecs import BOM_UTF8
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import aclosing
 from itertools import chain
@@ -28,6 +29,7 @@ KNOWN_FORMATS_HINT = (
     "See 'zooscope docs export-format'."
 )
 
+MAX_LEADING_BLANK_LINES = 1_000
 GZIP_MAGIC = b"\x1f\x8b"
 
 
@@ -163,12 +165,16 @@ class FileSource:
         is_compressed = self._file.read(len(GZIP_MAGIC)) == GZIP_MAGIC
         self._file.seek(0)
         lines = self._read_lines(gzip.GzipFile(fileobj=self._file) if is_compressed else self._file)
-        first_line = next(lines, b"")
-        all_lines = chain([first_line], lines)
+        first_line = next(lines, b"").removeprefix(BOM_UTF8)
+        blank_count = 0
+        while first_line.isspace() and blank_count < MAX_LEADING_BLANK_LINES:
+            first_line = next(lines, b"")
+            blank_count += 1
+        all_lines = chain([b"\n"] * blank_count, [first_line], lines)  # Errors give the line numbers of the file.
         if (foreign_export := other_formats.parse(first_line, all_lines)) is not None:
             self.acl = self.acl and foreign_export.acl
             return iter(foreign_export.items)
-        reader = ExportReader(all_lines)
+        reader = ExportReader(chain([first_line], lines), first_line_number=blank_count + 1)
         self.acl = self.acl and reader.header.acl
         self.is_partial = reader.header.partial
         self._original_path = reader.header.path

@@ -62,6 +62,15 @@ async def test_gzipped_export_is_imported() -> None:
     assert tree.contents("/new") == tree.contents("/a")
 
 
+@pytest.mark.parametrize("start", [b"\n \r\n", b"\xef\xbb\xbf", b"\xef\xbb\xbf\r\n"])
+async def test_format_is_detected_after_blank_lines_and_a_byte_order_mark(start: bytes) -> None:
+    for content in (ZKUI, ZOONAVIGATOR, await export_subtree(FakeTree(*SMALL_TREE), "/a")):
+        tree = FakeTree()
+        await make_import(tree, content, "/plain").run()
+        await make_import(tree, start + content, "/padded").run()
+        assert tree.contents("/padded") == tree.contents("/plain")
+
+
 async def test_corrupt_gzip_file_is_rejected() -> None:
     compressed = gzip.compress(await export_subtree(FakeTree(*SMALL_TREE), "/a"))
     for text in (
