@@ -346,6 +346,8 @@ class SessionTopics:
             text_filter in row.name.lower()
             or text_filter in tracked.client.lower()
             or text_filter in format_hex(tracked.session)
+            # Java prints a decimal ID as a signed long.
+            or text_filter in (str(tracked.session % 2**64), str(tracked.session % 2**64 - 2**64))
         ):
             return True
         if "/" in text_filter:

@@ -335,6 +335,7 @@ def test_list_is_sorted_filtered_and_paged() -> None:
     assert last_page.matching == 12
     assert session_list(cluster, "sessions?filter=HOST-7").order == [format_hex(A + 7)]
     assert session_list(cluster, "sessions?filter=%2Fother%2F9").order == [format_hex(A + 9)]
+    assert session_list(cluster, f"sessions?filter={A + 5}").order == [format_hex(A + 5)]
     assert session_list(cluster, "sessions?reverse=yes&limit=1").order == [format_hex(A + 11)]
     assert session_list(cluster, "sessions?show=unconnected").matching == 0
 
