@@ -77,7 +77,7 @@ class Progress:
 
     def show_line(self, line: str) -> None:
         interval_seconds = TERMINAL_PROGRESS_INTERVAL_SECONDS if self._is_terminal else LOG_PROGRESS_INTERVAL_SECONDS
-        if time.monotonic() - self._shown_at < interval_seconds:
+        if not line or time.monotonic() - self._shown_at < interval_seconds:
             return
         self._shown_at = time.monotonic()
         self.clear()
