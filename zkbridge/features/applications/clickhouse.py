@@ -142,10 +142,12 @@ BLOCKED_DDL = Fault(
     "ddl-queue",
     "Blocking",
     MAX_DDL_MS,
-    "The distributed DDL entry {entry} has not finished on {hosts} after {delay}. Later entries wait for it there.",
+    "The distributed DDL entry {entry} has not finished on {hosts} after {delay}. {effect}",
     "Start those hosts. On a running host, find the query in `system.processes`, and wait for it or run `KILL QUERY`. "
     "If a host is gone for good, remove it from `remote_servers`, and delete the entries that only it has not run.",
 )
+_STARTED_DDL_EFFECT = "Later entries may be waiting for it there."
+_UNSTARTED_DDL_EFFECT = "No host has started it: they may be down, or not find their own names in it."
 
 
 class Finding(NamedTuple):
@@ -157,6 +159,7 @@ class Finding(NamedTuple):
     replica: str = ""
     entry: str = ""
     hosts: str = ""
+    effect: str = ""
 
     @property
     def due_at(self) -> Ms:
@@ -167,6 +170,7 @@ class DdlEntry(NamedTuple):
     query: str
     host_count: int
     unfinished_hosts: list[str]
+    has_started: bool
 
 
 def quote_string(text: str) -> str:
@@ -246,7 +250,8 @@ def _read_ddl_entry(entry: ZnodeView) -> DdlEntry | None:
     host_ids = re.findall(r"'([^']+)'", hosts)
     finished_ids = set(finished.names)
     unfinished = [unquote(host_id) for host_id in host_ids if host_id not in finished_ids]
-    return DdlEntry(query.replace("\\n", " ").replace("\\'", "'"), len(host_ids), unfinished)
+    has_started = bool(finished_ids or entry["active"].child_count)
+    return DdlEntry(query.replace("\\n", " ").replace("\\'", "'"), len(host_ids), unfinished, has_started)
 
 
 # Counters. A key is a `Finding`, or a pair of a kind and a name.
@@ -285,7 +290,8 @@ def _count_ddl_entry(view: ZnodeView) -> dict[object, int]:
     counts: dict[object, int] = {("ddl", ""): 1}
     if entry and entry.unfinished_hosts:
         hosts = format_names(entry.unfinished_hosts)
-        counts[Finding(BLOCKED_DDL, view.znode.ctime, view.path, entry=view.name, hosts=hosts)] = 1
+        effect = _STARTED_DDL_EFFECT if entry.has_started else _UNSTARTED_DDL_EFFECT
+        counts[Finding(BLOCKED_DDL, view.znode.ctime, view.path, entry=view.name, hosts=hosts, effect=effect)] = 1
     return counts
 
 
@@ -380,13 +386,14 @@ def _list_ddl_rows(root: ZnodeView, queue: ZnodeView) -> Iterator[Row]:
         values = (view.name, view.znode.ctime, entry.host_count, ", ".join(hosts) or None, entry.query)
         if not hosts:
             yield DDL_QUEUE.make_row(view.path, "healthy", "Finished", *values)
-        elif not view.has_passed(view.znode.ctime + MAX_DDL_MS):
-            yield DDL_QUEUE.make_row(
-                view.path, "healthy", "Waiting" if busy_hosts >= {*hosts} else "In progress", *values
-            )
-        else:
-            yield DDL_QUEUE.make_row(view.path, "warning", "Waiting" if busy_hosts >= {*hosts} else "Blocking", *values)
-        busy_hosts.update(hosts)
+            continue
+        is_late = view.has_passed(view.znode.ctime + MAX_DDL_MS)
+        status = "Waiting" if busy_hosts >= {*hosts} else "Blocking" if is_late else "In progress"
+        if entry.has_started:
+            busy_hosts.update(hosts)
+        elif status != "Waiting":  # A host skips an entry in which it does not find its own name.
+            status = "Not started"
+        yield DDL_QUEUE.make_row(view.path, "warning" if is_late else "healthy", status, *values)
 
 
 # Status
@@ -399,6 +406,7 @@ def _describe_finding(root: ZnodeView, finding: Finding) -> ApplicationProblem:
         "replica": sanitize_name(finding.replica),
         "entry": sanitize_name(finding.entry),
         "hosts": finding.hosts,
+        "effect": finding.effect,
         "delay": format_duration(fault.delay_ms),
         "path_sql": quote_string(finding.path),
         "replica_sql": quote_string(finding.replica),

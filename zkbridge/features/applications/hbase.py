@@ -55,7 +55,7 @@ def _address(server_name: str) -> str:
 def _check_meta(root: ZnodeView, server: str, state: object) -> Iterator[ApplicationProblem]:
     if state == _OPEN:
         if not root["rs"][server].is_live:
-            message = f"hbase:meta is unavailable: it is assigned to {server}, which is no longer running."
+            message = f"hbase:meta is unavailable: it is assigned to {server}, which is no longer registered."
             yield ApplicationProblem(message, _META_REMEDY, "critical")
         return
     names: dict[object, str] = dict([*enumerate(_STATES), *_FAILED_STATES.items()])

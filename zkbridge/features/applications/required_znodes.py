@@ -112,9 +112,9 @@ class RequiredZnodes:
         noun, verb = ("znode", "is") if len(missing) == 1 else ("znodes", "are")
         yield ApplicationProblem(
             f"The required {noun} {format_list(names)} {verb} missing.",
-            "The History tab of the parent shows a recorded deletion. If the znode is ephemeral, restart the process "
-            "that should own it. Otherwise, rebuild it with the application's tools, or restore it, before anything "
-            "restarts.",
+            "If the znode is ephemeral, restart the process that should own it. Otherwise, rebuild it with the "
+            "application's tools before anything restarts. If Zooscope saw it being deleted, you can restore it from "
+            "the History tab of its parent.",
             key=MISSING_ZNODE_KEY,
             after_ms=min(missing.values()) + MAX_ABSENCE_MS,
         )

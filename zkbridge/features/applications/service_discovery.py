@@ -64,7 +64,7 @@ def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
     processes: dict[tuple[bool, str], ZnodeView] = {}
     for znode in matches:
         processes.setdefault((_is_consumer(znode), _address(znode)), znode)
-    providers = format_count(sum(not _is_consumer(znode) for znode in matches), "provider")
+    providers = format_count(sum(not _is_consumer(znode) for znode in matches), "ephemeral provider")
     provider_hosts = {address.rpartition(":")[0] for is_consumer, address in processes if not is_consumer}
     hosts = format_count(len(provider_hosts), "host")
     provided = {znode.parent.parent.name for znode in matches if not _is_consumer(znode)}
@@ -76,12 +76,18 @@ def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
         for name in sorted(consumed - provided)
         if root["mapping"][name].is_absent and (root[name]["providers"].is_absent or root[name]["providers"].is_empty)
     ]
+    sentences = [f"{providers} on {hosts}."] if provided else []
+    # With dynamic=false, a provider's znode is persistent, and outlives its process.
+    first_providers = (root[name]["providers"].find_first_child() for name in consumed - provided)
+    if static_count := sum(first is not None and not first.is_live for first in first_providers):
+        interfaces = format_count(static_count, "consumed interface has", "consumed interfaces have")
+        sentences.append(f"{interfaces} only persistent providers, which may or may not be running.")
     subject = (
         f"{without_provider[0]} has" if len(without_provider) == 1 else f"{len(without_provider):,} interfaces have"
     )
     return ApplicationStatus(
         [(znode, address) for (_, address), znode in sorted(processes.items())],
-        message=f"{providers} on {hosts}.",
+        message=" ".join(sentences),
         problems=[
             ApplicationProblem(
                 f"{subject} consumers, but no provider.",

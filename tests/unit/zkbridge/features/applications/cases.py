@@ -360,9 +360,9 @@ CASES = [
             for n, s in ((2, B), (3, C))
         },
         members=("h1:20880", "h2:20880", "h3"),
-        message="4 providers on 2 hosts.",
+        message="4 ephemeral providers on 2 hosts.",
         after={},
-        message_after="2 providers on 1 host.",
+        message_after="2 ephemeral providers on 1 host.",
     ),
     Case(
         title="DolphinScheduler",

@@ -61,7 +61,7 @@ FAULTS: dict[str, tuple[dict[str, bytes | None], int, str, str]] = {
     "replication-queue": ({f"{REPLICA}/queue/queue-0000000001": b""}, MAX_DELAY_MS, "Queue stalled", "SYSTEM START"),
     "mutation": ({f"{TABLE}/mutations/0000000001": b""}, MAX_DELAY_MS, "Mutation stalled", "id = '0000000001'"),
     "no-replicas": ({"/ch/tables/01/old/dropped": b""}, MAX_DROP_MS, "No replicas", "SYSTEM RESTORE REPLICA"),
-    "ddl-queue": ({f"{DDL}/query-0000000001": make_ddl_entry("a:9000")}, MAX_DDL_MS, "Blocking", "KILL QUERY"),
+    "ddl-queue": ({f"{DDL}/query-0000000001": make_ddl_entry("a:9000")}, MAX_DDL_MS, "Not started", "KILL QUERY"),
 }
 
 
@@ -160,7 +160,7 @@ async def test_ddl_queue_shows_the_first_unfinished_entry_of_each_host_even_with
         ("Finished", None),
         ("Blocking", "ch-2:9000"),
         ("Waiting", "ch-2:9000"),
-        ("Blocking", "other:9000"),
+        ("Not started", "other:9000"),
     ]
     clickhouse.put(f"{DDL}/query-0000000002", b"garbage")
     assert clickhouse.group.incomplete
