@@ -87,6 +87,7 @@ class Applier:
         on_progress: Called after each batch.
 
     Attributes:
+        last_zxid: That of the latest write, or 0.
         conflict_hint: What to do after a conflict.
         temporary_acls: The znodes that may have a temporary ACL entry (see `Operation.retain_access`). Each path maps
             to the write that created the znode, and to an upper bound for its czxid.
@@ -98,6 +99,7 @@ class Applier:
         self.temporary_acls: dict[str, tuple[Write, float]] = {}
         context.temporary_acl_paths = self.temporary_acls.keys()
         self.conflict_hint = "Start another dry run to review the changes."
+        self.last_zxid = 0
         self._context = context
         self._report = report
         self._skips_conflicts = skips_conflicts
@@ -276,6 +278,7 @@ class Applier:
         self.add_conflict(write.side, write.step.path, change, write.step.group)
 
     def _record(self, writes: Sequence[Write], result: BatchResult) -> None:
+        self.last_zxid = max(self.last_zxid, int(result.zxid or "0", 16))
         for index in get_applied_indexes(result, len(writes)):
             write = writes[index]
             if write.op.retain_access:

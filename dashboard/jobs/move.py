@@ -7,6 +7,8 @@ A znode that is not copied remains at the source, and so do its ancestors.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dashboard.jobs.applier import MAX_BATCH_BYTES, Side, Write, build_delete, estimate_size, find_change
 from dashboard.jobs.context import JobContext, JobFailedError, format_size, format_znodes
 from dashboard.jobs.plan import Step
@@ -14,6 +16,7 @@ from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import is_below, merge_by_path
 from dashboard.jobs.transfer import Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.editing import Revision
 
 # The largest subtree that is moved in one transaction. Each znode takes two operations: a create and a delete.
 MAX_ATOMIC_ZNODES = 400
@@ -32,6 +35,7 @@ class Move(Transfer):
         # The current znode and its ancestors, as far as they have no skipped descendant yet.
         self._deletable_branch: list[Step] = []
         self._was_atomic = False
+        self._max_copy_czxid = 0
 
     async def _plan_znode(self, decision: Decision) -> None:
         await super()._plan_znode(decision)
@@ -67,7 +71,9 @@ class Move(Transfer):
         if not self._was_atomic:
             await self._write()
             await self._verify_copy()
-            await self._applier.delete(self._origin, self._deletes, copies=self._target)
+            await self._applier.delete(
+                self._origin, self._deletes, copies=self._target, before_batch=self._check_copies
+            )
 
     def _format_applied(self) -> str:
         deleted_count = self._report.counts["delete"]
@@ -109,6 +115,7 @@ class Move(Transfer):
     async def _verify_copy(self) -> None:
         """Raise `JobFailedError` if either subtree has changed while it was copied."""
         self._context.message = f"{self._format_written()}; verifying the copy"
+        self._max_copy_czxid = self._applier.last_zxid
         async for step, decision in merge_by_path(aiter(self._writes), self._iterate_decisions()):
             if step is None:
                 assert decision is not None
@@ -119,4 +126,16 @@ class Move(Transfer):
                 self._applier.add_conflict(self._origin, step.path, change)
             elif decision and decision.action != "same":
                 self._applier.add_conflict(self._target, step.path, "changed")
+            elif step.revision:  # The copy existed before the move.
+                self._max_copy_czxid = max(self._max_copy_czxid, step.revision.czxid)
         self._applier.raise_if_conflicts()
+
+    async def _check_copies(self, writes: Sequence[Write]) -> None:
+        """Record a conflict for each re-created copy. It can have the version that the transaction checks."""
+        checks = [write for write in writes if write.op.action == "check"]
+        revisions = await self._context.client.read_revisions([write.op.path for write in checks])
+        for write, current in zip(checks, revisions, strict=True):
+            if not isinstance(current, Revision):
+                self._applier.add_conflict(self._target, write.step.path, "acl-changed" if current else "deleted")
+            elif current.czxid > self._max_copy_czxid:
+                self._applier.add_conflict(self._target, write.step.path, "recreated")

@@ -132,3 +132,17 @@ async def test_move_falls_back_to_batches_if_acl_blocks_transaction() -> None:
     assert outcome.state == "done"
     assert "one transaction" not in outcome.message
     assert tree.contents("/moved") == before
+
+
+async def test_source_is_kept_if_its_copy_is_recreated_after_verification(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
+    tree = FakeTree(*SMALL_TREE)
+
+    def recreate(ops: list[Operation]) -> None:
+        if any(op.action == "delete" for op in ops):
+            del tree.nodes["/moved/f/g/h"]
+            tree.add("/moved/f/g/h", b"other")
+
+    tree.before_batch = recreate
+    assert await failure_code(make_move(tree).run()) == "wrong-version"
+    assert "/a/f/g/h" in tree.nodes
