@@ -104,8 +104,8 @@ def _explain_protection(backup: Manifest, output: Path) -> str:
     protected = (other for other in list_backups(output, backup.zookeeper) if other.name in backup.protects)
     lines = [
         f"ZooKeeper may have lost data. The new backup was saved, with {backup.znode_count:,} znodes at zxid "
-        f"{backup.zxid}. These backups are protected, because a later one had a lower zxid, older znodes, or under "
-        "half as many:",
+        f"{backup.zxid}. These backups are protected, because a later one had a lower zxid, older znodes or under "
+        "half as many, or could not be compared:",
         *(f"  {output / other.name}: {other.znode_count:,} znodes at zxid {other.zxid}" for other in protected),
         "If data was lost, restore one of them (see 'zooscope docs backups'). Every run fails until you rename them, "
         "which keeps them forever, or remove them.",

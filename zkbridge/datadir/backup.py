@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import fcntl
-import heapq
 import os
 import shlex
 import shutil
@@ -27,19 +26,19 @@ from zkbridge.datadir.files import VERSION_DIRECTORY, DataDirectoryError, descri
 from zkbridge.datadir.log_file import LOG_HEADER, encode_record
 from zkbridge.datadir.recover import LEFT_OUT_FILE, Recovery, RecoveryOptions, recover, sync
 from zkbridge.datadir.server import ServerSettings
-from zkbridge.datadir.snapshot_file import SnapshotWriter
+from zkbridge.datadir.snapshot_file import SnapshotError, SnapshotWriter, scan_snapshot
 from zkbridge.mirror.data_loss import SYSTEM_PATH, has_gone_back
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.limits import ServerLimits
 from zkbridge.model.members import WILDCARD_HOSTS
 from zkbridge.model.observations import format_address, format_hex, parse_hex
-from zkbridge.model.visibility import with_ancestors
-from zkbridge.model.znode import PackedZnode, unpack
+from zkbridge.model.znode import Znode, unpack
 from zkbridge.zookeeper import probe_session
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.requests import GetConfigRequest
+from zkbridge.zookeeper.snapshots import STORED_FIELDS, StoredZnode
 from zkbridge.zookeeper.tls import TlsContext
 
 MANIFEST_FILE = "backup.json"
@@ -53,10 +52,6 @@ COPIED_SNAPSHOT_COUNT = 2
 
 # A backup is protected if it has more than this many times the znodes of a later one.
 PROTECTED_ZNODE_RATIO = 2
-
-# The number of recently changed znodes whose Stats a later backup is compared with, and the longest path of one.
-RECENT_ZNODE_COUNT = 1_000
-MAX_RECENT_PATH_CHARS = 500
 
 DATA_DIR_HINT = "Run the command on a server, with --data-dir instead of --zookeeper and --learner."
 LOGICAL_EXPORT_HINT = (
@@ -80,7 +75,6 @@ class Manifest(msgspec.Struct, frozen=True):
         zxid: The last transaction of the source that the backup includes.
         files: The size in bytes of every other file, by its relative path.
         protects: The names of the earlier backups that were protected when this one was taken.
-        recent: The Stats of the most recently changed persistent znodes and their ancestors. See `_read_stat`.
     """
 
     name: str
@@ -90,7 +84,6 @@ class Manifest(msgspec.Struct, frozen=True):
     znode_count: int
     files: dict[str, int]
     protects: tuple[str, ...] = ()
-    recent: dict[str, PackedZnode] = {}
 
 
 @dataclass(frozen=True)
@@ -184,18 +177,22 @@ def list_backups(output: Path, zookeeper: str) -> list[Manifest]:
     damaged or in use, such as a backup that a server was started from, and must not be deleted.
     """
     backups = []
+    for manifest in _list_manifests(output, zookeeper):
+        with contextlib.suppress(OSError):
+            if manifest.files == _measure_files(output / manifest.name):
+                backups.append(manifest)
+    return backups
+
+
+def _list_manifests(output: Path, zookeeper: str) -> list[Manifest]:
+    manifests = []
     for path in output.iterdir():
         with contextlib.suppress(OSError, msgspec.DecodeError):
             manifest = msgspec.json.decode((path / MANIFEST_FILE).read_bytes(), type=Manifest)
             is_related = not _split_source(manifest.zookeeper).isdisjoint(_split_source(zookeeper))
-            if (
-                is_related
-                and manifest.name == path.name
-                and not path.is_symlink()
-                and manifest.files == _measure_files(path)
-            ):
-                backups.append(manifest)
-    return sorted(backups, key=lambda backup: backup.time_ms)
+            if is_related and manifest.name == path.name and not path.is_symlink():
+                manifests.append(manifest)
+    return sorted(manifests, key=lambda manifest: manifest.time_ms)
 
 
 def _split_source(name: str) -> set[str]:
@@ -222,12 +219,19 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         now = time.time()
         last_zxid = source.fetch(work / "download")
         older = list_backups(output, source.name)
-        recent: dict[str, PackedZnode] = {}
+        previous = _list_manifests(output, source.name)[-1:]
         undone: set[str] = set()
+        warnings = []
 
         def examine(database: Database) -> None:
-            recent.update(_sample_recent(database))
-            undone.update(backup.name for backup in older if _has_undone_changes(backup, database))
+            for backup in previous:
+                try:
+                    if _has_undone_changes(output / backup.name, database):
+                        undone.add(backup.name)
+                except (SnapshotError, DataDirectoryError, OSError) as error:
+                    undone.update(earlier.name for earlier in (*older, backup))
+                    reason = f"its snapshot {error}" if isinstance(error, SnapshotError) else str(error).rstrip(".")
+                    warnings.append(f"Cannot compare the new backup with {output / backup.name}: {reason}.")
 
         recovery = _verify(source.cluster, work / "download", work / "result", last_zxid, examine)
         name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}-{format_hex(last_zxid)}"
@@ -243,7 +247,6 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
             znode_count=recovery.znode_count,
             files=files,
             protects=protected,
-            recent=recent,
         )
         (recovery.output / MANIFEST_FILE).write_bytes(msgspec.json.format(msgspec.json.encode(manifest)) + b"\n")
         sync(recovery.output / MANIFEST_FILE)
@@ -256,39 +259,37 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         rotating = [backup for backup in (*own, manifest) if backup.name not in protected]
         for expired in rotating[:-keep_count] if keep_count else ():
             (output / expired.name).rename(work / expired.name)
-        return manifest, recovery.warnings
+        return manifest, [*recovery.warnings, *warnings]
     finally:
         shutil.rmtree(work, ignore_errors=True)
 
 
-def _read_stat(database: Database, path: str) -> PackedZnode:
+def _has_undone_changes(backup: Path, database: Database) -> bool:
+    """Return whether a znode is older than in a backup. One that is missing or re-created may have been deleted.
+
+    Raises:
+        SnapshotError, DataDirectoryError, OSError: The backup cannot be read.
+    """
+    is_undone = False
+
+    def compare(path: str, stored: StoredZnode) -> None:
+        nonlocal is_undone
+        current = database.znodes.get(path, stored)
+        if current != stored and not f"{path}/".startswith(f"{SYSTEM_PATH}/"):
+            old, new = _read_stat(stored), _read_stat(current)
+            # New children hide a rollback of the pzxid at once, but their count takes longer to catch up.
+            is_undone |= old.czxid == new.czxid and (has_gone_back(old, new) or 0 <= new.cversion < old.cversion)
+
+    if not (snapshots := locate(backup).snapshots):
+        raise SnapshotError("is missing", 0)
+    scan_snapshot(snapshots[0], compare, snapshots[0].size)  # A server that was started from the backup adds later ones.
+    return is_undone
+
+
+def _read_stat(stored: StoredZnode) -> Znode:
     """Return a Stat whose cversion counts only the creations of children, which spares counting the children."""
-    return database.pack(path, child_count=0, max_data_bytes=0)
-
-
-def _sample_recent(database: Database) -> dict[str, PackedZnode]:
-    def list_candidates() -> Iterator[tuple[int, str]]:
-        for path in database.znodes:
-            znode = unpack(_read_stat(database, path))
-            if (
-                not znode.session
-                and len(path) <= MAX_RECENT_PATH_CHARS
-                and not f"{path}/".startswith(f"{SYSTEM_PATH}/")
-            ):
-                yield max(znode.mzxid, znode.pzxid), path
-
-    paths = with_ancestors(path for _, path in heapq.nlargest(RECENT_ZNODE_COUNT, list_candidates()))
-    return {path: _read_stat(database, path) for path in sorted(paths)}
-
-
-def _has_undone_changes(backup: Manifest, database: Database) -> bool:
-    """Return whether a znode is older than in a backup. One that is missing or re-created may have been deleted."""
-    for path in backup.recent.keys() & database.znodes.keys():
-        old, new = unpack(backup.recent[path]), unpack(_read_stat(database, path))
-        # New children hide a rollback of the pzxid at once, but their count takes longer to catch up.
-        if old.czxid == new.czxid and (has_gone_back(old, new) or 0 <= new.cversion < old.cversion):
-            return True
-    return False
+    _, czxid, mzxid, ctime, mtime, version, counter, _, _, pzxid = STORED_FIELDS.unpack(stored[-STORED_FIELDS.size :])
+    return Znode(czxid=czxid, mzxid=mzxid, pzxid=pzxid, ctime=ctime, mtime=mtime, version=version, cversion=counter)
 
 
 def _find_protected(older: list[Manifest], zxid: int, znode_count: int, undone: set[str]) -> tuple[str, ...]:
@@ -297,14 +298,14 @@ def _find_protected(older: list[Manifest], zxid: int, znode_count: int, undone: 
     A backup stays protected, because a wiped ensemble can overtake both its zxid and its size without having its data.
     """
     already_protected = {name for backup in older for name in backup.protects}
-    return tuple(
+    better = {
         backup.name
         for backup in older
         if backup.name in already_protected
-        or backup.name in undone
         or parse_hex(backup.zxid) > zxid
         or backup.znode_count > PROTECTED_ZNODE_RATIO * znode_count
-    )
+    }
+    return tuple(sorted(better | undone))
 
 
 def _measure_files(backup: Path) -> dict[str, int]:

@@ -142,6 +142,23 @@ def read_snapshot(
     return Snapshot(file, database, None if end_zxid is None else max(end_zxid, file.zxid), has_last_zxid)
 
 
+def scan_snapshot(file: DataFile, on_znode: Callable[[Path, StoredZnode], None], max_field_bytes: int) -> None:
+    """Pass each znode to ``on_znode``, without keeping any. The errors are those of `read_snapshot`."""
+    znode_count = 0
+
+    def visit(path: Path, znode: StoredZnode) -> None:
+        nonlocal znode_count
+        znode_count += 1
+        on_znode(path, znode)
+
+    verify_checksum(file, ignore_progress)  # Damaged bytes must not be taken for znodes.
+    parser = SnapshotParser(visit, max_field_bytes)
+    with file.path.open("rb") as raw:
+        stream = _Stream(_read_chunks(raw, file, "", ignore_progress), max_field_bytes)
+        stream.read(FILE_HEADER_BYTES)
+        stream.parse_body(parser, lambda: znode_count + len(parser.sessions) + len(parser.acls))
+
+
 class SnapshotWriter:
     """Write a snapshot without a trailer, so that any ZooKeeper server can read it regardless of its configuration."""
 

@@ -372,6 +372,19 @@ def test_backups_from_before_a_wipe_are_protected_until_renamed(
     assert {take(0), later[-1], renamed} == list_entries(tmp_path)
 
 
+@pytest.mark.parametrize("filler", [b"", b"?" * 8], ids=["truncated", "overwritten"])
+def test_all_backups_are_protected_if_the_previous_one_is_unreadable(
+    ensemble: RunningEnsemble, tmp_path: Path, filler: bytes
+) -> None:
+    earlier = [take_backup(ensemble.hosts, tmp_path) for _ in range(2)]
+    (snapshot,) = earlier[-1].rglob("snapshot.*")
+    content = snapshot.read_bytes()
+    snapshot.write_bytes(content[:100] + filler + content[108:])
+    result = run_backup("--zookeeper", ensemble.hosts, "--learner", "plain", "--output", tmp_path, "--keep", "1")
+    assert result.returncode == 1
+    assert list_entries(tmp_path) == {*earlier, Path(result.stdout.strip())}
+
+
 @pytest.mark.parametrize("change", ["set", "create"])
 def test_backup_from_before_a_rollback_is_protected_while_a_writer_continues(
     make_ensemble: Factory, tmp_path: Path, change: str
@@ -385,6 +398,11 @@ def test_backup_from_before_a_rollback_is_protected_while_a_writer_continues(
             client.ensure_path("/app")
             for _ in range(count):
                 client.set("/app", b"") if change == "set" else client.create("/app/n", sequence=True)
+            client.ensure_path("/busy")
+            transaction = client.transaction()
+            for _ in range(1_200):  # These have the latest changes, and show nothing of the rollback.
+                transaction.create("/busy/n", sequence=True)
+            transaction.commit()
 
     def restart() -> None:
         server.launch("1")

@@ -20,7 +20,7 @@ def test_backups_are_compared_if_their_connect_strings_share_a_server(
     def take(hosts: str, zxid: int) -> Manifest:
         (tmp_path / "result").mkdir()
         monkeypatch.setattr(QuorumPort, "fetch", lambda *_: zxid)
-        monkeypatch.setattr(backup, "_verify", lambda *_: Mock(output=tmp_path / "result", znode_count=4))
+        monkeypatch.setattr(backup, "_verify", lambda *_: Mock(output=tmp_path / "result", znode_count=4, warnings=[]))
         return back_up(QuorumPort(Cluster("", hosts)), tmp_path, keep_count=1)[0]
 
     good = take("a,b", 1_000)
