@@ -114,6 +114,10 @@ class DependencyTracker:
         """Return the paths of the znodes whose full data the application is waiting for."""
         return [path for path, waiting_application in self._waiting_counts if waiting_application == application]
 
+    def is_listed(self, path: str, application: str) -> bool:
+        """Return whether the application needs the names of this znode's children."""
+        return any(dependent == application for dependent, _ in self._dependents.get(f"{path}/", ()))
+
     def reset(self) -> None:
         """Forget all dependencies after the tree was reread. Cached data stays valid while its mzxid matches."""
         for path in [*self._full_data]:

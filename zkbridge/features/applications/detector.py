@@ -34,7 +34,7 @@ from zkbridge.features.applications.required_znodes import RequiredZnodes
 from zkbridge.features.applications.tallies import Tallies
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
-from zkbridge.model.visibility import Revocation
+from zkbridge.model.visibility import Revocation, with_ancestors
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.groups import (
@@ -45,6 +45,7 @@ from zkbridge.protocol.groups import (
     find_write_warning,
     get_application_root,
 )
+from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.znodes import Change
 
 # A group with at least this many znodes is not evaluated on every change, but after a delay that grows with its size.
@@ -107,6 +108,8 @@ class ApplicationDetector:
         self._empty_since: dict[str, Ms] = {}
         self._deferred_since: dict[str, Ms] = {}
         self._monitored_paths: Set[str] = frozenset()
+        # The znodes that have become unreadable during this run.
+        self._revoked: set[str] = set()
         self._retained_locks: set[str] = set()
 
         self.required_znodes = RequiredZnodes()
@@ -173,6 +176,7 @@ class ApplicationDetector:
         """Process znodes that became unreadable or left the tree, which the change log does not report."""
         for path in (*revocation.pruned, *revocation.protected):
             self._on_change(path, is_data_change=False)
+        self._revoked.update(revocation.protected)
         self._evaluated_at.clear()
 
     def on_clock_step(self, step_ms: Ms) -> None:
@@ -343,6 +347,7 @@ class ApplicationDetector:
             return {}
         if "/" not in tree.unreadable:
             self.known.remember(WHOLE_TREE, "")
+        self._revoked = {path for path in self._revoked if path in tree.unreadable}
         lost: dict[str, dict[str, str]] = {}
         for path, layout in self.known.list_layouts().items():
             is_recognized = path == WHOLE_TREE or (path in self._groups and bool(self._groups[path].kind))
@@ -352,12 +357,34 @@ class ApplicationDetector:
                 while obstacle != "/" and obstacle not in tree:
                     obstacle = parent_of(obstacle)
             elif not is_recognized:  # It may have been recognized by the znodes in an unreadable subtree.
-                obstacle = self._matches.find_denied(path, layout)
+                obstacle = min(self._matches.list_denied(path, layout), default="")
+            elif tree.unreadable and path != WHOLE_TREE and self._groups[path].incomplete:
+                obstacle = self._find_lost_part(path, layout)
             if obstacle:
                 lost.setdefault(obstacle, {})[path] = layout
             elif not (is_recognized or path in self._dirty or tree.is_reloading(get_application_root(path))):
                 self.known.forget(path)
         return lost
+
+    def _find_lost_part(self, path: str, layout: str) -> str:
+        """Return the first znode that a recognized application's status needs and that was readable before, or ''."""
+        denied = self._matches.list_denied(path, layout).union(self._dependencies.list_incomplete_paths(path))
+        lost = (
+            znode
+            for znode in self._revoked | with_ancestors(self.known.get_readable(path))
+            if znode in self._tree.unreadable and (znode in denied or self._dependencies.is_listed(znode, path))
+        )
+        if first := min(lost, default=""):
+            self.known.add_readable(path, {first})  # So that the warning survives a restart.
+        return first
+
+    def forget_lost(self, path: str) -> None:
+        """Accept that an application, or those parts of it that are unreadable now, can no longer be read."""
+        root = get_application_root(path)
+        self._revoked = {znode for znode in self._revoked if not covers(root, znode)}
+        self.known.forget(path)
+        if path in self._groups:
+            self._dirty.add(path)  # What is still readable becomes known again.
 
     def pop_shard_leaders(self) -> dict[str, Mapping[str, str]]:
         """Return `ApplicationStatus.shard_leaders` for each group that was evaluated since the last call."""
@@ -479,6 +506,7 @@ class ApplicationDetector:
             # Locks come and go all the time.
             if group.kind not in ("", "lock") and path not in self._tree.unreadable:
                 self.known.remember(path, group.layout, has_members=bool(group.members))
+                self.known.add_readable(path, {parent_of(member.path) for member in group.members} - {path})
         else:
             self._groups.pop(path, None)
             self._retained_locks.discard(path)

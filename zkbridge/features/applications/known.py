@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import heapq
+from collections.abc import Mapping, Set
 from itertools import islice
 
 import msgspec
+from msgspec.structs import replace
 
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.storage.records import Collection, Record, RecordStore
 
 MAX_SAVED_APPLICATIONS = 2_000
+MAX_READABLE_ZNODES = 10
 # The entry of the tree as a whole. An application can have the path "/".
 WHOLE_TREE = ""
 
@@ -19,6 +22,8 @@ WHOLE_TREE = ""
 class _Known(msgspec.Struct, frozen=True):
     layout: str
     had_members: bool = False
+    # Some znodes below the root that have been readable. So have their ancestors.
+    readable: tuple[Path, ...] = ()
 
 
 class KnownApplications:
@@ -37,7 +42,20 @@ class KnownApplications:
         records.register(Collection("known_applications", _Known, list_records, restore, lambda: self._version))
 
     def remember(self, path: Path, layout: str, *, has_members: bool = False) -> None:
-        known = _Known(layout, has_members or self.had_members(path))
+        known = _Known(layout, has_members or self.had_members(path), self.get_readable(path))
+        self._store(path, known)
+
+    def get_readable(self, path: Path) -> tuple[Path, ...]:
+        return self._by_path[path].readable if path in self._by_path else ()
+
+    def add_readable(self, path: Path, znodes: Set[Path]) -> None:
+        """Remember that these znodes of a known application have been readable. The oldest entries make room."""
+        known = self._by_path[path]
+        candidates = heapq.nsmallest(MAX_READABLE_ZNODES, (znode for znode in znodes if len(znode) <= MAX_PATH_BYTES))
+        readable = (*known.readable, *(znode for znode in candidates if znode not in known.readable))
+        self._store(path, replace(known, readable=readable[-MAX_READABLE_ZNODES:]))
+
+    def _store(self, path: Path, known: _Known) -> None:
         self._version += known != self._by_path.get(path)
         self._by_path[path] = known
 

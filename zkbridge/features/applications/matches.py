@@ -136,10 +136,10 @@ class MatchIndex:
         """Return whether the configuration hides a subtree of the application. See `is_denied`."""
         return (path, declaration, may_hold_members) in self._hidden_subtrees
 
-    def find_denied(self, path: str, layout: str) -> str:
-        """Return the first unreadable znode that an application with this layout would depend on, or ''."""
+    def list_denied(self, path: str, layout: str) -> set[str]:
+        """Return the unreadable znodes that an application with this layout would depend on."""
         keys = (key for key in self._denied if key[0] == path and key[1].title == layout)
-        return min((denied for key in keys for denied in self._denied[key]), default="")
+        return {denied for key in keys for denied in self._denied[key]}
 
     def _set_matches(self, path: str, matches: list[tuple[str, Declaration]]) -> None:
         """Replace the groups that a znode may belong to."""

@@ -176,7 +176,7 @@ class ApplicationMonitor:
         for unreadable, paths in detector.find_lost(self._context.tree).items():
             if APPLICATION_UNREADABLE.get_problem_id(unreadable) == problem.id:
                 for path in paths:
-                    detector.known.forget(path)
+                    detector.forget_lost(path)
         self._applications.history.forget_departed(lambda path: APPLICATION.get_problem_id(path) == problem.id)
         self._built.clear()
 

@@ -8,17 +8,27 @@ import pytest
 
 from tests.unit.zkbridge.features.applications.cases import CASES
 from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers, persist_health
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.problems import DismissProblem
 
 CHECK = "application-unreadable"
+PARTS = (
+    "/solr/live_nodes",
+    "/solr/overseer_elect",
+    "/solr/collections",
+    "/solr/collections/products/state.json",
+    "/kafka/brokers/ids",
+    "/kafka/brokers",
+    "/service/orders-db/members",
+)
 
 
 def create_applications(servers: SimulatedServers) -> SimulatedServers:
     for case in CASES:
-        if case.title in ("Patroni", "Kafka", "Mesos"):
+        if case.title in ("Patroni", "Kafka", "Mesos", "SolrCloud"):
             for path, (owner, data) in case.before.items():
                 servers.put(path, data, owner)
     servers.run(2)
@@ -30,7 +40,7 @@ def list_problems(servers: SimulatedServers) -> list[tuple[str, str]]:
     return [(problem.id, problem.severity) for problem in servers.health.problems]
 
 
-@pytest.mark.parametrize("path", ["/", "/service", "/service/orders-db", "/kafka", "/mesos"])
+@pytest.mark.parametrize("path", ["/", "/service", "/service/orders-db", "/kafka", "/mesos", *PARTS])
 def test_losing_sight_of_applications_is_one_warning_until_they_are_readable_again(path: str) -> None:
     servers = create_applications(SimulatedServers())
     servers.protect(path)
@@ -57,7 +67,7 @@ def test_znode_without_a_known_application_is_no_problem() -> None:
     assert list_problems(servers) == []
 
 
-@pytest.mark.parametrize("path", ["/", "/mesos"])
+@pytest.mark.parametrize("path", ["/", "/mesos", "/solr/live_nodes"])
 def test_dismissal_lasts_until_the_znode_is_readable_again(path: str) -> None:
     servers = SimulatedServers()
     for _ in range(2):
@@ -109,3 +119,24 @@ async def test_dismissal_before_the_tree_is_read_forgets_no_other_application(tm
         second.inputs.session.send(SessionStatus("live", second.now, 1), second.now)
         assert list_problems(second) == [(f"{CHECK}:/mesos", "warning")]
         assert "/mesos" in second.features.applications.detector.known.list_layouts()
+
+
+def test_part_that_is_not_needed_or_was_never_readable_is_no_problem() -> None:
+    servers = create_applications(SimulatedServers())
+    servers.put("/solr/security.json")
+    servers.protect("/solr/security.json")
+    servers.tree.apply({"/solr/collections/private": Znode(is_unreadable=True)})
+    servers.notify_changes([ChangeEntry("created", "/solr/collections/private", servers.now)])
+    assert list_problems(servers) == []
+
+
+async def test_part_that_is_lost_while_zooscope_is_stopped_is_a_warning(tmp_path: Path) -> None:
+    first = SimulatedServers()
+    async with persist_health(first, tmp_path):
+        create_applications(first)
+    first.protect("/solr/live_nodes")
+    second = SimulatedServers()
+    async with persist_health(second, tmp_path):
+        second.tree.apply(dict(first.tree.walk()))
+        second.inputs.session.send(SessionStatus("live", second.now, 2), second.now)
+        assert list_problems(second) == [(f"{CHECK}:/solr/live_nodes", "warning")]
