@@ -22,7 +22,7 @@ NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
 .PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention
-.PHONY: test test-integration test-all test-frontend test-frontend-to-log test-python
+.PHONY: test test-integration test-integration-3.9 test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
 .PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox
 .DELETE_ON_ERROR:
@@ -115,6 +115,10 @@ test: .venv/.java .venv/.chromium .venv/.node
 test-integration: NEEDS += chromium
 test-integration: .venv/.classes .venv/.chromium $(DIST)
 	@$(call run_pytest,.venv,$(INTEGRATION_TIER))
+
+# Newer servers differ, above all in what they tell about an unreadable znode.
+test-integration-3.9: .venv/.zookeeper-3.9
+	@ZOOKEEPER_HOME=$(CURDIR)/.venv/zookeeper-3.9 $(MAKE) --no-print-directory test-integration
 
 # Includes the tests marked "thorough".
 test-all: export PYTEST_ADDOPTS = -m ""

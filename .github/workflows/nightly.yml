@@ -16,4 +16,4 @@ jobs:
       targets: >-
         ["test-all", "test-compatibility", "test-plans", "test-postgres", "test-kerberos", "test-deployment",
         "test-applications", "test-datadir", "test-faults", "test-application-faults", "test-endurance", "fuzz",
-        "soak", "coverage", "test-retention", "audit"]
+        "soak", "coverage", "test-retention", "audit", "test-integration-3.9"]

@@ -25,11 +25,12 @@ function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResult {
       unknown.
     </p>`;
   const unreadable = size.unreadable > 0 ? `; ${size.unreadable} unreadable` : "";
-  // `unlisted` counts the children that are missing from the totals, because their parent is unreadable.
-  const unlisted = `The totals omit ${pluralize(size.unlisted, "znode")} that Zooscope is not allowed to list.`;
+  // Newer servers withhold the child count of an unreadable znode, so `unlisted` can be 0 although some are missing.
+  const omitted = size.unlisted > 0 ? pluralize(size.unlisted, "znode") : "any znodes";
+  const unlisted = `The totals omit ${omitted} that Zooscope is not allowed to list.`;
   return html`<div class="subtree-size">
     <p><b>${pluralize(size.znodes, "znode")}</b> with ${formatBytes(size.bytes)} of data${unreadable}.</p>
-    ${size.unlisted > 0 ? html`<p>${unlisted}</p>` : nothing} ${renderOwners(size, view)}
+    ${size.unlisted + size.unreadable > 0 ? html`<p>${unlisted}</p>` : nothing} ${renderOwners(size, view)}
   </div>`;
 }
 

@@ -273,10 +273,12 @@ class ChildrenTopic:
             changed_at, change_kind = self._log.get_last_change(child) or (None, "")
             is_highlighted = change_kind in _HIGHLIGHTED_KINDS
             ephemeral = znode.kind == "ephemeral"
+            # The Stat of an unreadable znode can be withheld, but users may have opened children by their paths.
+            opened_count = len(self._tree.names(child)) if znode.is_unreadable else 0
             rows[name] = ChildRow(
                 name=name,
                 kind=displayed_kind(znode, self._tree.kinds_known_zxid),
-                children=znode.num_children,
+                children=max(znode.num_children, opened_count),
                 size=znode.data_length,
                 version=znode.version,
                 czxid=format_hex(znode.czxid),
@@ -299,4 +301,5 @@ class ChildrenTopic:
             rows=rows,
             deleted=deleted,
             unlisted=unlisted,
+            unreadable=parent.is_unreadable,
         )

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
-from itertools import accumulate, chain, count, islice, repeat
+from itertools import accumulate, chain, count, repeat
 from typing import Literal
 
 import msgspec
@@ -389,13 +389,9 @@ class _LiveSearch:
     def _count_omitted(self) -> int:
         """Count the unreadable znodes that could hide matches, up to `MAX_OMITTED_COUNT`.
 
-        For a path search, an unreadable znode counts only if it has children that are missing from the mirror.
+        Any of them can have children: since ZooKeeper 3.8.4, the Stat is withheld, and only the last known one is kept.
         """
-        unreadable = list(islice(self._tree.unreadable, MAX_OMITTED_COUNT))
-        if self.query.target == "data":
-            return len(unreadable)
-        znodes = ((self._tree.get(path), len(self._tree.children(path))) for path in unreadable)
-        return sum(znode is not None and znode.num_children > mirrored_count for znode, mirrored_count in znodes)
+        return min(len(self._tree.unreadable), MAX_OMITTED_COUNT)
 
     def _publish(self) -> None:
         self.revision = next(self._revisions)

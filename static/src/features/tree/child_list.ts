@@ -2,7 +2,6 @@
 //
 // A page is a range of `CHILD_ROWS` consecutive children, to which the browser subscribes. Its `order` lists their
 // names, starting with the child at index `offset`, and its `rows` has their details by name.
-import { pluralize } from "../../format/numbers";
 import { formatTimeOfDay } from "../../format/times";
 import type { Children, ChildRow, ErrorInfo } from "../../live/protocol";
 import { CHILD_ROWS, type ChildOrder } from "../../live/topics";
@@ -221,13 +220,10 @@ export class ChildList implements ChildSource {
     return usable;
   }
 
-  private getNote({ unlisted }: Children): string {
+  private getNote({ unlisted, unreadable }: Children): string {
     if (this.error && this.total === 0) return this.withheldCount ? "" : "The children could not be listed.";
-    // `unlisted` counts the children that exist but that Zooscope is not allowed to list.
-    if (unlisted) {
-      const children = pluralize(unlisted, "child", "children");
-      return `Zooscope cannot list ${children} of this znode (no read access). Enter a child’s path to open it.`;
-    }
+    if (unreadable || unlisted)
+      return "Zooscope cannot list the children of this znode (no read access). Enter a child’s path to open it.";
     if (this.total === 0 && this.filter !== "") return "No matching children.";
     return this.requestedAt && this.readAt ? `Listed at ${formatTimeOfDay(this.readAt)}. It does not update.` : "";
   }

@@ -161,8 +161,8 @@ test("a note reports children that cannot be listed", () => {
   const list = createList({ path: "/mid" });
   addPage(list, 0, ["open"]);
   // Two more children exist, but Zooscope has no permission to list them.
-  list.pages.get(0)!.value!.unlisted = 2;
+  list.pages.get(0)!.value!.unreadable = true;
   applyPages(list);
   expect(getNames(list, 0, 2)).toEqual(["open", undefined]);
-  expect(list.note).toContain("cannot list 2 children");
+  expect(list.note).toContain("cannot list the children");
 });

@@ -186,3 +186,10 @@ def test_change_does_not_trigger_a_full_sort_of_a_large_list() -> None:
 def test_front_end_fixture_is_up_to_date() -> None:
     file = ROOT / "static/test/playback/windows.json"
     assert json.loads(file.read_text()) == children_fixture.build_fixture(), "Run: make schemas"
+
+
+def test_unreadable_znode_without_a_stat_is_not_shown_as_empty() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.tree.apply({"/private": Znode(is_unreadable=True), "/private/opened": Znode()})
+    assert children_of(cluster, path="/private").unreadable
+    assert children_of(cluster, path="/").rows["private"].children == 1

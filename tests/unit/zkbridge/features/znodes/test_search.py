@@ -280,10 +280,10 @@ def test_unreadable_znodes_are_counted_as_omitted() -> None:
     harness.tree.apply(
         {"/a": Znode(czxid=1, num_children=4, is_unreadable=True), "/a/n0001": Znode(czxid=1, is_unreadable=True)}
     )
-    for target, omitted_count in (("path", 1), ("data", 2)):
+    for target in ("path", "data"):
         assert harness.value("n", in_=target).omitted_count == 0
         harness.finish()
-        assert harness.value("n", in_=target).omitted_count == omitted_count
+        assert harness.value("n", in_=target).omitted_count == 2
 
 
 def topic(q: str, **parameters: str | int) -> Topic:
