@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zkbridge.lab.messages.diagram import HANDSHAKE
+from zkbridge.lab.messages.diagram import HANDSHAKE, find_repeated_election
 from zkbridge.lab.scenarios.clients import OK, draw_messages, open_client, wait_for_messages
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, get_candidates
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -115,15 +115,28 @@ async def _play_election(script: Script, before: Ensemble) -> None:
 
         script.report(f"Restarting server {server}")
         after = await driver.wait_until("all servers are in a new epoch", find_new_epoch, EXPIRY_TIMEOUT_SECONDS)
-        script.show(
-            f"Server {after.leader} starts a new epoch, and brings each follower up to date. Server {server} is "
-            "restarted, and rejoins.",
-            await draw_messages(driver, handshake.sent_at, client, shows=(*HANDSHAKE, "log")),
-        )
+        shows = (*HANDSHAKE, "log")
+        picture = await draw_messages(driver, handshake.sent_at, client, shows=shows)
+        if picture.messages and (repeated_at := find_repeated_election(picture.messages)):
+            picture = await draw_messages(driver, repeated_at, client, shows=shows)
+        script.show(describe_new_epoch(before, elected.lane, after), picture)
         script.define(
             "*DIFF* sends a follower the writes that it lacks, and *SNAP* the whole tree. *TRUNC* makes it drop writes."
         )
         script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
+
+
+def describe_new_epoch(before: Ensemble, winner: str, after: Ensemble) -> str:
+    """Say who leads now. If the first ``winner`` has stalled, that can be a server that has caught up since."""
+    if after.leader == winner and after.epoch == (before.epoch or 0) + 1:
+        return (
+            f"Server {winner} starts a new epoch, and brings each follower up to date. Server {before.leader} is "
+            "restarted, and rejoins."
+        )
+    return (
+        f"Server {winner} won, but stalled while a follower caught up, so the election was repeated. "
+        f"Server {after.leader} has the write by now, and starts a new epoch."
+    )
 
 
 def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
