@@ -16,6 +16,7 @@ from tests.integration.browser.conftest import DESKTOP_VIEWPORT, sign_in
 from tests.integration.browser.page import Page
 from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble, connected
+from zkbridge.features.ensemble.load import REQUEST_WINDOW_MS
 from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.thorough
@@ -84,6 +85,11 @@ def read_series(page: Page, since_ms: float) -> dict[str, list[float]]:
 def test_charts_match_mntr_and_are_visible_without_scrolling(page: Page, ensemble: RunningEnsemble) -> None:
     page.open("/servers")
     page.wait_until("rates are known", lambda: read_series(page, 0).get("connection_rate", [])[-1:] == [0])
+    # A young bridge averages over the few seconds that it has seen. Each rate is right, but their sum is then too high.
+    page.wait_until(
+        "the request rate covers its whole window",
+        lambda: len(read_series(page, 0).get("request_rate", [])) > REQUEST_WINDOW_MS / 1000,
+    )
     started_ms = time.time() * 1000
     before = read_mntr(ensemble)
     for _ in range(CONNECTION_COUNT - 1):
