@@ -175,6 +175,7 @@ def open_page(
     errors = [error for _, page in pages for error in page.errors]
     failed = bool(errors) or request.session.testsfailed > previous_failures
     if failed:
+        errors += [line for _, page in pages for line in page.describe_error_responses()]
         SCREENSHOT_DIR.mkdir(exist_ok=True)
         for number, (_, page) in enumerate(pages):
             page.tab.screenshot(path=SCREENSHOT_DIR / f"{request.node.name}-{number}.png")

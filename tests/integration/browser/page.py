@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 from urllib.parse import quote, urlsplit
 
 from playwright.sync_api import BrowserContext, ConsoleMessage, Dialog, Locator, StorageState, expect
+from playwright.sync_api import Error as BrowserError
+from playwright.sync_api import Response as BrowserResponse
 
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_MS, TIMEOUT_SECONDS
@@ -69,7 +71,9 @@ class Page:
         self.errors: list[str] = []
         self.expected_errors: set[str] = set()
         self._urls_requested_by_test: set[str] = set()
+        self._error_responses: list[BrowserResponse] = []
         self.tab = context.new_page()
+        self.tab.on("response", self._on_response)
         self.tab.set_default_timeout(TIMEOUT_MS)
         self.tab.on("console", self._on_console)
         self.tab.on("pageerror", lambda error: self.errors.append(f"error: {error}"))
@@ -89,6 +93,21 @@ class Page:
             and not any(part in message.text for part in self.expected_errors)
         ):
             self.errors.append(f"{message.type}: {message.text} {url}")
+
+    def _on_response(self, response: BrowserResponse) -> None:
+        if response.status >= 400:
+            self._error_responses.append(response)
+
+    def describe_error_responses(self) -> list[str]:
+        """Return the latest error responses with their bodies, which the console's messages lack."""
+        lines = []
+        for response in self._error_responses[-10:]:
+            try:
+                body = response.text()[:1_000]
+            except BrowserError:
+                body = "(discarded by the browser)"
+            lines.append(f"{response.status} {response.request.method} {response.url}: {body}")
+        return lines
 
     def _on_dialog(self, dialog: Dialog) -> None:
         if dialog.type in self.expected_errors:
