@@ -8,6 +8,7 @@ started the run has died. The first bridge to detect this condition resets the l
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import uuid
 from collections import deque
@@ -60,6 +61,8 @@ from zkbridge.runtime.dispatcher import Dispatcher
 # How often the engine rechecks which scenarios can run. The longer interval applies while the lab is healthy and idle.
 AVAILABILITY_INTERVAL_MS = 1_000.0
 QUIET_AVAILABILITY_INTERVAL_MS = 10_000.0
+MAX_SETTLE_SECONDS = 5.0
+SETTLE_POLL_SECONDS = 0.25
 
 RECORD_SOURCE = "scenario"
 
@@ -203,6 +206,7 @@ class ScenarioEngine:
                 "Scenarios would reveal znodes that are hidden on this cluster.",
                 "Use a lab without hidden znodes.",
             )
+        await self._wait_until_settled(scenario)
         if self.is_running:
             assert self._current_run is not None
             message = f"The scenario '{self._current_run.title}' is running."
@@ -254,6 +258,13 @@ class ScenarioEngine:
         self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state))
         self._publish_if_changed()
         return RunReference(run.run)
+
+    async def _wait_until_settled(self, scenario: Scenario) -> None:
+        """Give a passing obstacle, such as a joining server, time to clear. The Start button lags behind the lab."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(MAX_SETTLE_SECONDS):
+                while self._get_blocked_reason(scenario, self._read_conditions()):  # noqa: ASYNC110
+                    await asyncio.sleep(SETTLE_POLL_SECONDS)
 
     async def show_step(self, request: ShowStep) -> RunReference:
         """Show a step. The request names it, so that two users who press Next at once advance by only one."""

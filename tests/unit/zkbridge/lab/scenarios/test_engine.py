@@ -450,3 +450,10 @@ def test_lesson_and_guide_follow_the_course_order() -> None:
     assert in_lesson == [title for title in titles if title in in_lesson] != []
     guide = (ROOT / "docs/teaching/scenarios.md").read_text()
     assert re.findall(r"^\| (.+?) \(`[a-z-]+`\) \|", guide, re.MULTILINE) == titles
+
+
+async def test_start_waits_for_a_server_that_is_just_joining() -> None:
+    harness = EngineHarness(break_lab)
+    harness.lab.down = {"3"}
+    asyncio.get_running_loop().call_later(2, harness.lab.down.clear)
+    assert (await harness.run_to_end()).state == "passed"
