@@ -102,7 +102,7 @@ class Problem(Message, frozen=True):
         members: Identifies the subject's missing or failed members, so that a silence can exclude further ones.
         expected_effects: For an outage, a sentence for each kind of application: what is expected, not observed.
         application: The name of the application that has the problem, such as ``Kafka at /kafka``.
-        link: The page that shows what happened, as a path to append to the cluster's URL.
+        link: Only for a change or a failover: the page that shows it, as a path to append to the cluster's URL.
     """
 
     id: str

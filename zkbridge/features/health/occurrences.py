@@ -22,11 +22,14 @@ from zkbridge.model.text import sanitize_name
 from zkbridge.model.visibility import ancestors
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import format_application
+from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 
 MAX_USER_WRITES = 1_000
+_ROUNDING_ERROR_MS = 0.1
 
+_TRANSIENT_KINDS = ("ephemeral", "container")
 _VERBS = {"created": "created", "data": "written", "deleted": "deleted"}
 
 
@@ -42,11 +45,13 @@ class _WatchedPath:
     Attributes:
         known_zxid: A znode that enters the tree without a later write has only become readable.
         unreported: The first change since the last evaluation.
+        has_unreadable: Whether the subtree has an unreadable znode, or None if that must be found out again.
     """
 
     known_zxid: int
     unreported: Difference | None = None
     latest: Occurrence | None = None
+    has_unreadable: bool | None = None
 
 
 class ChangeWatcher:
@@ -89,6 +94,12 @@ class ChangeWatcher:
             watched.unreported = None
         return watched.latest
 
+    def has_unreadable_descendant(self, path: Path) -> bool:
+        watched = self._subtrees.get(path) or _WatchedPath(0)
+        if watched.has_unreadable is None:
+            watched.has_unreadable = any(covers(path, unreadable) for unreadable in self._tree.unreadable)
+        return watched.has_unreadable
+
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
         is_first_read = differences is None or self._context.session.on_demand is not None
         has_lost_data = self._tree.zxid < self._last_zxid
@@ -96,13 +107,19 @@ class ChangeWatcher:
         if is_first_read or has_lost_data:
             for watched in (*self._znodes.values(), *self._subtrees.values()):
                 watched.known_zxid = self._tree.zxid
+                watched.has_unreadable = None
         if differences and not is_first_read:
             for difference in differences:
-                if difference.path.startswith(self._prefixes) and _is_persistent_write(difference):
+                if difference.path.startswith(self._prefixes):
                     self._note(difference)
 
     def _note(self, difference: Difference) -> None:
         path, old, new = difference.path, difference.old, difference.new
+        if (old is not None and old.is_unreadable) != (new is not None and new.is_unreadable):
+            for subtree in filter(None, map(self._subtrees.get, (path, *ancestors(path)))):
+                subtree.has_unreadable = None
+        if not _is_persistent_write(difference):
+            return
         lineage = [path, *ancestors(path)]
         if any(member in self._tree.unreadable for member in lineage):
             return
@@ -135,15 +152,19 @@ class ChangeWatcher:
 
 
 def _is_persistent_write(difference: Difference) -> bool:
-    """Return False for ephemeral znodes, and for a new ACL or child count."""
+    """Return False for ephemeral znodes and known containers, and for a new ACL or child count."""
     old, new = difference.old, difference.new
     if old is not None and new is not None and old.mzxid == new.mzxid and not old.is_unreadable:
         return False
-    return (old is not None and not old.session) or (new is not None and not new.session)
+    return (old is not None and old.kind not in _TRANSIENT_KINDS) or (
+        new is not None and new.kind not in _TRANSIENT_KINDS
+    )
 
 
 class _Leader(NamedTuple):
-    term_key: object
+    """``since_ms`` identifies the term, and is not moved by a step of the clock. It is None during a vacancy."""
+
+    since_ms: Ms | None
     name: str
     takeover: Occurrence | None = None
 
@@ -178,11 +199,10 @@ class FailoverWatcher:
         terms = self._applications.history.list_terms(path, now_ms)
         if group is None or group.analysis_failed or not terms or terms[-1].until is not None:
             return False
-        last = next((term for term in reversed(terms) if term.leader), None)
+        name = next((term.leader for term in reversed(terms) if term.leader), "")
+        since_ms = self._context.to_monotonic(terms[-1].since) if terms[-1].leader else None
         role = f"{group.leader_title or 'leader'} of {format_application(group.product, path, format_path)}"
-        self._compare(
-            path, _Leader(last.session or last.leader, last.leader) if last else _Leader("", ""), role, now_ms
-        )
+        self._compare(path, _Leader(since_ms, name), role, now_ms)
         return True
 
     def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
@@ -194,9 +214,9 @@ class FailoverWatcher:
             return
         previous = self._leaders[path] or leader
         takeover = previous.takeover
-        if not leader.name:
+        if leader.since_ms is None:
             leader = previous
-        elif leader.term_key != previous.term_key:
+        elif previous.since_ms is None or abs(leader.since_ms - previous.since_ms) > _ROUNDING_ERROR_MS:
             message = f"The new {role} is {leader.name}."
             if previous.name:
                 message += f" The previous one was {'also ' if previous.name == leader.name else ''}{previous.name}."

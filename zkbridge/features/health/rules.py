@@ -23,10 +23,10 @@ from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import NO_ROOT_REASON, explain_unusable_tree
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
+from zkbridge.model.visibility import ancestors
 from zkbridge.protocol.alerts import RuleKind
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
-from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.problems import Measurement, Problem, SubjectKind, Unit
 from zkbridge.runtime.context import Context
 
@@ -215,7 +215,9 @@ class RuleMonitor:
             return reason
         if self._context.session.state == "catching-up":
             return CATCHING_UP_REASON
-        return UNREADABLE_PATH_REASON if self._context.tree.is_unreadable_at_or_above(path) else ""
+        tree = self._context.tree
+        is_denied = tree.is_unreadable_at_or_above(path) or any(parent in tree.unreadable for parent in ancestors(path))
+        return UNREADABLE_PATH_REASON if is_denied else ""
 
     def _report_occurrence(self, check: Check, rule: Rule, now_ms: Ms) -> CheckResult:
         if self._is_one_shot:
@@ -234,9 +236,11 @@ class RuleMonitor:
             problems.append(
                 replace(problem, link=_build_history_link(problem, self._tracker.get_start(problem.id) or now_ms))
             )
-        if not reason and rule.recursive and any(covers(rule.path, path) for path in self._context.tree.unreadable):
+        if not reason and rule.recursive and self._changes.has_unreadable_descendant(rule.path):
             return CheckResult(check, problems, UNREADABLE_DESCENDANT_REASON, is_partial=True)
-        return CheckResult(check, problems, reason)
+        # Even a skipped rule lets its problem end, or that would swallow the notification of the next occurrence.
+        is_active = self._tracker.get_active(check.get_problem_id(rule.path or ENSEMBLE)) is not None
+        return CheckResult(check, problems, reason, is_partial=is_active)
 
     def _compare_with_threshold(self, check: Check, rule: Rule, now_ms: Ms) -> CheckResult:
         kind = _KINDS[rule.kind]

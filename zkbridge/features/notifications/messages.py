@@ -44,6 +44,7 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         problem: Identifies the alert within the cluster: the ID of its problem, or a name for a group or a test.
         text: The text that a user added to the rule or the route. Unlike ``message``, it is trusted.
+        is_occurrence: Whether it reports something that happened, rather than a condition.
     """
 
     id: str
@@ -64,6 +65,7 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     problem: str = ""
     text: str = ""
     application: str = ""
+    is_occurrence: bool = False
 
 
 def derive_key(cluster: str, problem: str) -> str:
@@ -98,6 +100,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         problem=problem.id,
         text=abbreviate(text, MAX_TEXT_LENGTH),
         application=abbreviate(problem.application, MAX_APPLICATION_CHARS),
+        is_occurrence=bool(problem.link),
     )
 
 
@@ -153,7 +156,7 @@ def build_test_notification(
 
 def format_for_webhook(notification: Notification) -> dict[str, Any]:
     payload = msgspec.structs.asdict(notification)
-    del payload["application"]
+    del payload["application"], payload["is_occurrence"]
     payload["key"] = derive_key(notification.cluster, payload.pop("problem"))
     payload["message"] = " ".join(
         filter(None, (notification.message, _format_omitted(notification), payload.pop("text")))

@@ -55,6 +55,8 @@ class Alert(msgspec.Struct, frozen=True):
         sender: Which bridge may have sent ``firing``. A bridge resolves its own alerts even on standby.
         resolution: Set once there are no members. The alert is forgotten when this has been delivered.
         rejections: How often in a row the receiver has rejected the content. Other alerts are tried first.
+        is_firing_owed: Whether ``firing`` must be delivered even after the problem has ended. A condition that is over
+            needs no attention, but something that has happened, such as a write, still does.
     """
 
     firing: Notification
@@ -62,6 +64,7 @@ class Alert(msgspec.Struct, frozen=True):
     sender: Literal["none", "this", "another"] = "none"
     resolution: Notification | None = None
     rejections: int = 0
+    is_firing_owed: bool = False
 
 
 class Outbox:
@@ -165,7 +168,9 @@ class Outbox:
             self.alerts[name] = replace(current, rejections=current.rejections + failure.is_rejection)
         elif notification.state == "firing":
             members = {key: sent.get(key, severity) for key, severity in current.members.items()}
-            self.alerts[name] = replace(current, firing=notification, members=members, rejections=0)
+            self.alerts[name] = replace(
+                current, firing=notification, members=members, rejections=0, is_firing_owed=False
+            )
         elif not current.members:
             del self.alerts[name]
         self.changed.send()
@@ -229,7 +234,8 @@ class Outbox:
         """Add members to an alert. If its resolution is still waiting, the alert stays open instead."""
         alert = self.alerts.get(firing.problem) or Alert(firing, {}, "another" if self._is_standby else "none")
         members = alert.members | dict.fromkeys(problem_ids)
-        self.alerts[firing.problem] = replace(alert, members=members, resolution=None)
+        is_owed = firing.is_occurrence and not self._is_standby
+        self.alerts[firing.problem] = replace(alert, members=members, resolution=None, is_firing_owed=is_owed)
 
     def _drop_resolutions(self, now_ms: Ms) -> None:
         waiting = [(name, alert, alert.resolution.at) for name, alert in self.alerts.items() if alert.resolution]
@@ -253,7 +259,7 @@ class Outbox:
         members = [self._wanted[key] for key in alert.members if key in self._wanted]
         unsent = {item.problem for item in members if _rank(item.severity) > _rank(alert.members[item.problem])}
         if not unsent:
-            return alert.resolution
+            return alert.firing if alert.resolution and alert.is_firing_owed else alert.resolution
         if alert.firing.problem in alert.members:
             return replace(members[0], cluster=alert.firing.cluster)
         members.sort(key=lambda item: (-_rank(item.severity), item.problem not in unsent))

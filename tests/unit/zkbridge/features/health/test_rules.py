@@ -171,3 +171,32 @@ def test_rule_about_a_path_is_skipped_while_the_path_is_unknown(kind: RuleKind) 
     cluster.advance(2_000)
     assert [*outcomes, cluster.is_rule_skipped] == [True, True, True, False, True]
     assert cluster.rule_problems == []
+
+
+def test_failover_rule_counts_a_new_term_of_the_same_session_but_no_step_of_the_clock() -> None:
+    cluster = create_election(Rule("failover", path="/app/election"))
+    cluster.step_clock(-3_600_000.3).advance(2_000)
+    assert cluster.rule_problems == []
+    cluster.delete(*(f"/app/election/{name}" for name in cluster.tree.names("/app/election")))
+    cluster.advance(1_000).put(f"/app/election/_c_{uuid.UUID(int=9)}-latch-0000000009", b"alpha", owner=1)
+    cluster.advance(2_000)
+    assert len(cluster.rule_problems) == 1
+
+
+def test_change_ends_while_disconnected_so_that_the_next_one_is_sent() -> None:
+    cluster = MonitoredCluster(Rule("changed", path="/config"))
+    cluster.put("/config")
+    cluster.advance(2_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    assert len(cluster.rule_problems) == 1
+    cluster.advance(12_000)
+    assert (cluster.rule_problems, cluster.is_rule_skipped) == ([], True)
+
+
+@pytest.mark.parametrize("unreadable", ["/app", "/app/configs/private"])
+def test_changed_rule_does_not_pass_if_it_could_miss_a_change(unreadable: str) -> None:
+    cluster = MonitoredCluster(Rule("changed", path="/app/configs", recursive=True))
+    cluster.put("/app/configs/private")
+    cluster.advance(12_000).protect(unreadable)
+    cluster.put("/app/configs")  # A user opens it by its path.
+    cluster.advance(12_000)
+    assert cluster.is_rule_skipped
