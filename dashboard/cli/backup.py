@@ -22,6 +22,7 @@ from zkbridge.datadir.backup import (
     Source,
     back_up,
     list_backups,
+    list_manifests,
     lock_directory,
 )
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
@@ -101,7 +102,7 @@ def _run(source: Source, output: Path, keep_count: int | None, metrics_file: Pat
 
 
 def _explain_protection(backup: Manifest, output: Path) -> str:
-    protected = (other for other in list_backups(output, backup.zookeeper) if other.name in backup.protects)
+    protected = (other for other in list_manifests(output, backup.zookeeper) if other.name in backup.protects)
     lines = [
         f"ZooKeeper may have lost data. The new backup was saved, with {backup.znode_count:,} znodes at zxid "
         f"{backup.zxid}. These backups are protected, because a later one had a lower zxid, older znodes or under "

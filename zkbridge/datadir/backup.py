@@ -177,14 +177,15 @@ def list_backups(output: Path, zookeeper: str) -> list[Manifest]:
     damaged or in use, such as a backup that a server was started from, and must not be deleted.
     """
     backups = []
-    for manifest in _list_manifests(output, zookeeper):
+    for manifest in list_manifests(output, zookeeper):
         with contextlib.suppress(OSError):
             if manifest.files == _measure_files(output / manifest.name):
                 backups.append(manifest)
     return backups
 
 
-def _list_manifests(output: Path, zookeeper: str) -> list[Manifest]:
+def list_manifests(output: Path, zookeeper: str) -> list[Manifest]:
+    """Like `list_backups`, but include the backups whose files have changed."""
     manifests = []
     for path in output.iterdir():
         with contextlib.suppress(OSError, msgspec.DecodeError):
@@ -219,7 +220,10 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         now = time.time()
         last_zxid = source.fetch(work / "download")
         older = list_backups(output, source.name)
-        previous = _list_manifests(output, source.name)[-1:]
+        manifests = list_manifests(output, source.name)
+        # If the clock has been set back, either of two can be the previous backup.
+        previous = [backup for backup in manifests if backup.time_ms <= now * 1000][-1:]
+        previous += [backup for backup in manifests[-1:] if backup not in previous]
         undone: set[str] = set()
         warnings = []
 
@@ -229,7 +233,7 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
                     if _has_undone_changes(output / backup.name, database):
                         undone.add(backup.name)
                 except (SnapshotError, DataDirectoryError, OSError) as error:
-                    undone.update(earlier.name for earlier in (*older, backup))
+                    undone.update(earlier.name for earlier in manifests)
                     reason = f"its snapshot {error}" if isinstance(error, SnapshotError) else str(error).rstrip(".")
                     warnings.append(f"Cannot compare the new backup with {output / backup.name}: {reason}.")
 
@@ -237,7 +241,7 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}-{format_hex(last_zxid)}"
         if (output / name).exists():  # An idle server was backed up twice within a second.
             name += f"-{int(now * 1000) % 1000:03d}"
-        protected = _find_protected(older, last_zxid, recovery.znode_count, undone)
+        protected = _find_protected(manifests, last_zxid, recovery.znode_count, undone)
         files = _measure_files(recovery.output)
         manifest = Manifest(
             name=name,
@@ -282,7 +286,9 @@ def _has_undone_changes(backup: Path, database: Database) -> bool:
 
     if not (snapshots := locate(backup).snapshots):
         raise SnapshotError("is missing", 0)
-    scan_snapshot(snapshots[0], compare, snapshots[0].size)  # A server that was started from the backup adds later ones.
+    scan_snapshot(
+        snapshots[0], compare, snapshots[0].size
+    )  # A server that was started from the backup adds later ones.
     return is_undone
 
 
@@ -298,14 +304,14 @@ def _find_protected(older: list[Manifest], zxid: int, znode_count: int, undone: 
     A backup stays protected, because a wiped ensemble can overtake both its zxid and its size without having its data.
     """
     already_protected = {name for backup in older for name in backup.protects}
-    better = {
+    return tuple(
         backup.name
         for backup in older
         if backup.name in already_protected
+        or backup.name in undone
         or parse_hex(backup.zxid) > zxid
         or backup.znode_count > PROTECTED_ZNODE_RATIO * znode_count
-    }
-    return tuple(sorted(better | undone))
+    )
 
 
 def _measure_files(backup: Path) -> dict[str, int]:
