@@ -250,7 +250,7 @@ def _read_ddl_entry(entry: ZnodeView) -> DdlEntry | None:
     host_ids = re.findall(r"'([^']+)'", hosts)
     finished_ids = set(finished.names)
     unfinished = [unquote(host_id) for host_id in host_ids if host_id not in finished_ids]
-    has_started = bool(finished_ids or entry["active"].child_count)
+    has_started = bool(finished_ids) or not (entry["active"].is_absent or entry["active"].is_empty)
     return DdlEntry(query.replace("\\n", " ").replace("\\'", "'"), len(host_ids), unfinished, has_started)
 
 

@@ -135,7 +135,7 @@ def describe_new_epoch(before: Ensemble, winner: str, after: Ensemble) -> str:
         )
     return (
         f"Server {winner} won, but stalled while a follower caught up, so the election was repeated. "
-        f"Server {after.leader} has the write by now, and starts a new epoch."
+        f"Server {before.leader} is restarted. Server {after.leader} has the write, and starts a new epoch."
     )
 
 
