@@ -235,6 +235,19 @@ async def test_test_notification_resolves_itself_but_not_a_real_alert(receiver: 
     assert resolved["state"] == "resolved"
 
 
+@pytest.mark.usefixtures("fast_retries")
+async def test_change_is_sent_even_if_it_is_over_when_the_receiver_recovers(receiver: Receiver) -> None:
+    problem = replace(make_problem("config"), link="/activity")
+    receiver.responses = [503] * 1_000
+    async with start(receiver) as run:
+        run.update(problem)
+        await wait_until("the delivery fails", lambda: run.chat.state == "failing")
+        run.update(resolve(problem))
+        receiver.responses = []
+        await run.drain()
+    assert [body["state"] for body in receiver.received] == ["firing", "resolved"]
+
+
 @pytest.mark.usefixtures("slow_retries")
 async def test_critical_problem_does_not_wait_for_the_retry_of_a_warning(receiver: Receiver) -> None:
     receiver.responses = [429]
