@@ -48,6 +48,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     czxid: int = 0
     pzxid: int = 0
     mtime_ms: int = 0
+    is_stat_withheld: bool = False
 
     @property
     def revision(self) -> Revision:
@@ -56,7 +57,9 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     @property
     def is_child_count_unknown(self) -> bool:
         """Whether ``unlisted`` is 0 only because the Stat is unknown. Since ZooKeeper 3.8.4, an ACL withholds it."""
-        return self.unreadable and not (self.unlisted or self.czxid or self.missing_reason)
+        return (
+            self.unreadable and (self.is_stat_withheld or not self.czxid) and not (self.unlisted or self.missing_reason)
+        )
 
 
 def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
@@ -75,6 +78,7 @@ def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) ->
         aversion=entry.aversion,
         mzxid=int(entry.mzxid, 16),
         unlisted=entry.unlisted,
+        is_stat_withheld=entry.is_stat_withheld,
         sequence_counter=entry.sequence_counter,
         is_drained=entry.sequence_counter > 0 and not entry.children,
         missing_reason=entry.missing_reason,

@@ -275,6 +275,8 @@ class SubtreeEntry(Message, frozen=True, gc=False):
 
     Entries that come from the history have neither ``mtime`` nor ``pzxid``.
     """
+    is_stat_withheld: bool = False
+    """Whether the Stat, and thus ``unlisted``, is only the last known one."""
 
 
 class SubtreePage(Message, frozen=True):

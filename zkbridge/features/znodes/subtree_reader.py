@@ -86,6 +86,7 @@ class PageItem(msgspec.Struct, gc=False):
     mirrored: Znode | None = None
     acl: list[AclEntry] | None = None
     deleted: bool = False
+    is_stat_withheld: bool = False
 
 
 class PageReader:
@@ -184,6 +185,7 @@ class PageReader:
                 item.acl = None
             elif reply.code == errors.NO_AUTH:
                 item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
+                item.is_stat_withheld = True
                 item.acl = None
             else:
                 item.deleted = True
@@ -245,6 +247,7 @@ class PageReader:
             acl=item.acl,
             unreadable=unreadable,
             unlisted=self._count_unlisted_children(item.path, znode) if znode.is_unreadable else 0,
+            is_stat_withheld=item.is_stat_withheld,
             sequence_counter=next_sequence_number(znode.cversion, znode.num_children),
             pzxid=format_hex(znode.pzxid),
             mtime=znode.mtime,

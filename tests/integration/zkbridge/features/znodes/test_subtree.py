@@ -327,6 +327,7 @@ async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> Non
             count = await subtrees.count("/app")
             assert (count.znodes, count.unreadable, count.unlisted) == (2, 1, unlisted)
             assert [entry.unlisted for entry in entries(await subtrees.pages("/app"))] == [0, unlisted]
+            assert entries(await subtrees.pages("/app"))[1].is_stat_withheld == (not unlisted)
             assert [entry.path for entry in entries(await subtrees.pages("/app/mid/open"))] == [
                 "/app/mid/open",
                 "/app/mid/open/below",
