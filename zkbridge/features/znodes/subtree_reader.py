@@ -393,6 +393,8 @@ class SubtreeReadCommands(PageReader):
         items, has_more = await self._select_page(request)
         if request.data or request.stat:
             await self._read_data(items, FULL_DATA_BYTES if request.data else 0)
+        else:  # The mirror gets no events for these, so their child counts may be outdated.
+            await self._refresh_unreadable([item for item in items if item.znode.is_unreadable])
         count = await self._read_page_acls(items, request)
         return items[:count], has_more or count < len(items)
 
