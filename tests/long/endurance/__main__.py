@@ -72,7 +72,9 @@ def measure_heap(session: CDPSession) -> dict[str, Counter[str]]:
     sizes = Counter[str]()
     for type_index, name_index, size in zip(*columns, strict=True):
         node_type = meta["node_types"][0][type_index]
-        sizes[snapshot["strings"][name_index][:40] if node_type == "object" else f"({node_type})"] += size
+        sizes[
+            snapshot["strings"][name_index].partition(" @")[0][:40] if node_type == "object" else f"({node_type})"
+        ] += size
     del sizes["(native)"]  # The browser's own objects are outside the JS heap.
     code = Counter({"": sizes.pop("(code)")})  # V8 keeps optimizing functions, as each one becomes hot.
     return {"JS heap (bytes)": sizes, "compiled code (bytes)": code}
