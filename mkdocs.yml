@@ -36,6 +36,7 @@ validation:
 nav:
   - Home: index.md
   - Get started: get-started.md
+  - FAQ: faq.md
   - User guide:
       - guide/overview.md
       - guide/command-line.md
