@@ -60,7 +60,7 @@ export class SpaceKeyInterceptor {
   };
 }
 
-const TEXT_FIELDS = "input, textarea, select, [contenteditable]";
+const TEXT_FIELDS = "input, textarea, select, [contenteditable]:not([aria-readonly])";
 const ACTIVATED_BY_SPACE =
   "button, a, summary, [role=button], [role=tab], [role=slider], [role=treeitem], [role=option]";
 
@@ -99,7 +99,9 @@ export function isShortcutEvent(event: KeyboardEvent): boolean {
   if (document.querySelector("dialog[open]")) return false;
   // If a popover other than a tooltip is open, leave Escape to the browser, which closes the popover.
   if (event.key === "Escape" && document.querySelector(":popover-open:not(zs-tooltip)")) return false;
-  const target = event.target instanceof Element ? event.target : null;
+  // `event.target` would conceal a field in a shadow root, such as the search field of a value.
+  const [origin = event.target] = event.composedPath();
+  const target = origin instanceof Element ? origin : null;
   if (target?.closest(TEXT_FIELDS)) return event.key === "Escape";
   const activatesControl = event.key === " " && target?.closest(ACTIVATED_BY_SPACE);
   return !activatesControl;

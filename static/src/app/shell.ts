@@ -36,6 +36,7 @@ import {
   showsTimeBar,
   showsTree,
 } from "./shell_layout";
+import "./splitter";
 import "./topbar";
 import "./shell.css";
 
@@ -156,6 +157,7 @@ export class Shell extends AppComponent {
     // On the znodes page, the tree is the main landmark.
     const isZnodesPage = view.page === "znodes";
     const inspector = html`<aside class="inspector" aria-label="Inspector">
+      ${isZnodesPage ? html`<zs-splitter></zs-splitter>` : nothing}
       <zs-inspector .tabs=${this.tabs}></zs-inspector>
     </aside>`;
     return html`

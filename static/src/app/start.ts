@@ -1,5 +1,5 @@
 import "../ui/styles/buttons.css";
-import type { DiffRenderer } from "../ui/editor_launcher";
+import type { DiffRenderer, ViewerLoader } from "../ui/editor_launcher";
 import type { Services } from "../ui/services";
 import type { LiveSocket, SocketEvents } from "../live/socket";
 import type { ServerClock } from "../live/server_clock";
@@ -23,6 +23,8 @@ export interface DataSource {
   edit?(services: Services, path: string, value?: Uint8Array): Promise<void>;
   /** Renders a diff of two znode values. The renderer is part of the editor, so a recording file lacks it too. */
   renderSideBySideDiff?: DiffRenderer;
+  /** Without it, values are shown as plain text. */
+  loadViewer?: ViewerLoader;
   fetch?: typeof fetch;
   /** The point in the recording that a recording file shows first. */
   recordingStartAt?: number;
@@ -58,6 +60,7 @@ export function start(root: HTMLElement, source: DataSource): void {
   const { edit } = source;
   if (edit) editor.open = (path, value) => void edit(services, path, value);
   editor.renderSideBySideDiff = source.renderSideBySideDiff ?? null;
+  editor.loadViewer = source.loadViewer ?? null;
   const app: App = new App({
     services,
     router,

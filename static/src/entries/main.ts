@@ -19,5 +19,6 @@ if (root) {
         },
       ),
     renderSideBySideDiff: async (...values) => (await import("../features/editor")).renderSideBySideDiff(...values),
+    loadViewer: async () => (await import("../features/editor/code_viewer")).CodeViewer,
   });
 }

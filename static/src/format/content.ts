@@ -90,9 +90,6 @@ function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
   return null;
 }
 
-/** A piece of a line that is styled as a unit. `isMatch` is true if the piece is part of the search match. */
-export type LineRun = TextRun & { isMatch?: boolean };
-
 /** A search result in a znode's data, with its surrounding text. */
 export interface SearchMatch {
   before: string;
@@ -104,31 +101,9 @@ type TextRange = readonly [start: number, end: number];
 
 const PRINTABLE_ASCII = /^[\t -~]*$/;
 
-/**
- * Splits text into lines, and each line into runs. Invisible characters other than spaces and tabs are escaped. The
- * runs within `matchRange` are marked with `isMatch`.
- */
-export function splitLines(text: string, matchRange: TextRange | null = null): LineRun[][] {
-  if (!matchRange) return toLines(text);
-  const [start, end] = matchRange;
-  const lines = toLines(text.slice(0, start));
-  appendLines(lines, toLines(text.slice(start, end)).map(markAsMatch));
-  appendLines(lines, toLines(text.slice(end)));
-  return lines;
-}
-
-function toLines(text: string): LineRun[][] {
+/** Splits text into lines, and each line into runs. Invisible characters other than spaces and tabs are escaped. */
+export function splitLines(text: string): TextRun[][] {
   return text.split(/\r\n|\n/).map(escapeLine);
-}
-
-function markAsMatch(line: LineRun[]): LineRun[] {
-  return line.map((run) => ({ ...run, isMatch: true }));
-}
-
-/** The first of the added lines continues the last existing line. */
-function appendLines(lines: LineRun[][], [firstLine = [], ...otherLines]: LineRun[][]): void {
-  lines.at(-1)?.push(...firstLine);
-  lines.push(...otherLines);
 }
 
 /** Locates a search match in a text. Whitespace is ignored, because the text may have been pretty-printed. */

@@ -15,6 +15,11 @@ const INVISIBLE_CHARACTER =
   // oxlint-disable-next-line no-misleading-character-class -- Combining characters are matched individually.
   /[\p{C}\p{Zl}\p{Zp}\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\uffa0\ufe00-\ufe0f]/u;
 const COMBINING_MARK = /\p{M}/u;
+/** Matches each character that is escaped in a value. Unlike in a name, spaces, tabs and line feeds are not. */
+export const INVISIBLE_IN_TEXT = new RegExp(
+  String.raw`(?![\t\n])${INVISIBLE_CHARACTER.source}|(?<=^|\s|\p{M}{2})\p{M}`,
+  "gu",
+);
 /** Matches names that need no escaping, which is the common case. */
 const PLAIN_ASCII = /^[!-~]+(?: [!-~]+)*$/;
 
@@ -47,7 +52,7 @@ function isStrayMark(characters: readonly string[], index: number): boolean {
   return index === 0 || (isMarkAt(index - 1) && isMarkAt(index - 2));
 }
 
-function formatCodePoint(character: string): string {
+export function formatCodePoint(character: string): string {
   const point = (character.codePointAt(0) ?? 0).toString(16).toUpperCase();
   return point.length > 4 ? `\\u{${point}}` : `\\u${point.padStart(4, "0")}`;
 }

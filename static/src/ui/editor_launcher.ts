@@ -1,5 +1,25 @@
 import type { ApiClient } from "../api/client";
 import { clusterUrl } from "../api/urls";
+import type { SearchMatch } from "../format/content";
+
+export interface ViewerContent {
+  text: string;
+  /** A language such as "xml". An unknown one is shown as plain text. */
+  language: string;
+  wrapsLines: boolean;
+  /** A result of the tree's search, to highlight and scroll to. */
+  match: SearchMatch | null;
+}
+
+/** The read-only form of the editor. */
+export interface TextViewer {
+  /** Replaces the content, and keeps the scroll position. */
+  show(content: ViewerContent): void;
+  openSearch(): void;
+  destroy(): void;
+}
+
+export type ViewerLoader = () => Promise<new (container: HTMLElement) => TextViewer>;
 
 /** Renders a diff of two values into `host`. `path` is their znode, which determines how they are decoded. */
 export type DiffRenderer = (
@@ -18,6 +38,7 @@ export interface EditorLauncher {
   /** Opens the editor for a znode, optionally prefilled with another value. */
   open: ((path: string, value?: Uint8Array) => void) | null;
   renderSideBySideDiff: DiffRenderer | null;
+  loadViewer: ViewerLoader | null;
 }
 
 /**

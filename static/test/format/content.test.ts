@@ -106,11 +106,11 @@ describe("findMatch", () => {
   // A search finds a match, with the text before and after it, in raw data. `findMatch` locates it in formatted text.
   const text = formatJson('{"portal":1,"port":{"to":[80]}}')!;
 
-  /** Returns the formatted text, with each line's part of the match in «guillemets». */
-  const highlight = (excerpt: { before: string; match: string; after: string }) =>
-    splitLines(text, findMatch(excerpt, text))
-      .map((line) => line.map((piece) => (piece.isMatch ? `«${piece.text}»` : piece.text)).join(""))
-      .join("\n");
+  /** Returns the formatted text, with the match in «guillemets». */
+  const highlight = (excerpt: { before: string; match: string; after: string }) => {
+    const [start, end] = findMatch(excerpt, text)!;
+    return `${text.slice(0, start)}«${text.slice(start, end)}»${text.slice(end)}`;
+  };
 
   test("uses the text around a match to choose between occurrences", () => {
     // The context selects the key "port" instead of the start of "portal".
@@ -127,8 +127,8 @@ describe("findMatch", () => {
   test("finds a match that spans the whitespace that formatting added", () => {
     expect(highlight({ before: "", match: '"port":{"to"', after: ":[80]" })).toBe(`{
   "portal": 1,
-  «"port": {»
-«    "to"»: [
+  «"port": {
+    "to"»: [
       80
     ]
   }

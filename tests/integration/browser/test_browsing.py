@@ -89,8 +89,8 @@ def test_inspector_shows_data_that_does_not_fit_in_a_websocket_frame(operator: P
         operator.row("/long").click()
         # The WebSocket frame carries only the start of the data. The decoded value arrives later, in full.
         expect(operator.find(".inspector .znode-pane")).to_contain_text("200 KiB (204,800 bytes)")
-        operator.button("more line").click()
-        expect(operator.find(".inspector .code > span")).to_have_count(12_800 + 1)
+        operator.find(".inspector .cm-content").press("Control+End")
+        expect(operator.find(".inspector .cm-lineNumbers > *").last).to_have_text("12801")
         client.delete("/long")
     operator.wait_until_live()
 

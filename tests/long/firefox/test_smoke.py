@@ -18,7 +18,7 @@ from tests.support.polling import wait_for
 REPORT_POLICY_VIOLATIONS_SCRIPT = """() => addEventListener("securitypolicyviolation", (event) =>
     console.error(`Blocked by ${event.effectiveDirective}: ${event.blockedURI}`))"""
 
-PAGES = ("servers", "sessions", "health", "usage", "lab")
+PAGES = ("servers", "sessions", "health", "activity", "usage", "lab")
 
 
 @pytest.fixture
@@ -43,7 +43,8 @@ def firefox(tmp_path: Path) -> Iterator[Firefox]:
 
 
 def wait_for_text(firefox: Firefox, selector: str, text: str = "") -> None:
-    script = "return [...document.querySelectorAll(arguments[0])].map((element) => element.textContent.trim())"
+    script = """return [...document.querySelectorAll(arguments[0])]
+        .map((element) => (element.shadowRoot?.querySelector('.cm-content') ?? element).textContent.trim())"""
     wait_for(
         f"{selector} shows {text or 'any text'}",
         lambda: any(shown and shown.startswith(text) for shown in firefox.execute_script(script, selector)),

@@ -113,7 +113,15 @@ const baseTheme = EditorView.theme({
     fontSize: "14px",
   },
   ".cm-searchMatch": { backgroundColor: "color-mix(in oklab, var(--color-gold) 35%, transparent)" },
-  ".cm-searchMatch-selected": { backgroundColor: "color-mix(in oklab, var(--color-gold) 70%, transparent)" },
+  ".cm-searchMatch, .cm-searchMatch span": { color: "var(--color-text)" },
+  ".cm-searchMatch-selected, .cm-searchMatch-selected span": {
+    backgroundColor: "var(--color-gold)",
+    color: "var(--color-on-gold)",
+  },
+  ".cm-search input, .cm-search button": { fontFamily: "inherit" },
+  ".cm-panel.cm-search [name=close]": { padding: "4px 8px", color: "inherit", fontSize: "20px" },
+  // "all" would need multiple selections.
+  ".cm-search [name=select]": { display: "none" },
 
   // The diff view. `--side` is the color of the side that a change belongs to, and diff_view.ts sets it.
   ".cm-changedLine": { backgroundColor: "color-mix(in oklab, var(--side) 12%, transparent) !important" },

@@ -14,7 +14,8 @@ import "../../ui/clipboard";
 import { getPreferredDecoder, isPerZnodePreference, setPreferredDecoder } from "../../ui/decoder_preferences";
 import { hasDraft } from "../../ui/editor_launcher";
 import { icon } from "../../ui/icons";
-import { DataPresenter, formatSize, renderDecodedName } from "./data_viewer";
+import { Preference } from "../../ui/preference";
+import { DataPresenter, type DataViewer, formatSize, renderDecodedName } from "./data_viewer";
 import { type DecodeInput, LOCAL_DECODERS, needsServerDecoding, renderDecoderSelect, ServerDecoder } from "./decoders";
 import { toActionTarget } from "./selection";
 import "./data_tab.css";
@@ -38,6 +39,7 @@ export class DataTab extends AppComponent {
   private localContent = detectContent("");
   private readonly serverDecoder = new ServerDecoder(this, () => this.getDecodeRequest());
   private readonly presenter = new DataPresenter();
+  private readonly wrapping = new Preference("zooscope-wrap-lines");
 
   constructor() {
     super();
@@ -46,6 +48,10 @@ export class DataTab extends AppComponent {
     this.observe(() => this.services.znodeActions.inspectedAcl);
     // Closing the editor may leave a draft, which changes the label of the edit button.
     this.observe(() => this.services.dialogs);
+  }
+
+  private get wrapsLines(): boolean {
+    return this.wrapping.value !== "false";
   }
 
   private get dataLength(): number {
@@ -113,7 +119,7 @@ export class DataTab extends AppComponent {
   private renderData(): TemplateResult {
     const { localContent: content, selectedDecoder: selected, match } = this;
     const { value: serverResult, error } = this.serverDecoder;
-    const { value, format, size, copyLabel } = serverResult
+    const { value, language, format, size, copyLabel } = serverResult
       ? this.presenter.presentServerResult(serverResult, content, this.dataLength)
       : this.presenter.presentLocalContent(content, this.selectedLocalFormat, {
           loadedBytes: this.previewLength,
@@ -123,15 +129,36 @@ export class DataTab extends AppComponent {
     const decoders = this.services.decoders.all;
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 
+    const { loadViewer } = this.services.editor;
+    const viewer = html`<zs-data-viewer
+      .value=${value}
+      .language=${language}
+      .wrapsLines=${this.wrapsLines}
+      .match=${match}
+      .loadViewer=${loadViewer}
+    ></zs-data-viewer>`;
+
     return html`<div class="znode-meta">
         <span>${format}, ${size}</span>
+        ${renderDecoderSelect({ selected, content, decoded: serverResult, decoders, onSelect: this.selectDecoder })}
+        ${loadViewer && typeof value === "string" ? this.renderViewerControls() : nothing}
+        <zs-copy-button name="data" .label=${copyLabel} .getText=${getText}></zs-copy-button>
         ${this.renderEditButton()}
       </div>
-      ${renderDecoderSelect({ selected, content, decoded: serverResult, decoders, onSelect: this.selectDecoder })}
       ${this.renderPreferenceScope()} ${warning ? renderWarning(renderEscaped(warning)) : nothing}
-      ${this.renderEncodingSuggestion(serverResult)}
-      ${keyed(this.selectedDecoder, html`<zs-data-viewer .value=${value} .match=${match}></zs-data-viewer>`)}
-      <zs-copy-button name="data" .label=${copyLabel} .getText=${getText}></zs-copy-button>`;
+      ${this.renderEncodingSuggestion(serverResult)} ${keyed(this.selectedDecoder, viewer)}`;
+  }
+
+  private renderViewerControls(): TemplateResult {
+    const openSearch = (): void => this.querySelector<DataViewer>("zs-data-viewer")?.openSearch();
+    const toggleWrapping = (): void => {
+      this.wrapping.save(String(!this.wrapsLines));
+      this.requestUpdate();
+    };
+    return html`<label class="znode-wrap"
+        ><input type="checkbox" .checked=${this.wrapsLines} @change=${toggleWrapping} />Wrap</label
+      >
+      <button type="button" class="btn-text" @click=${openSearch}>${icon("i-search")}Find</button>`;
   }
 
   private renderEditButton(): TemplateResult | typeof nothing {

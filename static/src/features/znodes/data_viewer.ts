@@ -1,26 +1,23 @@
-// Presents a znode's data as lines of text, and explains names that are encoded.
+// Presents a znode's data as text or as a hex dump, and explains names that are encoded.
+import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
+import { ref } from "lit/directives/ref.js";
 import type { DecodedData } from "../../api/decoded_data";
 import { fromHex, HEX_DUMP_ROW_BYTES, hexDump } from "../../format/bytes";
-import {
-  type DataContent,
-  type DataFormat,
-  findMatch,
-  type LineRun,
-  type SearchMatch,
-  splitLines,
-} from "../../format/content";
-import { escapeInvisible, renderEscaped, renderTextRun } from "../../format/names";
+import type { DataContent, DataFormat, SearchMatch } from "../../format/content";
+import { escapeInvisible, formatCodePoint, INVISIBLE_IN_TEXT, renderEscaped } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
 import { Component } from "../../ui/component";
+import type { TextViewer, ViewerLoader } from "../../ui/editor_launcher";
 import { LOCAL_DECODERS } from "./decoders";
 import "./data_viewer.css";
 
 interface DataPresentation {
   /** Text, or bytes to display as hex. */
   value: string | Uint8Array;
+  language: string;
   /** Such as "gzip, then JSON" or "JSON, UTF-8". */
   format: string;
   size: string;
@@ -40,13 +37,14 @@ export class DataPresenter {
   ): DataPresentation {
     const value = getLocalValue(content, selectedFormat);
     const format = content.description;
+    const language = value === content.json ? "json" : "text";
     if (loadedBytes < totalBytes) {
       const loadedSize = formatBytes(loadedBytes);
       const size = `first ${loadedSize} of ${formatBytes(totalBytes)}`;
-      return { value, format, size, copyLabel: `Copy the first ${loadedSize}` };
+      return { value, language, format, size, copyLabel: `Copy the first ${loadedSize}` };
     }
     const copyLabel = typeof value === "string" ? "Copy data" : "Copy as hex";
-    return { value, format, size: formatSize(totalBytes), copyLabel };
+    return { value, language, format, size: formatSize(totalBytes), copyLabel };
   }
 
   /** Presents the server's decoding, which is of the whole value even if the browser has only the beginning. */
@@ -54,7 +52,13 @@ export class DataPresenter {
     // The server returns text, or hex if the result is binary.
     const value = result.text ?? this.parseHex(result.hex ?? "");
     const copyLabel = typeof value === "string" ? "Copy as shown" : "Copy as hex";
-    return { value, format: describeServerFormat(result, localContent), size: formatSize(totalBytes), copyLabel };
+    return {
+      value,
+      language: result.language,
+      format: describeServerFormat(result, localContent),
+      size: formatSize(totalBytes),
+      copyLabel,
+    };
   }
 
   /** Returns the same array while the input stays the same, so that the data viewer does not re-render. */
@@ -88,70 +92,62 @@ export function formatSize(bytes: number): string {
   return bytes < 10_000 ? pluralize(bytes, "byte") : `${formatBytes(bytes)} (${formatCount(bytes)} bytes)`;
 }
 
-const INITIAL_LINE_LIMIT = 400;
+const INITIAL_HEX_ROWS = 400;
 
-/** Displays text with line numbers, or bytes as a hex dump. */
+/** Displays text in a read-only editor, or bytes as a hex dump. */
 @customElement("zs-data-viewer")
 export class DataViewer extends Component {
   @property({ attribute: false }) value: string | Uint8Array = "";
+  @property() language = "";
+  @property({ type: Boolean }) wrapsLines = true;
   /** A search match to highlight and scroll to. */
   @property({ attribute: false }) match: SearchMatch | null = null;
+  /** If it is null or fails, text is shown plain. */
+  @property({ attribute: false }) loadViewer: ViewerLoader | null = null;
   @state() private isExpanded = false;
-  /** The match that was last scrolled into view. */
-  private revealedMatch: SearchMatch | null = null;
+
+  private viewer: TextViewer | null = null;
+  private readonly viewerClass = new Task(this, { args: () => [this.loadViewer], task: ([load]) => load?.() });
+
+  openSearch(): void {
+    this.viewer?.openSearch();
+  }
 
   protected override render(): TemplateResult {
-    return typeof this.value === "string" ? this.renderText(this.value) : this.renderHex(this.value);
+    const { value, viewerClass } = this;
+    if (typeof value !== "string") return this.renderHex(value);
+    if (viewerClass.value) return html`<div class="code code-viewer" ${ref(this.discardViewer)}></div>`;
+    const isLoading = this.loadViewer && viewerClass.status !== TaskStatus.ERROR;
+    const text = isLoading ? "" : value.replaceAll("\r\n", "\n").replace(INVISIBLE_IN_TEXT, formatCodePoint);
+    return html`<pre class="code" tabindex="0" aria-label="Data">${text}</pre>`;
   }
 
-  /**
-   * Scrolls to the search match once. This is checked after every render, because the match may appear only when the
-   * complete value replaces the preview.
-   */
   protected override updated(): void {
-    const mark = this.match === this.revealedMatch ? null : this.querySelector("mark");
-    if (!mark) return;
-    this.revealedMatch = this.match;
-    requestAnimationFrame(() => {
-      const box = mark.closest(".code");
-      if (!box) return;
-      // Center the match in the box, and then scroll the page if the match is still out of view.
-      box.scrollTop += mark.getBoundingClientRect().top - box.getBoundingClientRect().top - box.clientHeight / 2;
-      mark.scrollIntoView({ block: "nearest" });
-    });
+    const { value: text, language, wrapsLines, match } = this;
+    const container = this.querySelector<HTMLElement>(".code-viewer");
+    if (!container || !this.isConnected || typeof text !== "string") return;
+    this.viewer ??= new this.viewerClass.value!(container);
+    this.viewer.show({ text, language, wrapsLines, match });
   }
 
-  private renderText(text: string): TemplateResult {
-    // Each line is a list of runs. A run is a piece of text with uniform styling, such as the search match.
-    const lines = splitLines(text, this.match && findMatch(this.match, text));
-    const matchLineIndex = lines.findIndex((line) => line.some((run) => run.isMatch));
-    const visibleLines =
-      this.isExpanded || matchLineIndex >= INITIAL_LINE_LIMIT ? lines : lines.slice(0, INITIAL_LINE_LIMIT);
-    const content = visibleLines.map((line) => html`<span>${line.map(renderRun)}</span>`);
-    return html`<pre class="code" tabindex="0" aria-label="Data">${content}</pre>
-      ${this.renderExpandButton(lines.length - visibleLines.length, "line")}`;
-  }
+  /** Lit calls this when the viewer's container is added or removed. */
+  private readonly discardViewer = (): void => {
+    this.viewer?.destroy();
+    this.viewer = null;
+  };
 
   private renderHex(bytes: Uint8Array): TemplateResult {
     const rowCount = Math.ceil(bytes.length / HEX_DUMP_ROW_BYTES);
-    const rows = hexDump(bytes, 0, this.isExpanded ? rowCount : INITIAL_LINE_LIMIT);
+    const rows = hexDump(bytes, 0, this.isExpanded ? rowCount : INITIAL_HEX_ROWS);
     const content = rows.map(
       ([offset, digits, ascii]) => html`<span><i>${offset}</i> ${digits} <b>${ascii}</b></span>`,
     );
-    return html`<pre class="code hex" tabindex="0" aria-label="Data in hex">${content}</pre>
-      ${this.renderExpandButton(rowCount - rows.length, "row")}`;
-  }
-
-  private renderExpandButton(hiddenCount: number, noun: string): TemplateResult | typeof nothing {
-    if (hiddenCount <= 0) return nothing;
-    return html`<button type="button" class="btn-text" @click=${() => (this.isExpanded = true)}>
-      Show ${formatCount(hiddenCount)} more ${noun}${hiddenCount === 1 ? "" : "s"}
+    const expandButton = html`<button type="button" class="btn-text" @click=${() => (this.isExpanded = true)}>
+      Show ${pluralize(rowCount - rows.length, "more row")}
     </button>`;
+    return html`<pre class="code hex" tabindex="0" aria-label="Data in hex">${content}</pre>
+      ${rowCount > rows.length ? expandButton : nothing}`;
   }
-}
-
-function renderRun(run: LineRun): unknown {
-  return run.isMatch ? html`<mark>${renderTextRun(run)}</mark>` : renderTextRun(run);
 }
 
 interface DecodedName {

@@ -19,7 +19,7 @@ import { glyph } from "../../ui/icons";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
-import "../health";
+import { renderAlertButton } from "../health";
 import "../history";
 import "./acl_tab";
 import "./action_menu";
@@ -105,10 +105,17 @@ export class ZnodePane extends AppComponent {
 
   protected override render(): TemplateResult {
     const { path, target } = this;
+    const rule =
+      target && !target.ephemeral
+        ? ({ kind: "changed", path, recursive: target.children > 0 } as const)
+        : ({ kind: "missing", path } as const);
     const copyButton = html`<zs-copy-button name="path" label="Copy path" .getText=${() => path}></zs-copy-button>`;
     return html`<section class="znode-pane ${this.isDeleted ? "past" : ""}" aria-label="Znode ${escapeInvisible(path)}">
-      ${this.renderBreadcrumbs()} ${this.renderHeading()} ${keyed(path, copyButton)}
-      ${target ? html`<zs-znode-action-bar .target=${target}></zs-znode-action-bar>` : nothing}
+      <header class="znode-header">
+        <div class="znode-path">${this.renderBreadcrumbs()}${this.renderHeading()}</div>
+        ${keyed(path, copyButton)} ${this.topic.value ? renderAlertButton(this, rule) : nothing}
+        ${target ? html`<zs-znode-action-bar .target=${target}></zs-znode-action-bar>` : nothing}
+      </header>
       <zs-subject-problems kind="znode" .subject=${path}></zs-subject-problems>
       ${this.renderReadStatus()} ${this.znode ? this.renderBody(this.znode) : this.renderPlaceholder()}
     </section>`;
@@ -138,17 +145,14 @@ export class ZnodePane extends AppComponent {
     const name = isTopLevel ? path : nameOf(path);
     // Until the znode has loaded, guess from its name.
     const isSequential = znode?.sequential ?? (!isTopLevel && parseSequentialName(name) !== null);
-    return html`<h2 class="znode-name">
-      <span>${renderZnodeName(name, { sequential: isSequential })}</span>
-      ${znode && !znode.unreadable ? this.renderKind(znode) : nothing}
-    </h2>`;
+    return html`<h2 class="znode-name">${renderZnodeName(name, { sequential: isSequential })}</h2>`;
   }
 
-  private renderKind(znode: Znode): TemplateResult {
-    const { kind, label, explanation } = this.services.znodeActions.kinds.describe(znode);
-    return html`<small data-tooltip=${explanation || nothing} tabindex=${explanation ? 0 : nothing}
-      >${glyph(kind, { sequential: znode.sequential })}${label}</small
-    >`;
+  /** Says what the znode is, above its Stat. If its kind is unknown, the description of `ephemeralOwner` says why. */
+  private renderSummary(znode: Znode): TemplateResult {
+    const { kind, label } = this.services.znodeActions.kinds.describe(znode);
+    return html`${znode.summary && !this.isDeleted ? html`<p class="znode-message">${renderEscaped(znode.summary)}</p>` : nothing}
+    ${kind === "unknown" ? nothing : html`<p class="znode-kind">${glyph(kind, { sequential: znode.sequential })}${label}</p>`}`;
   }
 
   /** In on-demand mode, says when the znode was read, and why it could not be read since. */
@@ -185,15 +189,14 @@ export class ZnodePane extends AppComponent {
     const showSession = (id: string): void => this.services.navigation.showSession({ id, showWrites: isDeleted });
     const watchers = keyed(path, html`<zs-znode-watchers .path=${path}></zs-znode-watchers>`);
     return html`${isDeleted ? this.renderDeletionNotice() : nothing}
-      ${znode.summary && !isDeleted ? html`<p class="znode-message">${renderEscaped(znode.summary)}</p>` : nothing}
-      ${renderOwnerLine(view, znode, isDeleted, showSession)}
       <div class="znode-tabs" role="tablist" aria-label="Znode details" @keydown=${this.handleTabKeyDown}>
         ${TABS.map((candidate) => this.renderTab(candidate))}
       </div>
       <div class="znode-panel" role="tabpanel" id="znode-panel" aria-labelledby="znode-tab-${tab}">
+        ${tab === "data" || tab === "stat" ? renderOwnerLine(view, znode, isDeleted, showSession) : nothing}
         ${this.renderTabPanel(tab, znode)}
-      </div>
-      ${view.permissions.has("watches.read") ? watchers : nothing}`;
+        ${tab === "stat" && view.permissions.has("watches.read") ? watchers : nothing}
+      </div>`;
   }
 
   private renderDeletionNotice(): TemplateResult {
@@ -232,7 +235,7 @@ export class ZnodePane extends AppComponent {
       case "data":
         return keyed(path, html`<zs-data-tab .znode=${znode} .isDeleted=${isDeleted} .match=${match}></zs-data-tab>`);
       case "stat":
-        return renderStatTab(znode, isDeleted);
+        return [this.renderSummary(znode), renderStatTab(znode, isDeleted)];
       case "acl":
         return html`<zs-acl-tab .path=${path} .target=${this.target}></zs-acl-tab>`;
       case "history":

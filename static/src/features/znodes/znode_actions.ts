@@ -24,8 +24,6 @@ interface KindDescription {
   kind: ZnodeKind;
   /** The kind as it is displayed, such as "ephemeral sequential". */
   label: string;
-  /** Explains why the kind is unknown, or is "" if the kind is known. */
-  explanation: string;
 }
 
 /**
@@ -44,12 +42,7 @@ export class ZnodeKinds {
 
   describe(znode: Znode): KindDescription {
     const kind = this.resolve(znode);
-    const label = formatZnodeKind(kind, znode.sequential);
-    if (kind !== "unknown") return { kind, label, explanation: "" };
-    // Containers cannot be sequential.
-    const candidates = znode.sequential ? "persistent or TTL" : "persistent, container or TTL";
-    const explanation = `It is a ${candidates} znode. ZooKeeper does not expose the type to clients.`;
-    return { kind, label: znode.sequential ? label : "not ephemeral", explanation };
+    return { kind, label: formatZnodeKind(kind, znode.sequential) };
   }
 
   private resolve({ path, kind = "persistent", stat }: Znode): ZnodeKind {

@@ -61,7 +61,6 @@ describe("DataTab", () => {
     }
   }
   const panelText = (): string => (page.root.querySelector(".znode-panel")?.textContent ?? "").replace(/\s+/g, " ");
-  /** Returns the displayed data without line breaks, because each line is a separate element. */
   const codeText = (): string => page.root.querySelector(".code")?.textContent ?? "";
 
   async function chooseDecoder(name: string): Promise<void> {
@@ -86,7 +85,7 @@ describe("DataTab", () => {
     // The data is the three bytes of the gzip header, and "gz".
     expect(panelText()).toContain("gzip, then JSON, 5 bytes");
     expect(panelText()).toContain("Trailing bytes after the gzip data.");
-    expect(codeText()).toBe('{  "a": 1}');
+    expect(codeText()).toBe('{\n  "a": 1\n}');
     expect(requests).toHaveLength(1);
     expect(requests[0]).toMatchObject({ pathname: "/api/decode", body: { as: "auto", path: "/config/a" } });
   });

@@ -1,6 +1,7 @@
 // In `page.fakeTree`, `add` sets up a znode silently, whereas `create` and `remove` are live changes
 // that the pane is notified of.
 import { afterEach, expect, it, vi } from "vitest";
+import { CodeViewer } from "../../../src/features/editor/code_viewer";
 import type { ChildRow } from "../../../src/live/protocol";
 import { mountAsOperator } from "./fixture";
 
@@ -17,7 +18,7 @@ it.each<[Partial<ChildRow>, string[]]>([
   const page = await mountAsOperator();
   page.fakeTree.add("/app", row);
   await page.showPane("/app");
-  expect(page.text(".znode-message")).toContain("znode with 0 children"); // The pane has loaded.
+  expect(page.text(".znode-tabs")).toContain("Data"); // The pane has loaded.
   expect(page.texts(".znode-owner")).toEqual(expected);
 });
 
@@ -84,8 +85,7 @@ it("detects and indents JSON", async () => {
   page.fakeTree.add("/app", {}, '{"a":1}');
   await page.showPane("/app");
   expect(page.text()).toContain("JSON, UTF-8, 7 bytes");
-  // Each line is a separate element, so the text has the indentation but no newlines.
-  expect(page.find(".code").textContent).toBe('{  "a": 1}');
+  expect(page.find(".code").textContent).toBe('{\n  "a": 1\n}');
 });
 
 it("shows JSON unformatted if the text format is chosen", async () => {
@@ -103,21 +103,20 @@ it("keeps the last value of a deleted znode until the znode is re-created", asyn
   const page = await mountAsOperator();
   page.fakeTree.add("/app", {}, "hello");
   await page.showPane("/app");
-  expect(page.text()).toContain("with 0 children");
 
   page.fakeTree.remove("/app");
   await page.settle();
   await page.setView({ now: page.view.now + 3_000 });
   expect(page.text()).toContain("Deleted 3 s ago");
-  expect(page.text()).not.toContain("children");
   expect(page.find(".znode-pane").className).toContain("past");
   expect(page.text(".code")).toBe("hello");
+  await page.click("Stat");
+  expect(page.text()).not.toContain("0 children");
 
   page.fakeTree.create("/app", {}, "[]");
   await page.settle();
   expect(page.text()).not.toContain("Deleted");
-  await page.click("Stat");
-  expect(page.text()).toContain("czxid");
+  expect(page.text()).toContain("with 0 children");
 });
 
 it("hides redacted data", async () => {
@@ -148,8 +147,22 @@ it("unsubscribes when it is removed", async () => {
 
 it("highlights a search match", async () => {
   const page = await mountAsOperator();
+  page.services.editor.loadViewer = async () => CodeViewer;
   page.fakeTree.add("/app", {}, "hello there");
   page.services.navigation.highlightMatch("/app", { before: "hello ", match: "there", after: "" });
   await page.showPane("/app");
-  expect(page.text("mark")).toBe("there");
+  expect(page.find(".code").shadowRoot!.querySelector("mark")?.textContent).toBe("there");
+});
+
+it.each([
+  ["in the viewer", async () => CodeViewer],
+  ["if the viewer fails to load", () => Promise.reject(new Error("offline"))],
+])("shows invisible characters %s", async (_, loadViewer) => {
+  const page = await mountAsOperator();
+  page.services.editor.loadViewer = loadViewer;
+  page.fakeTree.add("/app", {}, "a\u202e b\u{e0041}\rc\r\n");
+  await page.showPane("/app");
+  const code = page.find(".code");
+  const content = code.shadowRoot?.querySelector(".cm-content") ?? code;
+  expect(content.textContent.trim()).toBe(String.raw`a\u202E b\u{E0041}\u000Dc`);
 });

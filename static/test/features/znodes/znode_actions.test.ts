@@ -14,19 +14,16 @@ const znode = (path: string, czxid: string, overrides: Partial<Znode> = {}): Zno
 
 it("does not call a znode persistent if its kind is unknown", () => {
   expect(kinds.describe(znode("/a", "0x1"))).toMatchObject({
-    label: "not ephemeral",
-    explanation: "It is a persistent, container or TTL znode. ZooKeeper does not expose the type to clients.",
+    label: "",
   });
   expect(kinds.describe(znode("/a-0000000001", "0x1", { sequential: true }))).toMatchObject({
     label: "sequential",
-    explanation: "It is a persistent or TTL znode. ZooKeeper does not expose the type to clients.",
   });
 });
 
 it("uses the kind that the backend reports", () => {
   expect(kinds.describe(znode("/e", "0x1", { kind: "ephemeral", sequential: true }))).toMatchObject({
     label: "ephemeral sequential",
-    explanation: "",
   });
   expect(kinds.describe(znode("/a", "0x1", { kind: "persistent" })).kind).toBe("persistent");
 });
@@ -37,7 +34,7 @@ it("remembers the kind of a znode that this page created, until the znode is re-
   expect(kinds.describe(znode("/ttl1", "0x5")).label).toBe("TTL");
   expect(kinds.describe(znode("/ttl1", "0x5")).label).toBe("TTL");
   // A different czxid means that another client has re-created the znode.
-  expect(kinds.describe(znode("/ttl1", "0x9")).explanation).toContain("does not expose the type");
+  expect(kinds.describe(znode("/ttl1", "0x9")).kind).toBe("unknown");
   kinds.recordCreation("/ttl1", "persistent");
-  expect(kinds.describe(znode("/ttl1", "0xa"))).toMatchObject({ label: "persistent", explanation: "" });
+  expect(kinds.describe(znode("/ttl1", "0xa"))).toMatchObject({ label: "persistent" });
 });

@@ -1,0 +1,26 @@
+/** A setting that this browser remembers. If it blocks storage, the setting lasts as long as this object. */
+export class Preference {
+  private current: string | null = null;
+
+  constructor(private readonly storageKey: string) {
+    try {
+      this.current = localStorage.getItem(storageKey);
+    } catch {
+      // Storage is blocked.
+    }
+  }
+
+  /** Null until the user has chosen a value. */
+  get value(): string | null {
+    return this.current;
+  }
+
+  save(value: string): void {
+    this.current = value;
+    try {
+      localStorage.setItem(this.storageKey, value);
+    } catch {
+      // Storage is blocked or full.
+    }
+  }
+}

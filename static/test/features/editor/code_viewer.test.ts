@@ -1,0 +1,22 @@
+import { ChangeSet, Text } from "@codemirror/state";
+import { expect, it } from "vitest";
+import { findChangedLines } from "../../../src/features/editor/code_viewer";
+
+function change(before: string, after: string, viewport = { from: 0, to: 0 }) {
+  const doc = Text.of(before.split("\n"));
+  const changes = ChangeSet.of(findChangedLines(doc, after, viewport), doc.length);
+  return { changes, text: changes.apply(doc).toString() };
+}
+
+it("turns any text into any other", () => {
+  const texts = ["", "\n", "\n\n", "a", "a\n", "\na", "a\nb", "b\na\nb", "a\na\na", "c\n\nd\ne\nb"];
+  for (const before of texts) expect(texts.map((after) => change(before, after).text)).toEqual(texts);
+});
+
+it("moves a position with its line if lines are inserted above it", () => {
+  expect(change("a\nb\nc", "a\nnew\nb\nc").changes.mapPos(4)).toBe(8);
+});
+
+it("keeps a visible position if every line changes", () => {
+  expect(change("a\nb\nc\nd", "A\nB\nC\nD", { from: 4, to: 5 }).changes.mapPos(4)).toBe(4);
+});
