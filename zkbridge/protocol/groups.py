@@ -200,6 +200,8 @@ class FailoverTiming(Message, frozen=True):
     """The time from the leader's failure until its znode was deleted. The failure time is known only in the lab."""
     session_timeout_ms: int | None = None
     """The previous leader's session timeout. Detection takes at most this long, rounded up to the next server tick."""
+    expired_by: str = ""
+    """The Zooscope user who expired the previous leader's session."""
 
 
 class Leadership(Message, frozen=True):
@@ -250,7 +252,7 @@ class Node(Message, frozen=True):
     States:
 
     - ``unresponsive``: the process has exited or stopped responding, but its session has not expired yet.
-    - ``dead``: the node's znodes were deleted. A lab node remains until it is dismissed, others for 10 minutes.
+    - ``dead``: the node's znodes were deleted. A lab node remains until it is dismissed, others for up to 10 minutes.
     - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
       candidates. The node's ID is the path of that znode.
 
@@ -314,6 +316,8 @@ class Node(Message, frozen=True):
     """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
     lab: LabNode = LabNode()
     """Omitted outside the lab."""
+    previous_id: str = ""
+    """The node's ID before it rejoined under the same name, with a new session."""
 
 
 FailureCause = Literal["", "killed", "stopped", "paused", "partitioned", "ended"]

@@ -2,7 +2,7 @@ import "./pane.css";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { getApplicationName } from "../features/applications";
-import { hasApplicationList } from "../live/overview";
+import { hasApplicationList, showsApplicationPage } from "../live/overview";
 import { escapeInvisible } from "../format/names";
 import { renderTruncatedName } from "../format/truncated_names";
 import { nameOf } from "../format/paths";
@@ -49,10 +49,10 @@ export class Inspector extends AppComponent {
 
 /**
  * Outside the demo lab, the overview page lists the applications, and the user can open one of them. Returns the path
- * of that application's znode, or "" if none is open.
+ * of that application's znode, or "" if none is open in the inspector.
  */
 function getOpenApplicationPath(view: ViewState): string {
-  return view.page === "overview" && hasApplicationList(view) ? view.group : "";
+  return view.page === "overview" && hasApplicationList(view) && !showsApplicationPage(view) ? view.group : "";
 }
 
 /**

@@ -6,7 +6,6 @@ import { customElement, property } from "lit/decorators.js";
 import { loadApplicationPage } from "../features/applications";
 import "../features/data_directory";
 import { loadDiagram } from "../features/diagram";
-import "../features/events";
 import { loadSummary } from "../features/summary";
 import { loadTimeline } from "../features/timeline";
 import "../features/jobs";
@@ -77,11 +76,9 @@ function renderDiagram(view: ViewState): unknown {
   return isDiagramLayout(view) ? html`<zs-diagram></zs-diagram>` : nothing;
 }
 
-/** Renders the lab's timeline or, in production, the events of the application in the diagram. */
 function renderTimeline(view: ViewState): unknown {
   if (!isDiagramLayout(view)) return nothing;
   if (!view.status) return nothing;
-  if (!view.status.lab) return html`<zs-event-feed .path=${view.group}></zs-event-feed>`;
   const isMissingFromRecording = view.playback !== null && !view.timeline;
   return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;
 }
@@ -228,6 +225,7 @@ function needsDiagramCode(view: ViewState): boolean {
   return (
     (isDiagramLayout(view) && !isLoading(view)) ||
     showsNodePane ||
+    showsApplicationPage(view) ||
     view.presentationMode ||
     overviewHooks.showsScenario(view)
   );

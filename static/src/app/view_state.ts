@@ -86,8 +86,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     group: group.path,
     selection,
     eventChainId,
-    // Outside the lab, this mode only shows the diagram of the selected application.
-    presentationMode: presentationMode && (!status || Boolean(status.lab) || group.path !== ""),
+    presentationMode: presentationMode && (!status || Boolean(status.lab)),
     width: innerWidth,
     height: innerHeight,
 

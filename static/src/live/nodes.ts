@@ -85,3 +85,9 @@ export function getClockIntervalMs(view: ViewState): number {
 export function getLeaderQualifier({ connection }: ViewState): string {
   return connection.state === "NO QUORUM" || connection.state === "READ-ONLY" ? "last known " : "";
 }
+
+/** Returns what a node's application says about it, such as "region server". The lab's nodes describe themselves. */
+export function getMemberNote({ groups, status }: ViewState, { group = "", znode, session }: Node): string {
+  const members = status?.lab ? [] : (groups?.groups[group]?.members ?? []);
+  return members.find((member) => member.path === znode && member.session === session)?.note ?? "";
+}

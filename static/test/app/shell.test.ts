@@ -44,17 +44,17 @@ it("shows an error if a page's code fails to download, and clears it when anothe
   await waitFor(() => expect(page.text(".slot-page")).not.toContain("could not be loaded"));
 });
 
-it("scrolls to the top and focuses the heading when another application's page is opened from the list", async () => {
+it("scrolls to the top and focuses the heading when another application's page is opened", async () => {
   const group = (path: string): Group => ({ path, kind: "election", layout: "Kafka", members: [], has_tables: true });
   const page = await mountShell();
   const status = { ...page.view.status!, lab: false };
   await page.setView({ status, groups: { groups: { "/a": group("/a"), "/b": group("/b") } }, group: "/a" });
-  await waitFor(() => page.find(".application-row:not([aria-current])").focus());
+  await waitFor(() => page.find(".application-page header a").focus());
   page.find("main").scrollTop = 500;
 
   await page.setView({}); // Other updates move neither the scroll position nor the focus.
   expect(page.find("main").scrollTop).toBe(500);
-  expect(document.activeElement).toBe(page.find(".application-row:not([aria-current])"));
+  expect(document.activeElement).toBe(page.find(".application-page header a"));
 
   await page.setView({ group: "/b" });
   expect(page.find("main").scrollTop).toBe(0);

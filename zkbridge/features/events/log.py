@@ -56,6 +56,8 @@ _CATEGORIES: dict[EventKind, Category] = {
 def get_category(event: Event) -> Category:
     if event.role == "holder":  # Applications acquire and release locks routinely.
         return Category.MEMBERS
+    if event.kind == "session-expired" and event.user:  # It explains the failover that follows.
+        return Category.LEADERS
     return _CATEGORIES.get(event.kind, Category.ENSEMBLE)
 
 

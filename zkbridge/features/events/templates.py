@@ -40,7 +40,7 @@ TEMPLATES: dict[EventKind, str] = {
     "shard-leader-elected": "{member} became the leader of {shards} in {application}{detail}",
     "member-joined": "{member} joined {application}",
     "member-left": "{member} left {application}",
-    "session-expired": "Session {session}{of_name} expired",
+    "session-expired": "Session {session}{of_name} {expired}",
 }
 
 _BURST_VERBS: dict[EventKind, str] = {
@@ -75,6 +75,7 @@ def format_event(event: Event) -> str:
         application=format_application(event.product, event.application, _format_path),
         shards=format_count(event.count or 0, "shard"),
         session=event.session,
+        expired=f"was expired by {event.user}" if event.user else "expired",
         of_name=event.name and f" of {event.name}",
     )
     return text.removesuffix(".") + "."

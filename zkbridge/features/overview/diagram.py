@@ -147,6 +147,7 @@ class DiagramRenderer:
                 expiry = "server" if is_exact else "estimated"
         return Node(
             id=member_id,
+            previous_id=slot.previous_id,
             name=self._get_name(member_id, slot),
             slot=index,
             state=state,

@@ -122,8 +122,10 @@ class GroupsTopic:
         if ended is None:
             is_alive = bool(self._applications.get_ephemerals(previous.session))
             return replace(timing, reason="released") if is_alive else timing
-        if ended.cause in ("closed", "ended") or (ended.earliest or ended.at) - ended_at > _MAX_REPORT_DELAY_MS:
+        if (ended.earliest or ended.at) - ended_at > _MAX_REPORT_DELAY_MS:
             return replace(timing, reason="released")
+        if ended.cause in ("closed", "ended"):
+            return replace(timing, reason="released", expired_by=ended.user)
         stopped_at = self._applications.names.get_managed(previous.session).stopped_at
         # A new quorum leader restarts every session's timeout, so detection may then have taken longer.
         is_bounded = ended.timeout_ms and not any(

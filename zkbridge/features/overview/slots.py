@@ -11,13 +11,16 @@ from collections.abc import Callable, Collection, Iterator
 import msgspec
 
 from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.history import stable_name
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, Member
 
 # Limits on the departed sessions that stay in a diagram. A managed client keeps its slot, because it can be restarted.
-MAX_TOMBSTONES = 24
+MAX_LAB_TOMBSTONES = 24
+# The former members of a busy lock or registry must not crowd out the current ones.
+MAX_TOMBSTONES = 3
 TOMBSTONE_RETENTION_MS = 600_000
 
 _MAX_GROUPS = 17
@@ -29,6 +32,7 @@ class Slot(msgspec.Struct):
     # The current or last membership, or None for a managed client that has not joined yet.
     member: Member | None = None
     departed_at: Ms | None = None
+    previous_id: str = ""
 
     @property
     def is_present(self) -> bool:
@@ -58,8 +62,9 @@ class Slot(msgspec.Struct):
 class GroupSlots:
     """The slots of one group, by member ID."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, max_tombstones: int) -> None:
         self.path = path
+        self._max_tombstones = max_tombstones
         self.slots: dict[str, Slot] = {}
 
     def list_in_order(self) -> list[tuple[str, Slot]]:
@@ -90,6 +95,13 @@ class GroupSlots:
             elif group is not None and group.is_queue:
                 # A persistent znode gets a slot only in a queue, where it blocks the members behind it.
                 present[member.path] = member
+        # A stable name identifies a member even while its old session lingers. Other names can be shared.
+        has_stable_names = group is not None and group.stable_names
+        ids_by_name = {
+            _get_name(member, group): member_id
+            for member_id, member in present.items()
+            if member_id == member.session and (has_stable_names or member_id not in self.slots)
+        }
         for member_id, member in present.items():
             slot = self.get_or_create(member_id)
             slot.member = member
@@ -99,7 +111,17 @@ class GroupSlots:
                 self.dismiss(member_id)
             elif slot.is_present and member_id not in present:
                 slot.departed_at = now
+            if slot.member and member_id == slot.session and member_id not in present:
+                name = _get_name(slot.member, group)
+                if name and name in ids_by_name:
+                    self._rejoin(member_id, ids_by_name.pop(name))
         self.remove_tombstones(now)
+
+    def _rejoin(self, old_id: str, new_id: str) -> None:
+        """Put a member's new session in the place of its old one."""
+        self.slots[old_id] = self.slots.pop(new_id)
+        self.slots[old_id].previous_id = old_id
+        self.slots = {new_id if key == old_id else key: slot for key, slot in self.slots.items()}
 
     def remove_tombstones(self, now: Ms) -> bool:
         """Apply the limits on departed sessions, and return whether any was removed."""
@@ -109,7 +131,7 @@ class GroupSlots:
             if slot.departed_at is not None and member_id == slot.session
         )
         expired_count = sum(now - departed_at > TOMBSTONE_RETENTION_MS for departed_at, _ in tombstones)
-        removed = tombstones[: max(expired_count, len(tombstones) - MAX_TOMBSTONES)]
+        removed = tombstones[: max(expired_count, len(tombstones) - self._max_tombstones)]
         for _, member_id in removed:
             self.dismiss(member_id)
         return bool(removed)
@@ -117,6 +139,10 @@ class GroupSlots:
     def on_clock_step(self, step_ms: Ms) -> None:
         for slot in self.slots.values():
             slot.departed_at = shift(slot.departed_at, step_ms)
+
+
+def _get_name(member: Member, group: Group | None) -> str:
+    return stable_name(member.label) if group is not None and group.stable_names else member.label
 
 
 class SlotTracker:
@@ -129,6 +155,7 @@ class SlotTracker:
         self._detector = detector
         self._names = names
         self._is_main_fixed = fixed_main_group is not None
+        self._max_tombstones = MAX_LAB_TOMBSTONES if self._is_main_fixed else MAX_TOMBSTONES
         self._main_path = fixed_main_group or ""
         # Least recently used first.
         self._groups: dict[Path, GroupSlots] = {}
@@ -138,7 +165,7 @@ class SlotTracker:
 
     @property
     def main(self) -> GroupSlots:
-        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path))
+        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path, self._max_tombstones))
 
     def get_member_id(self, session: Hex) -> str:
         return self._names.get_managed(session).name or session
@@ -146,7 +173,7 @@ class SlotTracker:
     def get(self, group: Path, now: Ms) -> GroupSlots:
         group_slots = self._groups.pop(group, None)
         if group_slots is None:
-            group_slots = GroupSlots(group)
+            group_slots = GroupSlots(group, self._max_tombstones)
             group_slots.update(self._detector.get(group), self.get_member_id, now)
         self._groups[group] = group_slots
         if len(self._groups) > _MAX_GROUPS:

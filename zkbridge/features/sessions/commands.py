@@ -31,6 +31,7 @@ from zkbridge.protocol.sessions import (
     Session,
 )
 from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.runtime.signals import Signal
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.close_session import (
     CloseResult,
@@ -54,8 +55,11 @@ class SessionExpiryCommands:
     """Expire the sessions of other clients.
 
     Args:
-        record_action: Called just before a session is closed. If it raises an exception, the session is not closed.
+        report_request: Called just before a session is closed. If it raises an exception, the session is not closed.
         hidden: If this filter hides any znodes, no session can be expired, because the session might own hidden znodes.
+
+    Attributes:
+        expired: Sent with each session that has been closed.
     """
 
     def __init__(
@@ -71,6 +75,7 @@ class SessionExpiryCommands:
         tls: TlsContext | None = None,
         identity: ClusterCredentials | None = None,
     ) -> None:
+        self.expired: Signal[[int]] = Signal()
         self._client = client
         self._registry = registry
         self._tree = tree
@@ -117,6 +122,7 @@ class SessionExpiryCommands:
             closed = await self._close_session(session, details.server, details.timeout_ms, request.actor)
         finally:
             self._expiring.discard(session)
+        self.expired.send(session)
         return ExpiredSession(format_hex(session), closed.server, closed.duration_ms, ephemeral_count, details.name)
 
     def _exists(self, session: int) -> bool:

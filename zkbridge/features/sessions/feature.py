@@ -86,7 +86,7 @@ class SessionsFeature:
         self.persist(records)
         services.dispatcher.register(calls.SESSIONS_ENDED, self._read_ended)
         connection = services.connection
-        SessionExpiryCommands(
+        expiry_commands = SessionExpiryCommands(
             connection.client,
             self.topics,
             self._context.tree,
@@ -96,7 +96,9 @@ class SessionsFeature:
             hidden=self._context.hidden,
             tls=connection.config.tls,
             identity=connection.config.credentials,
-        ).register(services.dispatcher)
+        )
+        expiry_commands.expired.connect(self.registry.confirm_expiry_request)
+        expiry_commands.register(services.dispatcher)
         watch_commands = WatchCommands(connection.client, connection.watch_reader, self.topics, connection.visibility)
         watch_commands.register(services.dispatcher)
         services.dispatcher.register_on_demand(calls.WATCHES_READ, partial(watch_commands.read_on_demand, reader))
@@ -122,11 +124,12 @@ class SessionsFeature:
             Event(
                 "session-expired",
                 ended.at,
-                "transactions",
+                "user" if ended.user else "transactions",
                 earliest=ended.earliest,
                 session=ended.id,
                 application=ended.application,
                 name=ended.name,
+                user=ended.user,
             )
         )
 

@@ -149,6 +149,19 @@ class SessionRegistry:
         request = sanitize_name(user, _MAX_USER_NAME_LENGTH), at
         put_bounded(self._expiry_requests, format_hex(session), request, _MAX_EXPIRY_REQUESTS)
 
+    def confirm_expiry_request(self, session: int) -> None:
+        """Record that a server has expired the session as requested. Polling shows that later, if at all."""
+        if (request := self._expiry_requests.get(format_hex(session))) is None:
+            return
+        user, at = request
+        ended = self.ended.get(format_hex(session)) or self._build_ended(
+            self.sessions.get(session) or TrackedSession(session), None, at, observed_at=at
+        )
+        evidence = "A user asked Zooscope to expire it."
+        ended = replace(ended, at=at, earliest=None, cause="ended", user=user, estimated=False, evidence=evidence)
+        self.ended.add(ended)
+        self.expired.send(ended)
+
     def get_expiry_requester(self, session: int) -> str:
         """Return the user who asked Zooscope to expire the session, or ''."""
         return self._expiry_requests.get(format_hex(session), ("", 0))[0]

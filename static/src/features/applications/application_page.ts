@@ -1,4 +1,4 @@
-// The page of one application, with its tables.
+// The page of one application, with its diagram and its tables.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
@@ -9,6 +9,7 @@ import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatTimeOfDay } from "../../format/times";
 import type { Group } from "../../live/protocol";
+import type { ViewState } from "../../live/view";
 import { liveOnlyNotice } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -16,9 +17,9 @@ import "../../ui/filter_field";
 import { errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/links";
+import { renderAlertButton } from "../health";
 import { formatLayout, getApplicationName, renderStateIcon, renderStatusMessage } from "./application";
-import "./application_list";
-import { renderApplicationEvents } from "./application_pane";
+import { listDrawnMembers, renderApplicationEvents } from "./application_pane";
 import { renderRowTable, STATUS_COLUMN } from "./row_table";
 import {
   DEFAULT_SORT,
@@ -197,15 +198,31 @@ function renderProgress(progress: number): TemplateResult {
   return html`<label class="table-note">Analyzing znodes… <progress value=${progress}></progress></label>`;
 }
 
-/**
- * The page of one application, such as Kafka. It shows the status, the members, the failovers and tables of
- * application-specific data, followed by the list of all applications.
- */
+/** With more members than this, their names would be unreadable. */
+const MAX_DIAGRAM_MEMBERS = 18;
+
+function hasDiagram({ status, diagram, playback, store }: ViewState, group: Group): boolean {
+  if (status?.data_directory || group.members.length > MAX_DIAGRAM_MEMBERS) return false;
+  // The diagram would claim that there are no members.
+  if (!listDrawnMembers(group).length && (group.members.length || group.state === "unknown")) return false;
+  // Not every application's diagram is recorded.
+  if (playback) return diagram?.group === group.path;
+  return !store.error(`diagram?group=${encodeURIComponent(group.path)}`);
+}
+
+function suggestRule({ path, kind, leader, members }: Group) {
+  const hasLeaders = leader || kind === "election" || kind === "lock";
+  return hasLeaders
+    ? ({ kind: "failover", path } as const)
+    : ({ kind: "members", path, below: members.length || 1 } as const);
+}
+
+/** The page of a recognized application, such as Kafka: its status, diagram, failovers, events and tables. */
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
   private displayedPath = "";
 
-  /** Focuses the heading when an application opens. The link that opened it is either gone or far down the page. */
+  /** Focuses the heading when an application opens. The link that opened it is gone. */
   protected override updated(): void {
     if (this.view.group === this.displayedPath) return;
     this.displayedPath = this.view.group;
@@ -221,6 +238,7 @@ export class ApplicationPage extends AppComponent {
     // Opening the empty path closes the application.
     const close = onPlainClick(() => view.dispatch({ type: "open-group", path: "" }));
     const tables = html`<zs-application-tables .group=${group}></zs-application-tables>`;
+    const showsDiagram = hasDiagram(view, group);
     // The tables are not recorded, so a notice replaces them during playback.
     return html`<div class="application-page">
       <header>
@@ -230,14 +248,15 @@ export class ApplicationPage extends AppComponent {
           <span>${formatLayout(group)}</span>
         </h1>
         <p class="explanation">${renderStatusMessage(this.view, group)}</p>
+        ${renderAlertButton(this, suggestRule(group))}
       </header>
       <div class="application-page-columns">
-        <zs-application-pane .path=${group.path} isOnPage></zs-application-pane>
-        ${renderApplicationEvents(view, group.path)}
-        <div>
-          <div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>
-          <zs-application-list></zs-application-list>
+        ${showsDiagram ? html`<section class="application-diagram" aria-label="Diagram"><zs-diagram></zs-diagram></section>` : nothing}
+        <div class="application-details">
+          <zs-application-pane .path=${group.path} isOnPage .isBesideDiagram=${showsDiagram}></zs-application-pane>
+          ${renderApplicationEvents(view, group.path)}
         </div>
+        ${group.has_tables ? html`<div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>` : nothing}
       </div>
     </div>`;
   }

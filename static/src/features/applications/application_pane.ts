@@ -1,4 +1,4 @@
-// The details of an application, as shown in the inspector.
+// The details of an application, on its page. Those of an unrecognized layout are in the inspector.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
@@ -14,7 +14,6 @@ import type { Group, Groups, Leadership, Member } from "../../live/protocol";
 import type { Selection, ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
-import { icon } from "../../ui/icons";
 import "../events";
 import "../health";
 import { formatLayout, getApplicationName, getMemberName, renderStateIcon, renderStatusMessage } from "./application";
@@ -43,6 +42,8 @@ export class ApplicationPane extends AppComponent {
   @property() path = "";
   /** Omits what the application's page shows itself: the name, the status, the events and a table of members. */
   @property({ type: Boolean }) isOnPage = false;
+  /** Omits the members that the diagram shows. */
+  @property({ type: Boolean }) isBesideDiagram = false;
 
   constructor() {
     super();
@@ -65,8 +66,6 @@ export class ApplicationPane extends AppComponent {
         ${renderStateIcon(view, group)}${escapeInvisible(getApplicationName(group))} <span>${formatLayout(group)}</span>
       </h2>
       <p class="explanation">${renderStatusMessage(view, group)}</p>`;
-    // Tables are not recorded.
-    const hasMemberTable = this.isOnPage && group.has_member_table && !view.playback;
     return html`<div class="application-pane">
       ${this.isOnPage ? html`<h2 class="visually-hidden">Details</h2>` : heading}
       <zs-subject-problems kind="application" .subject=${path}></zs-subject-problems>
@@ -77,18 +76,25 @@ export class ApplicationPane extends AppComponent {
         <dd><button class="znode-link" @click=${selectZnode}>${renderZnodePath(path)}</button></dd>
       </dl>
       ${isLayoutRecognized ? renderCaveat(view) : nothing}
-      ${this.isOnPage ? nothing : renderApplicationEvents(view, path)}
-      ${hasMemberTable ? nothing : this.renderMembers(group)} ${renderFailovers(history, view.now)}
-      ${isLayoutRecognized ? this.renderDiagramButton(group) : renderDeclarationHelp(group)}
+      ${this.isOnPage ? nothing : renderApplicationEvents(view, path)} ${this.renderMembers(group)}
+      ${renderFailovers(history, view.now)} ${isLayoutRecognized ? nothing : renderDeclarationHelp(group)}
     </div>`;
   }
 
-  private renderMembers(group: Group): TemplateResult {
+  private renderMembers(group: Group): unknown {
+    // Tables are not recorded.
+    const hasMemberTable = this.isOnPage && group.has_member_table && !this.view.playback;
+    const drawn = this.isBesideDiagram ? listDrawnMembers(group) : [];
+    const shownElsewhere = new Set<Member | null>(hasMemberTable ? group.members : drawn);
+    const others = getMemberEntries(group).filter(({ member }) => !shownElsewhere.has(member));
+    if (shownElsewhere.size > 0 && !others.length) return nothing;
     // `is_queue` means that the members wait in line, as for a lock. Their order then shows who is next, so keep it.
-    const entries = group.is_queue ? getMemberEntries(group) : sortByImportance(getMemberEntries(group));
+    const entries = group.is_queue ? others : sortByImportance(others);
     const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
     const missingSuffix = group.missing_members?.length ? `, ${formatCount(group.missing_members.length)} missing` : "";
-    return html`<h3 class="pane-heading">${pluralize(group.members.length, "member")}${missingSuffix}</h3>
+    const partialTitle = entries.some(({ member }) => member) ? "Other members" : "Missing members";
+    const title = shownElsewhere.size > 0 ? partialTitle : pluralize(group.members.length, "member") + missingSuffix;
+    return html`<h3 class="pane-heading">${title}</h3>
       <ul class="application-members">
         ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li>${this.renderMember(group, entry)}</li>`)}
       </ul>
@@ -111,21 +117,16 @@ export class ApplicationPane extends AppComponent {
     </button>`;
   }
 
-  private renderDiagramButton(group: Group): unknown {
-    const isReadFromFiles = Boolean(this.view.status?.data_directory);
-    if (!group.members.length || isReadFromFiles) return nothing;
-    return html`<button
-      class="btn-line"
-      data-tooltip="Show its members, sessions, watches and servers"
-      @click=${() => this.view.dispatch({ type: "toggle-presentation" })}
-    >
-      ${icon("i-screen")}Show diagram
-    </button>`;
-  }
-
   private select(selection: Selection): void {
     this.view.dispatch({ type: "select", selection });
   }
+}
+
+/** The diagram has a node for each session and, in a queue, for each persistent znode. See overview/slots.py. */
+export function listDrawnMembers({ members, is_queue: isQueue }: Group): Member[] {
+  return members.filter(({ session }, index) =>
+    session ? members.findIndex((other) => other.session === session) === index : isQueue,
+  );
 }
 
 function explainAbsence(groups: Groups | null): string {

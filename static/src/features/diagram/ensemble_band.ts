@@ -9,6 +9,7 @@ import { overviewHooks } from "../../live/overview";
 import type { Ensemble, Server } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { renderAddServerButton } from "../actions";
+import "../ensemble";
 import { type LocatedStep, renderSteps } from "../summary";
 import "./ensemble_band.css";
 
@@ -46,7 +47,8 @@ export function renderEnsembleBand(view: ViewState, steps: readonly LocatedStep[
       <h2>The ensemble</h2>
       ${renderSteps(steps, "ensemble", "")}
       <p class="band-note">${note}</p>
-      ${ensemble && ensemble.has_responded !== false ? renderQuorum(ensemble) : nothing} ${renderAddServerButton(view)}
+      ${ensemble && ensemble.has_responded !== false ? renderQuorum(ensemble) : nothing}
+      ${view.status?.lab ? renderAddServerButton(view) : html`<zs-reconfig-button .change=${"add"}></zs-reconfig-button>`}
     </div>
   </div>`;
 }

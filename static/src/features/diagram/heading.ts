@@ -7,7 +7,7 @@ import { formatList } from "../../format/text";
 import { formatAge, formatDuration, formatTimeOfDay } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
 import { getWatchedNodes, hasUnknownWatches } from "../../live/nodes";
-import { overviewHooks } from "../../live/overview";
+import { hasApplicationList, overviewHooks } from "../../live/overview";
 import type { Diagram, Failover, Group, SummaryEntry } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { getSelectedEntry } from "../summary";
@@ -16,10 +16,12 @@ import { describeWorkload, getActiveWorkload } from "./workload";
 import "./heading.css";
 
 /** Renders the title of the diagram with a caption, the timing of the last failover, and the group selector. */
-export function renderDiagramHeading(view: ViewState): TemplateResult {
+export function renderDiagramHeading(view: ViewState): TemplateResult | typeof nothing {
+  // An application's page names the leader itself. Only a queue's order and watches need a caption there.
+  if (hasApplicationList(view) && !getDisplayedGroup(view)?.is_queue) return nothing;
   const { diagram } = view;
   const groups = Object.values(view.groups?.groups ?? {});
-  const hasSelector = countSelectableGroups(view, groups) > 1;
+  const hasSelector = !hasApplicationList(view) && countSelectableGroups(view, groups) > 1;
   // While the user reads about earlier events in the summary above, the heading omits the last failover.
   const earlierEntry = getEarlierSummaryEntry(view);
   const needsLongCaption = getActiveWorkload(view) || (diagram && getRivalLeaders(diagram).length);
@@ -30,14 +32,7 @@ export function renderDiagramHeading(view: ViewState): TemplateResult {
     <h2>The application</h2>
     ${renderCaption(view, earlierEntry, captionOptions)} ${failover ? renderFailoverBar(failover) : nothing}
     ${diagram && hasSelector ? renderGroupSelector(view, diagram.group ?? "", groups) : nothing}
-    ${view.status && !view.status.lab ? renderCloseButton(view) : nothing}
   </header>`;
-}
-
-function renderCloseButton(view: ViewState): TemplateResult {
-  return html`<button class="text-link diagram-close" @click=${() => view.dispatch({ type: "toggle-presentation" })}>
-    Close diagram
-  </button>`;
 }
 
 /** If the displayed group has been removed, the selector still lists it. */

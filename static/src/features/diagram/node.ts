@@ -4,6 +4,7 @@ import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { nameOf } from "../../format/paths";
 import {
+  getMemberNote,
   getSessionFraction,
   getWatchedNodes,
   hasJustJoined,
@@ -42,7 +43,7 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
   const isRival = getRivalLeaders(diagram).includes(node);
   const znodeName = node.state === "starting" ? "" : nameOf(node.znode ?? "");
   const server = namesServer && node.state !== "dead" ? node.server : "";
-  const lines = getNodeStatusLines(node, diagram, view.now);
+  const lines = getNodeStatusLines(node, diagram, view.now, getMemberNote(view, node));
   return html`<div class="node is-${state} ${isRival ? "rival" : ""}" data-slot=${node.slot}>
     ${renderWatches(node, diagram, columns, view.now)}
     <button
@@ -53,7 +54,9 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
       @click=${() => view.dispatch({ type: "select", selection })}
     >
       ${renderSymbol(node, diagram, view.now, state === "leader" || isRival)}
-      <bdi class="node-name">${escapeInvisible(node.name)}</bdi>
+      <bdi class="node-name" data-tooltip=${view.status?.lab ? nothing : escapeInvisible(node.name)}
+        >${escapeInvisible(node.name)}</bdi
+      >
       ${znodeName && znodeName !== node.name ? html`<span class="znode">${renderZnodeName(znodeName)}</span>` : nothing}
       ${lines.map(({ text, tone }) => html`<span class="line ${tone}">${text}</span>`)} ${renderWorkloadBar(view, node)}
       ${server ? html`<span class="node-server">server ${escapeInvisible(server)}</span>` : nothing}

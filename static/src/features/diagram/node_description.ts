@@ -27,7 +27,8 @@ function getNodeName(id: string, diagram: Diagram): string {
 /** Returns a short label such as "leader" or "3rd in line". */
 export function formatNodeRole(node: Node): string {
   if (isPausedWithoutSession(node) || isRunningWithoutSession(node)) return "no session";
-  if (node.state === "dead") return "down";
+  // Only the lab knows whether the process still runs.
+  if (node.state === "dead") return node.lab ? "down" : "left";
   if (node.state === "starting") return "starting";
   if (node.is_leader) return "leader";
   if (node.position) return `${formatOrdinal(node.position)} in line`;

@@ -6,7 +6,7 @@ import { parseSequentialName } from "../../format/sequential_names";
 import { applyTypography } from "../../format/text";
 import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
-import { getClockIntervalMs, getWatchedNodes, hasUnknownWatches } from "../../live/nodes";
+import { getClockIntervalMs, getMemberNote, getWatchedNodes, hasUnknownWatches } from "../../live/nodes";
 import { overviewHooks } from "../../live/overview";
 import type { Diagram, Node } from "../../live/protocol";
 import { isConnected } from "../../live/staleness";
@@ -35,6 +35,14 @@ export class NodePane extends AppComponent {
     new ClockController(this, () => getClockIntervalMs(this.view));
   }
 
+  /** Follows a member that has rejoined with a new session. */
+  protected override updated(): void {
+    const nodes = this.view.diagram?.nodes ?? {};
+    if (nodes[this.nodeId]) return;
+    const id = Object.values(nodes).find((node) => node.previous_id === this.nodeId)?.id;
+    if (id) this.view.dispatch({ type: "select", selection: { kind: "node", id } });
+  }
+
   protected override render(): TemplateResult {
     return renderNodePane(this.view, this.nodeId);
   }
@@ -51,7 +59,8 @@ export function renderNodePane(view: ViewState, nodeId: string): TemplateResult 
     ${renderActions(view, node, diagram)}
     <p class="explanation">${describeNode(node, diagram, view.now).map((part) => renderSentencePart(view, part))}</p>
     <zs-subject-problems kind="session" .subject=${node.session ?? ""}></zs-subject-problems>
-    ${renderFacts(view, node, diagram)} ${view.permissions.size && !node.lab?.is_managed ? UNMANAGED_NOTE : nothing}
+    ${renderFacts(view, node, diagram)}
+    ${view.status?.lab && view.permissions.size && !node.lab?.is_managed ? UNMANAGED_NOTE : nothing}
   `;
 }
 
@@ -78,6 +87,7 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
   const joinedNote = hasSession && node.joined_at ? `, joined ${formatTimeOfDay(node.joined_at)}` : "";
   // A fact with a falsy value is omitted.
   const facts: [string, unknown][] = [
+    ["Details", escapeInvisible(getMemberNote(view, node))],
     ["Session", node.session && html`<span class="mono">${escapeInvisible(node.session)}</span>`],
     ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick_time_ms ?? 0)],
     [node.state === "alive" && isConnected(view) ? "Connected" : "Last server", hasSession && renderServer(view, node)],

@@ -3,6 +3,7 @@ import { escapeInvisible } from "../../format/names";
 import { formatOrdinal } from "../../format/numbers";
 import { formatList } from "../../format/text";
 import { formatAge, formatCountdown, formatDuration } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
 import {
   claimsToLead,
   getPartition,
@@ -34,13 +35,16 @@ export function getRivalLeaders(diagram: Diagram): Node[] {
   return rivals.length > 1 && !diagram.leaderless ? rivals.toSorted((a, b) => a.slot - b.slot) : [];
 }
 
-/** Returns one or two lines that describe a node's state. Problems with the process or the session come first. */
-export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): StatusLine[] {
+/**
+ * Returns one or two lines that describe a node's state. Problems with the process or the session come first. `note`
+ * replaces the word "member".
+ */
+export function getNodeStatusLines(node: Node, diagram: Diagram, now: number, note = ""): StatusLine[] {
   // A node is "dead" once its session has ended, even if its process still runs.
   if (node.state === "dead") return getEndedSessionLines(node);
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session")];
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
-  const role = getRoleLine(node, diagram);
+  const role = getRoleLine(node, diagram, note);
   const problem = describeProblem(node, diagram);
   if (problem) return [line("fail", problem), role];
   if (!node.is_leader) return hasJustJoined(node, now) ? [line("new", "just joined"), role] : [role];
@@ -51,11 +55,11 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number): S
   return node.leader_since === undefined ? [role] : [role, line("plain", `for ${formatAge(now - node.leader_since)}`)];
 }
 
-function getRoleLine({ is_leader: isLeader, position, znode }: Node, diagram: Diagram): StatusLine {
+function getRoleLine({ is_leader: isLeader, position, znode }: Node, diagram: Diagram, note: string): StatusLine {
   const title = escapeInvisible(diagram.leader_title || "leader");
   if (isLeader) return diagram.leaderless ? line("plain", `last known ${title}`) : line("lead", title.toUpperCase());
   if (position !== undefined) return line("plain", `${formatOrdinal(position)} in line`);
-  return line("plain", znode ? "member" : "not a candidate");
+  return line("plain", znode ? truncateName(note) || "member" : "not a candidate");
 }
 
 /** Returns what is wrong with a node that has a znode and is not known to miss heartbeats, or "". */

@@ -6,7 +6,7 @@ import { customElement, property } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { sortServers } from "../../format/servers";
 import { getClockIntervalMs } from "../../live/nodes";
-import { overviewHooks } from "../../live/overview";
+import { hasApplicationList, overviewHooks } from "../../live/overview";
 import type { Node, Picture } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
@@ -89,13 +89,15 @@ function animateMove(element: HTMLElement, from: number, to: number): void {
 }
 
 const MIN_COLUMN_WIDTH_PX = 68;
+/** Outside the lab, most names are addresses. */
+const MIN_ADDRESS_COLUMN_WIDTH_PX = 108;
 /** The number of columns grows in these steps, so that adding a node rarely moves the others. */
 const COLUMN_STEPS = [5, 7, 9, 12, 14, 16, 20];
 const MAX_SINGLE_ROW_NODES = 12;
 
 /** Returns the number of columns in which to show the nodes. */
-export function countColumns(nodeCount: number, widthPx: number): number {
-  const maxColumns = Math.max(1, Math.floor(widthPx / MIN_COLUMN_WIDTH_PX));
+export function countColumns(nodeCount: number, widthPx: number, minColumnWidthPx = MIN_COLUMN_WIDTH_PX): number {
+  const maxColumns = Math.max(1, Math.floor(widthPx / minColumnWidthPx));
   const rows = Math.max(nodeCount > MAX_SINGLE_ROW_NODES ? 2 : 1, Math.ceil(nodeCount / maxColumns));
   return Math.min(maxColumns, COLUMN_STEPS.find((step) => step * rows >= nodeCount) ?? maxColumns);
 }
@@ -112,7 +114,11 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
   const steps = locateSteps(entry, diagram, view.timeline, serverIds);
 
   const nodes = Object.values(diagram?.nodes ?? {}).toSorted((a, b) => a.slot - b.slot);
-  const columns = countColumns(nodes.length, widthPx);
+  const columns = countColumns(
+    nodes.length,
+    widthPx,
+    hasApplicationList(view) ? MIN_ADDRESS_COLUMN_WIDTH_PX : MIN_COLUMN_WIDTH_PX,
+  );
   const rows = Math.max(1, Math.ceil(nodes.length / columns));
 
   // In the scenario about fencing, the nodes write to an external storage, which takes the place of the servers.

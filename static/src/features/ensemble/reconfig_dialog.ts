@@ -1,7 +1,7 @@
 // The dialog that changes the ensemble's membership. A draft holds its unsaved edits, and every edit makes a new copy.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, state } from "lit/decorators.js";
+import { customElement, property, state } from "lit/decorators.js";
 import { ACTION_TIMEOUTS_MS } from "../../api/client";
 import type { ReconfigPreview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
@@ -31,6 +31,9 @@ const PREVIEW_DEBOUNCE_MS = 300;
 /** The preview is refreshed periodically, because servers can fail or recover while the dialog is open. */
 const PREVIEW_REFRESH_INTERVAL_MS = 3_000;
 
+/** The edit with which the dialog opens: a new server, or the removal of the server with an ID. */
+type InitialChange = "add" | { remove: string } | null;
+
 /** Adds or removes servers or changes their roles, with a preview of the quorum before and after. */
 @customElement("zs-reconfig-dialog")
 export class ReconfigDialog extends Dialog {
@@ -57,6 +60,7 @@ export class ReconfigDialog extends Dialog {
       this.draft = new ReconfigDraft(value.version, value.before);
       this.preview = value;
       this.isPreviewStale = false;
+      this.applyInitialChange(this.draft);
     },
   });
 
@@ -86,7 +90,7 @@ export class ReconfigDialog extends Dialog {
     },
   });
 
-  constructor() {
+  constructor(private readonly initialChange: InitialChange = null) {
     super();
     new IntervalController(this, PREVIEW_REFRESH_INTERVAL_MS, () => {
       if (this.loadPreview.status !== TaskStatus.PENDING) this.refreshPreview();
@@ -106,6 +110,13 @@ export class ReconfigDialog extends Dialog {
   /** Why the draft cannot be submitted: its preview failed to load, or says that the change would be refused. */
   private get rejection(): ErrorInfo | null {
     return this.previewError ?? this.preview?.refusal ?? null;
+  }
+
+  private applyInitialChange(draft: ReconfigDraft): void {
+    const change = this.initialChange;
+    if (change === "add") return this.edit(draft.with({ newServer: createNewServer(draft.members) }));
+    const member = draft.members.find(({ id }) => id === change?.remove);
+    if (member) this.edit(draft.withMemberChange(member, "remove"));
   }
 
   private edit(draft: ReconfigDraft): void {
@@ -306,11 +317,13 @@ export function canReconfigure(view: ViewState): boolean {
 /** The button that opens the reconfiguration dialog. It renders nothing if the user cannot reconfigure. */
 @customElement("zs-reconfig-button")
 export class ReconfigButton extends AppComponent {
+  @property({ attribute: false }) change: InitialChange = null;
+
   protected override render(): unknown {
     if (!canReconfigure(this.view)) return nothing;
-    const open = () => this.services.dialogs.open(new ReconfigDialog());
-    return html`<button class="btn-small" ?disabled=${this.view.connection.stale} @click=${open}>
-      ${icon("i-servers")}Reconfigure…
-    </button>`;
+    const open = () => this.services.dialogs.open(new ReconfigDialog(this.change));
+    let label = html`${icon("i-servers")}Reconfigure…`;
+    if (this.change) label = this.change === "add" ? html`${icon("i-plus")}Add server…` : html`${icon("i-out")}Remove…`;
+    return html`<button class="btn-small" ?disabled=${this.view.connection.stale} @click=${open}>${label}</button>`;
   }
 }

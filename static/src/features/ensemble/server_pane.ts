@@ -14,6 +14,7 @@ import { ClockController } from "../../ui/clock";
 import { TopicController } from "../../ui/topic_controller";
 import { describeServerAction, getRemovalBlocker, renderActionList, SERVER_ACTIONS } from "../actions";
 import "../health";
+import "./reconfig_dialog";
 
 /** The details pane for a ZooKeeper server: its role, its metrics and, in the demo lab, actions such as killing it. */
 @customElement("zs-server-pane")
@@ -47,7 +48,7 @@ export function renderServerPane(view: ViewState, serverId: string, detail: Serv
   const hidesExplanations = overviewHooks.hidesExplanations(view);
   return html`
     <h2 class="title">server ${escapeInvisible(server.id)} <span>${formatRole(server, ROLE_LABELS)}</span></h2>
-    ${renderLabActions(view, server, ensemble)}
+    ${view.status?.lab ? renderLabActions(view, server, ensemble) : renderRemoveButton(server, ensemble)}
     ${
       hidesExplanations
         ? nothing
@@ -111,7 +112,7 @@ function renderMissingMetricsNote({ reason, setting }: MissingMetrics): Template
 }
 
 function renderLabActions(view: ViewState, server: Server, ensemble: Ensemble): unknown {
-  if (!view.permissions.size || !view.status?.lab) return nothing;
+  if (!view.permissions.size) return nothing;
   const verbs = server.actions?.filter((verb) => verb !== "remove" || !getRemovalBlocker(server, ensemble));
   const processActions = renderActionList(view, server.id, SERVER_ACTIONS, verbs, (action) =>
     describeServerAction(action, server, ensemble),
@@ -119,6 +120,11 @@ function renderLabActions(view: ViewState, server: Server, ensemble: Ensemble): 
   const hasProcess = server.process === "running" || server.process === "paused";
   const linkActions = hasProcess ? overviewHooks.renderServerActions(view, server.id) : nothing;
   return html`<div class="pane-actions">${processActions}${linkActions}</div>`;
+}
+
+function renderRemoveButton({ id }: Server, ensemble: Ensemble): unknown {
+  if (Object.keys(ensemble.servers).length === 1) return nothing;
+  return html`<div class="pane-actions"><zs-reconfig-button .change=${{ remove: id }}></zs-reconfig-button></div>`;
 }
 
 /** Lists what is known about a server. Empty values are omitted. */

@@ -227,14 +227,16 @@ export function renderExpireAction(view: ViewState, node: Node): TemplateResult 
   if (!view.permissions.has("session.expire") || !session) return nothing;
   // Its session has ended already, or cannot end because there is no quorum.
   if (node.state === "dead" || view.diagram?.leaderless) return nothing;
+  // In the lab, the button shares its row with others.
+  const isLab = view.status?.lab;
   return html`<button
     class="btn-line is-destructive"
-    aria-label="Expire the session of ${node.id}"
+    aria-label=${isLab ? `Expire the session of ${node.id}` : nothing}
     data-tooltip=${describeEffect(node)}
     ?disabled=${view.connection.stale}
     @click=${() => view.dispatch({ type: "expire-session", sessionId: session })}
   >
-    ${icon("i-bolt")}Expire…
+    ${icon("i-bolt")}${isLab ? "Expire…" : "Expire session…"}
   </button>`;
 }
 

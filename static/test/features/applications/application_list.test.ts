@@ -21,10 +21,8 @@ const mountPanel = (overrides: Partial<ViewState> = {}, url = "/") =>
   mount(html`<zs-application-list></zs-application-list>`, { view: { ...VIEW, ...overrides }, url });
 const row = (path: string) => `a[href$="${encodeURIComponent(path)}"]`;
 
-it("replaces the diagram, except in the lab and for an application in presentation mode", () => {
+it("replaces the diagram, except in the lab", () => {
   expect(hasApplicationList(VIEW)).toBe(true);
-  expect(hasApplicationList({ ...VIEW, presentationMode: true })).toBe(true);
-  expect(hasApplicationList({ ...VIEW, presentationMode: true, group: "/kafka" })).toBe(false);
   // The "failover" sample is a lab.
   expect(hasApplicationList(sample("failover"))).toBe(false);
 });

@@ -260,3 +260,13 @@ it.each([
   const page = await mount(html`<zs-reconfig-button></zs-reconfig-button>`, { view });
   expect(page.text().includes("Reconfigure")).toBe(isShown);
 });
+
+it.each([
+  ["add" as const, "Add server"],
+  [{ remove: "2" }, "Remove server 2"],
+])("opens with the change %j", async (change, label) => {
+  const server = new FakeApi();
+  server.handlers.push(reconfigPreviewHandler());
+  const page = await mountDialog(new ReconfigDialog(change), { server, view: { status: status({ lab: false }) } });
+  expect(page.text("[type=submit]")).toContain(label);
+});

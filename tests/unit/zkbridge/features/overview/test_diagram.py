@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
-from zkbridge.features.overview.slots import TOMBSTONE_RETENTION_MS
+from zkbridge.features.overview.slots import MAX_TOMBSTONES, TOMBSTONE_RETENTION_MS
 from zkbridge.model.observations import ListedWatches, Member, Probe
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.topics import parse_topic
@@ -176,3 +176,34 @@ def test_departed_member_is_removed_after_the_retention_period() -> None:
     revision = cluster.topics.revision(parse_topic("diagram"))
     assert [(node.id, node.slot) for node in cluster.advance(250).diagram.nodes.values()] == [("0x8", 0)]
     assert cluster.topics.revision(parse_topic("diagram")) > revision
+
+
+def test_member_that_rejoins_takes_the_place_of_its_old_session() -> None:
+    cluster = SimulatedCluster(lab=False)
+    create_solr_with_last_candidate_leading(cluster)
+    before = cluster.value("diagram?group=%2Fsolr").nodes
+    paths = sorted(cluster.tree.owners[8])
+    cluster.delete(*paths)
+    assert cluster.advance(1_000).value("diagram?group=%2Fsolr").nodes["0x8"].state == "dead"
+    for path in paths:
+        cluster.put(path, owner=0x20)
+    nodes = cluster.advance(1_000).value("diagram?group=%2Fsolr").nodes
+    assert nodes.keys() == {"0x20", "0x9", "0xa"}
+    assert (nodes["0x20"].previous_id, nodes["0x20"].slot) == ("0x8", before["0x8"].slot)
+
+
+def test_member_is_not_mistaken_for_a_namesake_that_left() -> None:
+    cluster = SimulatedCluster(lab=False)
+    first, _ = (cluster.create_sequential("/jobs", f"{session:032x}__lock__", b"worker", session) for session in (7, 8))
+    cluster.advance(LOCK_WAIT_MS).value("diagram?group=%2Fjobs")
+    cluster.delete(first)
+    nodes = cluster.advance(1_000).value("diagram?group=%2Fjobs").nodes.values()
+    assert [(node.name, node.state) for node in nodes] == [("worker", "dead"), ("worker", "alive")]
+
+
+def test_former_members_do_not_crowd_the_diagram() -> None:
+    cluster = SimulatedCluster(lab=False)
+    *others, _ = create_contenders(cluster, *range(7, 20))
+    cluster.value("diagram?group=%2Flocks")
+    cluster.delete(*others)
+    assert len(cluster.advance(1_000).value("diagram?group=%2Flocks").nodes) == MAX_TOMBSTONES + 1

@@ -81,6 +81,18 @@ def test_recently_active_session_is_not_presented_as_expired() -> None:
     assert get_timing(cluster) == FailoverTiming(49, "released")
 
 
+def test_expiry_by_a_user_is_reported_even_if_no_server_lists_sessions() -> None:
+    cluster = start_cluster(PATRONI)
+    registry = cluster.features.sessions.registry
+    registry.note_expiry_request(A, "ann", cluster.now)
+    end_session(cluster.advance(5))
+    registry.confirm_expiry_request(A)
+    assert elect_successor(cluster) == FailoverTiming(49, "released", expired_by="ann")
+    events = [event for event in cluster.value("events").events if event.kind == "session-expired"]
+    assert [(event.user, event.application) for event in events] == [("ann", PATRONI.path)]
+    assert events[0].message.endswith("was expired by ann.")
+
+
 def test_resignation_is_not_presented_as_a_crash() -> None:
     cluster = start_cluster(PATRONI)
     cluster.delete(LEADER)
