@@ -38,6 +38,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
         {"page": "applications_guide", "title": "Applications"},
         name="applications-guide",
     ),
+    path("activity", views.shell_view, name="activity"),
     path("usage", views.shell_view, name="usage"),
     path("clusters", views.shell_view, name="clusters"),
     path("metrics", metrics.metrics_view, name="metrics"),

@@ -126,6 +126,8 @@ class Events(Message, frozen=True):
     events: list[Event]
     """Newest first."""
     has_more: bool = False
+    complete_since: Ms | None = None
+    """Earlier events of the requested kinds were not observed, or may have been removed. The topic omits it."""
 
 
 class ReadEvents(Request, frozen=True):

@@ -206,8 +206,8 @@ export class Navigation {
 
   private getSelectionForPage(page: PageName): Selection {
     if (page === "znodes") return this.tabs.znode;
-    // The Health page needs the inspector's space for its second column.
-    if (page === "health") return null;
+    // These pages need the inspector's space for their second column.
+    if (page === "health" || page === "activity") return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
     // Other pages prefer the last node or server to a selected znode.

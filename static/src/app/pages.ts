@@ -1,5 +1,6 @@
 import { html } from "lit";
 import { loadServersPage } from "../features/ensemble";
+import { loadActivityPage } from "../features/events";
 import { loadHealthPage } from "../features/health";
 import { loadSessionsPage } from "../features/sessions";
 import type { PageName, ViewState } from "../live/view";
@@ -63,6 +64,17 @@ export const PAGES: readonly Page[] = [
     render: () => html`<zs-health-page></zs-health-page>`,
   },
   {
+    name: "activity",
+    path: "/activity",
+    title: "Activity",
+    icon: "i-clock",
+    key: "v",
+    description: "Activity: events and changes",
+    load: loadActivityPage,
+    render: () => html`<zs-activity-page></zs-activity-page>`,
+    needsServers: true,
+  },
+  {
     name: "usage",
     path: "/usage",
     title: "Usage",
@@ -108,6 +120,8 @@ export const PAGES: readonly Page[] = [
 export function getAvailablePages({ status, clusters }: ViewState): readonly Page[] {
   return PAGES.filter((page) => {
     if (page.labOnly && !status?.lab) return false;
+    // The lab has its timeline instead. An alert's link still opens the page.
+    if (page.name === "activity" && status?.lab) return false;
     if (page.needsServers && status?.data_directory) return false;
     if (page.isGlobal && clusters.length <= 1) return false;
     return true;

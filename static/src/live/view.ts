@@ -22,7 +22,7 @@ export type Selection =
   { kind: "node"; id: string } | { kind: "server"; id: string } | { kind: "znode"; path: string } | null;
 
 export type PageName =
-  "overview" | "znodes" | "servers" | "sessions" | "health" | "usage" | "clusters" | "lab" | "classroom";
+  "overview" | "znodes" | "activity" | "servers" | "sessions" | "health" | "usage" | "clusters" | "lab" | "classroom";
 
 /** A component's request to change the view state or to run an action. `App.dispatch` handles it. */
 export type Command = ViewCommand | PlaybackCommand | ClusterCommand | ClassroomCommand;

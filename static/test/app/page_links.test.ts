@@ -18,7 +18,7 @@ function getLabels(selector: string): string[] {
 it("has five tabs, and lists the other pages of a production cluster under More", () => {
   showTabBar({ isLab: false });
   expect(getLabels("nav > a")).toEqual(["Overview", "Znodes", "Servers", "Sessions", "Health"]);
-  expect(getLabels(".more-pages > a")).toEqual(["Usage"]);
+  expect(getLabels(".more-pages > a")).toEqual(["Activity", "Usage"]);
 });
 
 it("gives the Lab page a tab in the demo, in place of Sessions", () => {

@@ -22,6 +22,7 @@ LIVE_PAGES = [
     "/sessions",
     "/health",
     "/sessions?tab=ended",
+    "/activity",
     "/usage",
     "/lab",
     "/lab?tab=faults",

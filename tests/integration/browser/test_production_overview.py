@@ -100,9 +100,9 @@ def check_keyboard_navigation(page: Page) -> None:
     press_enter(page, ".server-list tbody tr:nth-child(2) a", "2")
     expect(page.find(".inspector .title")).to_contain_text("server 2")
     page.tab.keyboard.press("Escape")
-    press_enter(page, "button", "Change log")
-    expect(page.find(".overview-log tr", "log_pointer").first).to_be_visible()
-    page.tab.keyboard.press("Enter")  # The "Change log" button still has the focus.
+    press_enter(page, "a", "All activity")
+    expect(page.find(".activity-rows tr", "log_pointer").first).to_be_visible()
+    page.tab.go_back()
     for tile, name in (("Writes", "usage"), ("Sessions", "sessions"), ("Average latency", "servers")):
         press_enter(page, ".tile", tile)
         expect(page.find("#app")).to_have_attribute("data-page", name)

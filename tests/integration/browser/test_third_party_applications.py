@@ -229,14 +229,13 @@ def test_long_names_fit_one_line_and_stay_distinguishable(page: Page, connect: C
         assert scroll_width <= client_width
 
 
-def test_overview_lists_changes_only_on_request(page: Page, connect: ClientFactory) -> None:
+def test_overview_links_to_the_live_changes(page: Page, connect: ClientFactory) -> None:
     client = connect()
     for name in client.get_children("/"):
         client.delete(f"/{name}", recursive=True)
     client.create("/config/limits", b"10", makepath=True)
     expect(page.find(".application-row")).to_have_count(0)
-    expect(page.find("zs-change-table")).to_have_count(0)
-    page.button("Change log").click()
-    expect(page.find(".overview-log tr", "/config/limits").first).to_contain_text("created")
+    page.find("a", "All activity").click()
+    expect(page.find(".activity-rows tr", "/config/limits").first).to_contain_text("created")
     client.set("/config/limits", b"20")
-    expect(page.find(".overview-log tr", "/config/limits").first).to_contain_text("data set, version 1")
+    expect(page.find(".activity-rows tr", "/config/limits").first).to_contain_text("data set, version 1")

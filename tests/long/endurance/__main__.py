@@ -26,7 +26,7 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 
 PAGES = {
     "Overview": "/",
-    "Change log": "/?changes=shown",
+    "Activity": "/activity",
     "Znodes": "/znodes?children=/entity-locks",
     "Servers": "/servers",
     "Sessions": "/sessions",

@@ -211,6 +211,8 @@ def capture_applications(browser: Browser, demo: Demo, lab_page: Page, directory
         tabs.capture("14-failovers")
         tabs.open(f"/?group={quote(CASES[0].path, safe='')}")
         tabs.capture("15-application-details")
+        tabs.open("/activity")
+        tabs.capture("15-activity")
         tabs.open("/")
         for case in CASES[9:]:
             applications.put(case.title, case.before)

@@ -52,4 +52,4 @@ class EventsFeature:
         return self.log.build_feed(topic.parameters.get("path", ""), now_ms)
 
     async def _read(self, query: ReadEvents) -> Events:
-        return self.log.read(query)
+        return replace(self.log.read(query), complete_since=self.log.find_complete_since(query.kind))

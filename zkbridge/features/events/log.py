@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import Enum, auto
 from itertools import count
 
@@ -16,6 +16,8 @@ from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
 
 MAX_EVENTS_PER_CATEGORY = 2_000
+# A category that has evicted events can shrink a little, because bursts merge.
+_NEARLY_FULL_EVENTS = 1_900
 MAX_TEXT_LENGTH = 500
 MAX_PATH_LENGTH = 10_000
 
@@ -110,6 +112,16 @@ class EventLog:
         events = _list_newest((event for event in candidates if _matches(event, query)), query.limit + 1)
         return Events([_render(event) for event in events[: query.limit]], has_more=len(events) > query.limit)
 
+    def find_complete_since(self, kinds: Collection[EventKind]) -> Ms | None:
+        """Return the time before which events of these kinds, or else of any kind, may be missing."""
+        starts = [
+            next(iter(events.values())).at
+            for category, events in self._events.items()
+            if len(events) >= _NEARLY_FULL_EVENTS
+            and (not kinds or category in {_CATEGORIES.get(kind, Category.ENSEMBLE) for kind in kinds})
+        ]
+        return max(starts) if starts else min((event.at for event in self._list_all()), default=None)
+
     def build_feed(self, path: Path, now_ms: Ms) -> Events:
         """Return the newest events, with only as many routine ones as leave the notable ones in the first rows.
 
@@ -173,12 +185,20 @@ def _matches(event: Event, query: ReadEvents) -> bool:
         and (not query.kind or event.kind in query.kind)
         and query.server in ("", event.server)
         and query.session in ("", event.session)
-        and (not query.path or _is_under(event, query.path))
+        and (not query.path or _is_under(event, query.path) or _may_include(event, query.path))
     )
 
 
 def _is_under(event: Event, root: Path) -> bool:
-    path = event.path or event.application
+    return _is_in_subtree(event.path or event.application, root)
+
+
+def _may_include(event: Event, path: Path) -> bool:
+    """A burst names only the common ancestor of its znodes."""
+    return event.recursive and _is_in_subtree(path, event.path)
+
+
+def _is_in_subtree(path: Path, root: Path) -> bool:
     return path.startswith(root) and (root == "/" or path[len(root) : len(root) + 1] in ("", "/"))
 
 

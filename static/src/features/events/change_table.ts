@@ -220,7 +220,7 @@ export class ChangeBuffer {
 }
 
 /** A "gap" is a period in which changes were not observed. One without a start time marks the start of the history. */
-function isStartOfHistory({ kind, from: gapStart }: PastChange): boolean {
+export function isStartOfHistory({ kind, from: gapStart }: PastChange): boolean {
   return kind === "gap" && !gapStart;
 }
 
@@ -232,7 +232,7 @@ function isBefore(change: Change, other: Change): boolean {
   return BigInt(change.zxid || 0) < BigInt(other.zxid || 0);
 }
 
-function toChange(pastChange: PastChange, id: number): Change {
+export function toChange(pastChange: PastChange, id: number): Change {
   const {
     at,
     kind,

@@ -1,14 +1,13 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, property, state } from "lit/decorators.js";
+import { customElement, property } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { renderMessage } from "../../format/names";
 import { capitalize } from "../../format/text";
 import { formatPointInTime } from "../../format/times";
-import type { ErrorInfo, Event, Events } from "../../live/protocol";
+import type { Event } from "../../live/protocol";
 import { encode } from "../../live/topics";
 import { formatExactTime, timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
-import { errorNote } from "../../ui/form";
 import { renderLink } from "../../ui/links";
 import { TopicController } from "../../ui/topic_controller";
 import "./event_feed.css";
@@ -24,7 +23,7 @@ export function isBurst({ kind }: Event): boolean {
 }
 
 /** Returns the time that an event is listed under. Like the bridge's feed, this places a burst at its start. */
-function getRowTime(event: Event): number {
+export function getRowTime(event: Event): number {
   return isBurst(event) ? (event.earliest ?? event.at) : event.at;
 }
 
@@ -34,56 +33,34 @@ export function formatInterval({ at, earliest = at }: Pick<Event, "at" | "earlie
   return `between ${formatExactTime(earliest, now)} and ${formatExactTime(at, now)}`;
 }
 
-/** The recent events, newest first. The bridge selects them, and the user can load the others. */
+/** The recent events, newest first. The bridge selects them, and the Activity page has the others. */
 @customElement("zs-event-feed")
 export class EventFeed extends AppComponent {
   /** Limits the events to a subtree, such as an application's. */
   @property() path = "";
   /** Shows only the newest event that is not a burst. */
   @property({ type: Boolean }) latestOnly = false;
-  /** The pages of the event log that the user has loaded, and the path that they are about. */
-  @state() private log: (Required<Events> & { path: string }) | null = null;
-  @state() private loadError: ErrorInfo | null = null;
 
   /** Only the whole feed is recorded, so time travel filters that one instead. */
   private readonly feed = new TopicController(this, () =>
     this.path && !this.view.playback ? (`events?path=${encode(this.path)}` as const) : "events",
   );
 
-  protected override willUpdate(): void {
-    // The log is read in the present, so it would mix later events into a past view.
-    if (this.view.playback || this.log?.path !== this.path) this.log = null;
-  }
-
   protected override render(): unknown {
-    const { events: feedEvents = [], has_more: feedHasMore } = this.feed.value ?? {};
+    const { events: feedEvents = [], has_more: hasMore } = this.feed.value ?? {};
     const needsFilter = this.path && this.view.playback;
-    const recent = needsFilter ? feedEvents.filter(({ application }) => application === this.path) : feedEvents;
+    const events = needsFilter ? feedEvents.filter(({ application }) => application === this.path) : feedEvents;
     if (this.latestOnly) {
-      const latest = recent.find((event) => !isBurst(event));
+      const latest = events.find((event) => !isBurst(event));
       return latest ? html`<div class="latest-event">${renderEvents(this, [latest])}</div>` : nothing;
     }
     if (!this.feed.value) return html`<p class="events-note">${this.feed.error?.message ?? "No data."}</p>`;
-    const eventsById = new Map([...(this.log?.events ?? []), ...recent].map((event) => [event.id, event]));
-    const events = this.log ? [...eventsById.values()].sort((a, b) => getRowTime(b) - getRowTime(a)) : recent;
-    const hasMore = !this.view.playback && (this.log?.has_more ?? feedHasMore);
-    const moreButton = html`<button class="text-link" @click=${this.loadMore}>Show more events</button>`;
+    const target = { page: "activity", params: this.path ? { path: this.path } : {} } as const;
     return html`<div class="event-feed">
       ${events.length ? renderEvents(this, events) : html`<p class="events-note">No events yet.</p>`}
-      ${errorNote(this.loadError)} ${hasMore ? moreButton : nothing}
+      ${hasMore && !this.view.playback ? renderLink(this, target, "More events", "text-link") : nothing}
     </div>`;
   }
-
-  /** Loads the next page of the log. The first page starts at the present, because the feed omits some events. */
-  private readonly loadMore = async (): Promise<void> => {
-    const { path } = this;
-    const loaded = this.log?.events ?? [];
-    const oldest = loaded.at(-1);
-    const query = { path: path || undefined, to: oldest && Math.ceil(oldest.at) };
-    const { ok, value, error } = await this.services.api.request("GET", "/api/events", { query });
-    this.loadError = error;
-    if (ok) this.log = { path, events: [...loaded, ...(value.events ?? [])], has_more: value.has_more ?? false };
-  };
 }
 
 /** Renders one row for each event, in the given order. */

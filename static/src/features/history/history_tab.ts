@@ -86,7 +86,7 @@ export class HistoryTab extends AppComponent {
     const { range } = this;
     if (!range) return nothing;
     return html`<p>
-      From ${this.formatTime(range.from)} to ${this.formatTime(range.to)}.
+      ${range.from ? `From ${this.formatTime(range.from)} to` : "Until"} ${this.formatTime(range.to)}.
       <button type="button" class="link" @click=${() => (this.rangeParam.value = "")}>Show all times</button>
     </p>`;
   }

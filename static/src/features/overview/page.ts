@@ -15,7 +15,6 @@ import type { DataDirectory, Server, Servers } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { openTarget, renderLink } from "../../ui/links";
-import { QueryParam } from "../../ui/query_param";
 import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
 import { renderDataDirectorySummary } from "../data_directory";
@@ -35,8 +34,6 @@ export class ProductionOverview extends AppComponent {
   private readonly servers = new TopicController(this, () =>
     this.view.status?.data_directory ? null : ("servers" as const),
   );
-  /** The URL parameter `?changes=shown` replaces the tables and the recent events with the full change log. */
-  private readonly changeLogParam = new QueryParam(this, "changes", "hidden", ["shown", "hidden"]);
 
   constructor() {
     super();
@@ -54,31 +51,23 @@ export class ProductionOverview extends AppComponent {
     // If the data is stale, the ensemble may have regained its quorum in the meantime.
     const isOutage = !connection.stale && ensemble?.quorum.has_quorum === false;
     const serverDetails = this.servers.value?.details ?? {};
-    const showsChangeLog = this.changeLogParam.value === "shown";
-    const toggleChangeLog = () => (this.changeLogParam.value = showsChangeLog ? "hidden" : "shown");
-    const title = showsChangeLog ? "Change log" : "Recent events";
     const tables = html`<div class="overview-tables">
       <zs-application-list></zs-application-list>${renderServerList(this, serverDetails)}
     </div>`;
-    const events = showsChangeLog
-      ? html`<div class="overview-log"><zs-change-table></zs-change-table></div>`
-      : html`<zs-event-feed></zs-event-feed>`;
     // CSS shows this only on narrow screens, where the list of events is far down the page.
-    const latestEvent = showsChangeLog || isOutage ? nothing : html`<zs-event-feed latestOnly></zs-event-feed>`;
+    const latestEvent = isOutage ? nothing : html`<zs-event-feed latestOnly></zs-event-feed>`;
     return html`<div class="production-overview ${isOutage ? "is-outage" : ""}">
       <h1 class="visually-hidden">Overview</h1>
       <zs-key-metrics .details=${serverDetails}></zs-key-metrics>
       ${latestEvent}
       <div class="overview-columns">
-        ${showsChangeLog ? nothing : tables}
-        <section class="overview-events" aria-label=${title}>
+        ${tables}
+        <section class="overview-events" aria-label="Recent events">
           <header class="status-header">
-            <h2>${title}</h2>
-            <button class="text-link" @click=${toggleChangeLog}>
-              ${showsChangeLog ? "Close change log" : "Change log"}
-            </button>
+            <h2>Recent events</h2>
+            ${renderLink(this, { page: "activity" }, "All activity", "text-link")}
           </header>
-          ${events}
+          <zs-event-feed></zs-event-feed>
         </section>
       </div>
     </div>`;

@@ -1,6 +1,5 @@
 import { html } from "lit";
 import { expect, it } from "vitest";
-import { FakeApi } from "../../../gallery/fake_api";
 import { EVENTS } from "../../../gallery/health";
 import "../../../src/features/events";
 import { mount } from "../../support/mount";
@@ -26,18 +25,9 @@ it("previews the latest event that is not a burst", async () => {
   expect(page.find(".latest-event li").dataset["kind"]).toBe("server-serving");
 });
 
-it("loads the events that the feed omits, and then older ones, without duplicates", async () => {
-  const [newest, second] = EVENTS;
-  const omitted = { ...newest!, id: "omitted", at: newest!.at - 1 };
-  const oldest = { ...newest!, id: "oldest", at: 1 };
-  const server = new FakeApi();
-  server.handlers.push(({ query }) =>
-    query.has("to") ? { events: [second, oldest] } : { events: [newest, omitted, second], has_more: true },
-  );
-  const page = await mount(FEED, { topics, server });
-  await page.click("Show more events");
-  await page.click("Show more events");
-  expect(server.requests.map(({ query }) => query.get("to"))).toEqual([null, String(second!.at)]);
-  expect(page.texts(".events li")).toHaveLength(EVENTS.length + 2);
-  expect(page.text()).not.toContain("Show more events");
+it("links to the events that the feed omits", async () => {
+  const page = await mount(html`<zs-event-feed path="/solr"></zs-event-feed>`, {
+    topics: { "events?path=%2Fsolr": topics.events },
+  });
+  expect(page.find(".event-feed > a").getAttribute("href")).toBe("/activity?path=%2Fsolr");
 });

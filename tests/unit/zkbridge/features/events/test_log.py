@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.unit.zkbridge.features.events.support import DB, DOWNTIME_MS, Run, read_events
-from zkbridge.features.events.log import FIRST_ROWS, MAX_EVENTS_PER_CATEGORY, RECENT_MS
+from zkbridge.features.events.log import FIRST_ROWS, MAX_EVENTS_PER_CATEGORY, RECENT_MS, EventLog
 from zkbridge.features.events.templates import format_event
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, ReadEvents
@@ -155,3 +155,20 @@ def test_continuing_burst_stays_below_a_later_failover() -> None:
     report(cluster, "leader-elected", server="3")
     report(cluster, "znodes-changed", path="/status", earliest=started_at, count=2)
     assert list_first_rows(cluster)[:2] == ["leader-elected", "znodes-changed"]
+
+
+def test_path_filter_includes_bursts_that_were_merged_at_an_ancestor() -> None:
+    log = EventLog(START_MS)
+    for path, recursive in (("/solr", True), ("/solr", False), ("/sol", True), ("/solr/live_nodes", True)):
+        log.add(Event("znodes-changed", START_MS, "tree", path=path, recursive=recursive))
+    events = log.read(ReadEvents(path="/solr/configs")).events
+    assert [(event.path, event.recursive) for event in events] == [("/solr", True)]
+
+
+def test_flood_makes_only_its_own_category_incomplete() -> None:
+    log = EventLog(START_MS)
+    log.add(Event("zooscope-started", START_MS, "zooscope"))
+    for number in range(MAX_EVENTS_PER_CATEGORY + 10):
+        log.add(Event("member-left", START_MS + number, "tree"))
+    assert log.find_complete_since([]) == log.find_complete_since(["member-joined"]) == START_MS + 10
+    assert log.find_complete_since(["quorum-lost"]) == START_MS
