@@ -14,7 +14,8 @@ import time
 import msgspec
 
 from dashboard.decoding import messages, plugins
-from dashboard.decoding.builtin import BUILTIN_DECODERS, RAW
+from dashboard.decoding.builtin import BUILTIN_DECODERS, RAW, TEXT
+from dashboard.decoding.interface import decode_printable
 from dashboard.decoding.layers import AUTO, Decoded, LayeredDecoder, WorkerRequiredError
 from dashboard.decoding.worker_pool import WorkerError, WorkerPool
 
@@ -77,8 +78,9 @@ class DecodingService:
             else:
                 failures.pop("", None)
                 return self._add_warnings(response.decoded, failures)
-        raw_fallback = LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(RAW.name)
-        return self._add_warnings(raw_fallback, failures)
+        plain = RAW if decoder_name == RAW.name or decode_printable(data) is None else TEXT
+        fallback = LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(plain.name)
+        return self._add_warnings(fallback, failures)
 
     async def list_decoders(self, username: str = "") -> list[messages.DecoderInfo]:
         """Return all decoders, including plugins that failed to load. Raise `WorkerError` if the worker fails."""

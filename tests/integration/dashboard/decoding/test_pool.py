@@ -75,6 +75,8 @@ async def test_timeout_falls_back_to_raw() -> None:
     result = await service.decode(GZIP, "/a")
     assert (result.decoder, result.hex) == ("raw", GZIP.hex())
     assert "timed out" in result.warning
+    result = await service.decode(b"<a/>", "/a")
+    assert (result.decoder, result.text) == ("text", "<a/>")
     assert list_workers() == []
 
 
