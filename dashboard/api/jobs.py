@@ -46,7 +46,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.operation import PlanSummary, SubtreeOperation
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
-from dashboard.jobs.transfer import Transfer, TransferRules
+from dashboard.jobs.transfer import FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
 from dashboard.live.hub import Hub
@@ -83,6 +83,8 @@ class Difference(Message, frozen=True):
     status: str
     differs: list[str] = []
     source: bool = False
+    # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
+    mtimes: list[int] = []
 
 
 class CounterReset(Struct):
@@ -125,8 +127,10 @@ class Report(Message, frozen=True):
     incomplete: bool = False
     counter_resets: list[CounterReset] = []
     counter_reset_count: int = 0
-    # What the applications that own the written znodes say about changing them.
+    # What to consider first, such as what the application that owns the znodes says about changing them.
     warnings: list[str] = []
+    # For a dry run: one sentence for each ACL that new znodes would inherit.
+    inherited_acls: list[str] = []
     # For a job that applies a dry run: the zxid of the last transaction before the job started.
     zxid: str = ""
     # For a filtered delete: the reference time for computing the ages of znodes.
@@ -221,12 +225,14 @@ class TransferRequest(JobRequest, frozen=True):
     ephemerals: EphemeralPolicy = "skip"
     # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
     existing: ExistingPolicy = "fail"
-    # Whether to copy ACLs. If false, new znodes get the open ACL.
+    # Whether to copy ACLs. If false, new znodes inherit their parent's, unless `fallback_acl` is 'open'.
     acl: bool = True
+    # What a new znode gets if its ACL cannot be copied. With 'open', any client can read and modify it.
+    fallback_acl: FallbackAcl = "fail"
 
     @property
     def rules(self) -> TransferRules:
-        return TransferRules(self.existing, self.ephemerals, self.acl)
+        return TransferRules(self.existing, self.ephemerals, self.acl, self.fallback_acl)
 
 
 class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
@@ -420,6 +426,7 @@ async def import_(
     existing: ExistingPolicy = "fail",
     ephemerals: EphemeralPolicy = "skip",
     acl: bool = True,
+    fallback_acl: FallbackAcl = "fail",
     parents: bool = False,
     delete_extra: bool = False,
     dry_run: bool = False,
@@ -440,7 +447,7 @@ async def import_(
         if path is None:
             path = await _get_original_path(source)
             await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
-        rules = TransferRules(existing, ephemerals, acl)
+        rules = TransferRules(existing, ephemerals, acl, fallback_acl)
         parameters = {
             "path": path,
             **msgspec.structs.asdict(rules),
@@ -481,15 +488,15 @@ async def upload_zip(
     request: ApiRequest,
     path: ZnodePath,
     directory: Annotated[str, Meta(max_length=1_000)] = "",
-    acl: bool = True,
+    fallback_acl: Literal["inherit", "open"] = "inherit",
     delete_extra: bool = False,
     dry_run: bool = False,
     dry_run_id: str = "",
 ) -> JobResponse:
     """Writes each file to a znode under `path`, like `solr zk upconfig`.
 
-    Set `directory` to upload only one directory of the zip file. If `acl` is true, new znodes inherit the ACL of their
-    parent. If `delete_extra` is true, znodes that are not in the zip file are deleted.
+    Set `directory` to upload only one directory of the zip file. New znodes inherit the ACL of their parent, unless
+    `fallback_acl` is `open`. If `delete_extra` is true, znodes that are not in the zip file are deleted.
 
     Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
     """
@@ -502,7 +509,7 @@ async def upload_zip(
             "path": path,
             "format": "zip",
             "directory": directory,
-            "acl": acl,
+            "fallback_acl": fallback_acl,
             "delete_extra": delete_extra,
             **upload.audit_parameters,
         }
@@ -512,7 +519,7 @@ async def upload_zip(
                 context,
                 ZipSource(upload.file, directory),
                 path,
-                inherit_acls=acl,
+                fallback_acl=fallback_acl,
                 delete_extra=delete_extra,
                 topmost_parent=topmost_parent,
             )

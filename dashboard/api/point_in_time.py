@@ -81,11 +81,12 @@ async def find_position(request: ApiRequest, at: float) -> str:
     if outage_start is not None and outage_start < at:
         message = f"The ensemble is unavailable, so Zooscope has recorded no history since {format_utc(outage_start)}."
         raise RequestError(make_error("no-recording", message, "Choose an earlier time."))
-    return await _find_recorded_position(request, at, allows_gap=False)
+    position, _ = await _find_recorded_position(request, at, allows_gap=False)
+    return position
 
 
-async def find_position_before_loss(request: ApiRequest) -> str:
-    """Return the value of ``before`` that selects the last state that Zooscope saw before the latest data loss."""
+async def find_position_before_loss(request: ApiRequest) -> tuple[str, float]:
+    """Return the ``before`` of the last state that was recorded before the latest data loss, and its time (Unix ms)."""
     loss = await _find_event(request, ReadEvents(kind=["data-lost"], limit=1))
     if loss is None or loss.earliest is None:
         raise RequestError(make_error("no-recording", "Zooscope has no state from before a data loss."))
@@ -125,7 +126,8 @@ async def _find_event(request: ApiRequest, query: ReadEvents) -> Event | None:
     return next(iter((await query_bridge(request, calls.EVENTS_READ, query)).events), None)
 
 
-async def _find_recorded_position(request: ApiRequest, at: float, *, allows_gap: bool) -> str:
+async def _find_recorded_position(request: ApiRequest, at: float, *, allows_gap: bool) -> tuple[str, float]:
+    """Return the position of the last state that was recorded up to ``at``, and when that was last current."""
     around = await query_bridge(
         request, calls.HISTORY_READ, ReadHistory("/", since=at, until=at, gaps=True, data=False)
     )
@@ -140,4 +142,5 @@ async def _find_recorded_position(request: ApiRequest, at: float, *, allows_gap:
     page = await query_bridge(request, calls.HISTORY_READ, last_change)
     # Retention may have removed the last change before that time.
     zxid = max(int(zxid, 16) for zxid in (page.horizon, *(change.zxid for change in page.changes)))
-    return f"{zxid:x}-{END_OF_TRANSACTION}"
+    gap_starts = (change.since for change in around.changes if change.kind == "gap" and change.since)
+    return f"{zxid:x}-{END_OF_TRANSACTION}", min(at, page.recorded_until or at, *gap_starts)

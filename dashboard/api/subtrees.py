@@ -94,13 +94,16 @@ async def export(
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
     before = before if at is None else await find_position(request, at)
+    stale_since = None
     if before_loss:
         if before:
             raise RequestError(errors.make_error("bad-request", "before_loss cannot be combined with before or at."))
         # Zooscope keeps its tree while the ensemble is behind it. Otherwise only the history has the earlier state.
         error = (await actions.read_topic(request, "status", Status)).problem
-        before = "" if error and error.code == "moved-backwards" else await find_position_before_loss(request)
+        if error is None or error.code != "moved-backwards":
+            before, stale_since = await find_position_before_loss(request)
     subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale)
+    subtree = subtree._replace(stale_since=stale_since or subtree.stale_since)
     parameters = {"path": path, "acl": acl} | ({"before": before} if before else {})
     return await _build_export_response(request, parameters, subtree)
 

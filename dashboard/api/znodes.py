@@ -15,12 +15,13 @@ from msgspec import Meta
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
-from dashboard.api.actions import execute_action, query_bridge
+from dashboard.api.actions import execute_action, get_hub, query_bridge
 from dashboard.api.point_in_time import NOT_IN_HISTORY, At, find_position
 from dashboard.api.routing import Done, File, Router
 from dashboard.api.schemas import EMPTY_DATA, Data
 from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
+from dashboard.jobs.context import BridgeClient
 from dashboard.jobs.subtree import has_hidden_digests, parent_of
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import ErrorInfo, Message, OptionalHex, Request, ZnodePath
@@ -40,6 +41,7 @@ from zkbridge.protocol.editing import (
     ZnodeContents,
 )
 from zkbridge.protocol.history import ChangeId, ReadPastSubtree
+from zkbridge.protocol.status import ACLS_NOT_RECORDED_NOTE, NOT_RECORDING_NOTE
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 from zkbridge.protocol.znodes import ZnodeKind
 
@@ -180,7 +182,13 @@ async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = Fals
         raise RequestError(
             errors.make_error("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
-    return await _write(request, calls.ZNODE_DELETE, query, dry_run)
+    client = BridgeClient(get_hub(request))
+    if dry_run:
+        warning = "" if await client.is_recording() else NOT_RECORDING_NOTE
+    else:
+        warning = "" if await client.record_acls([query.path]) else ACLS_NOT_RECORDED_NOTE
+    done = await _write(request, calls.ZNODE_DELETE, query, dry_run)
+    return Done(msgspec.structs.replace(done.result, history_warning=warning))
 
 
 async def _write(

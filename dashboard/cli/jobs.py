@@ -32,6 +32,7 @@ from dashboard.cli.output import (
     write_result,
 )
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
+from dashboard.core.ages import format_age
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 from zkbridge.protocol import CLI_COMMAND
 
@@ -47,7 +48,7 @@ WRITE_STATUSES = ("create", "overwrite", "delete")
 # The statuses that would make the job fail, and how to avoid them.
 OBSTACLES = {
     "conflict": "Some znodes are in conflict. To keep them as they are, use --existing skip.",
-    "no-acl": "Some ACLs cannot be copied. To continue without ACLs, use --no-acl.",
+    "no-acl": "Some ACLs cannot be copied. To choose one for those znodes, use --fallback-acl inherit or open.",
 }
 
 INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."
@@ -57,6 +58,8 @@ DETAIL_LABELS = {"secret": "acl-unknown", "withheld": "acl-withheld"}
 
 # The counts in an export's last line that make it incomplete.
 EXPORT_GAPS = {"omitted_count": "Unreadable znodes", "hidden_acls": "Hidden ACLs", "missing_acls": "Unknown ACLs"}
+
+FALLBACK_ACLS = click.Choice(["inherit", "open"])
 
 ANY_LOCATION = Location(allows_file=True)
 
@@ -95,7 +98,7 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
         if is_json() and "report" in job:
             write_json(job)
         elif job.get("report", {}).get("counts", {}).get("conflict"):
-            _write_differences(job, sys.stderr, PREVIEW_ROWS, only="conflict")
+            write_differences(job, sys.stderr, PREVIEW_ROWS, only="conflict")
         raise click.ClickException(message)
     return job
 
@@ -135,11 +138,11 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
             command += " --file FILE" if plan["needs_file"] else ""
             note(f"To apply it until {format_time(plan['expires_at'])}, run: {command}")
     elif obstacles:
-        _write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
+        write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         note(dry_run["message"])
     else:
         if not flags.yes:
-            _write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
+            write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
         approve(target, dry_run, dry_run["message"])
         job = apply()
@@ -157,17 +160,19 @@ def _write_report(job: Json) -> None:
     if is_json():
         write_json(job)
     else:
-        _write_differences(job, sys.stdout)
+        write_differences(job, sys.stdout)
         note(job["message"])
     _write_warnings(job)
 
 
 def _write_warnings(job: Json) -> None:
+    for sentence in job["report"].get("inherited_acls", ()):
+        note(sentence)
     for warning in job["report"].get("warnings", ()):
         note(f"Warning: {warning}")
 
 
-def _write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: str = "") -> None:
+def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: str = "") -> None:
     """Print up to ``limit`` rows for each status, or ``only`` for one."""
     report = job["report"]
     destination = job["parameters"]["to"] if job["kind"] in ("subtree.copy", "subtree.move") else job["path"]
@@ -179,6 +184,11 @@ def _write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: 
             root = job["path"] if row.get("source") else destination
             details = [DETAIL_LABELS.get(detail, detail) for detail in row.get("differs", ())]
             details += ["source"] if row.get("source") else []
+            if "mtimes" in row:
+                in_file, in_cluster = (
+                    format_time(time_ms or None) or "at an unknown time" for time_ms in row["mtimes"]
+                )
+                details.append(f" written {in_file} in the file and {in_cluster} in the cluster")
             rows.append((row["status"], posixpath.join(root, row["path"]) if row["path"] else root, ",".join(details)))
     Table("STATUS", "PATH", "DETAILS", file=file).write(rows)
     if len(rows) < (report["counts"][only] if only else counts.total() + report["truncated"]):
@@ -284,7 +294,9 @@ def transfer_options(existing: str) -> Callable[[Callable[..., None]], Callable[
         ):
             summary = f"What to do with {subject}.  [default: {default}]"
             function = click.option(flag, type=click.Choice(choices), default=default, help=summary)(function)
-        summary = "Copy ACLs (the default). Without them, any client can modify the new znodes."
+        summary = "For new znodes whose ACL cannot be copied: the parent's, or one that lets anyone read and modify."
+        function = click.option("--fallback-acl", type=FALLBACK_ACLS, help=summary)(function)
+        summary = "Copy ACLs (the default). Without them, new znodes inherit their parent's."
         return click.option("--acl/--no-acl", default=True, help=summary)(function)
 
     return add
@@ -353,7 +365,7 @@ def mv(znode: Znode, destination: Znode, **rules: object) -> None:
     review_and_run(Api(znode.cluster), "/move", request, destination)
 
 
-@options.command("zooscope restore /configs/books --no-acl", writes=True)
+@options.command("zooscope restore /configs/books", writes=True)
 @options.znode
 @options.at
 @transfer_options("overwrite")
@@ -384,7 +396,12 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
         tempfile.TemporaryDirectory(prefix=".zooscope-", dir=target.parent) as directory,
         Progress() as progress,
     ):
-        warn_if_stale(response.headers.get("Zooscope-Stale-Since"))
+        stale_since = response.headers.get("Zooscope-Stale-Since")
+        if stale_since and query.get("before_loss"):
+            since_ms = float(stale_since)
+            note(f"The last known state is from {format_time(since_ms)}, {format_age(since_ms)} ago.")
+        else:
+            warn_if_stale(stale_since)
         with tempfile.NamedTemporaryFile(dir=directory, delete=False) as file:
             line = b""
             for line in response:

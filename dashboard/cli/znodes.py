@@ -474,10 +474,14 @@ def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool
     if stat["children"]:
         raise click.ClickException(f"{path} has children. Use --recursive to delete them too.")
     query = {"path": path, "version": stat["version"], "mzxid": stat["mzxid"]}
-    api.send("DELETE", "/znodes", **query, dry_run=True)
+    preview = api.send("DELETE", "/znodes", **query, dry_run=True)
     summary = f"Version {stat['version']} of {path} ({format_bytes(stat['data_length'])}) would be deleted."
     if api.get("/overview")["cluster"]["connection"] == "on-demand":
         summary += f" {NOT_RESTORABLE_NOTE}"
+    elif warning := preview.get("history_warning"):
+        summary += f" {warning}"
     if approve(znode, current, summary):
         result = api.send("DELETE", "/znodes", **query)
         write_result(result, f"Deleted {path}.")
+        if warning := result.get("history_warning"):
+            note(f"Warning: {warning}")

@@ -23,6 +23,7 @@ from zkbridge.protocol.editing import (
     MAX_REVISION_PATHS,
     ApplyBatch,
     BatchResult,
+    CheckDigests,
     CountSubtree,
     Operation,
     ReadRevisions,
@@ -32,7 +33,7 @@ from zkbridge.protocol.editing import (
     SubtreePage,
 )
 from zkbridge.protocol.groups import Groups, WriteWarning
-from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree
+from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree, RecordAcls
 
 if TYPE_CHECKING:  # Importing it loads models, which needs a configured Django.
     from dashboard.live.access import AuthorizedHub
@@ -77,7 +78,7 @@ class BridgeClient:
 
     async def read_zxid(self, path: str) -> str:
         """Return the zxid of the last transaction."""
-        return (await self._read(calls.SUBTREE_PAGE, ReadSubtreePage(path, data=False, acl=False, depth=0))).zxid
+        return (await self._read_page(ReadSubtreePage(path, data=False, acl=False, depth=0))).zxid
 
     async def read_revisions(self, paths: Sequence[str]) -> list[RevisionResult]:
         if not paths:
@@ -104,6 +105,19 @@ class BridgeClient:
         snapshots = await self._hub.get_snapshots(("groups",), GROUPS_TIMEOUT_SECONDS)
         groups = msgspec.convert(snapshots.get("groups", {"groups": {}}), Groups).groups
         return [warning for group in groups.values() for warning in group.write_warnings]
+
+    async def record_acls(self, paths: Sequence[str], *, may_have_changed: bool = True) -> bool:
+        """Return whether the history has the ACLs of znodes that are about to be deleted. See `RecordAcls`."""
+        try:
+            return (await self._hub.call(calls.HISTORY_ACLS, RecordAcls(list(paths), may_have_changed))).is_complete
+        except CallError:
+            return False  # If the deletion cannot proceed either, it fails with its own error.
+
+    async def is_recording(self) -> bool:
+        return await self.record_acls(())
+
+    async def has_outdated_digest(self, ids: Collection[str]) -> bool:
+        return (await self._read(calls.SUBTREE_DIGESTS, CheckDigests(list(ids)))).has_outdated
 
     async def recheck_access(self) -> None:
         await self._hub.recheck()
@@ -187,10 +201,11 @@ class BridgeClient:
             request = ReadDiff(path, since, until, after)
             page = await self._read(calls.HISTORY_DIFF, request)
             changes = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
+            mask_digests = not await self._hub.can_export(path)
             item_pairs = [
                 (
-                    subtree.from_entry(pair.before, path) if pair.before else None,
-                    subtree.from_entry(pair.after, path) if pair.after else None,
+                    subtree.from_entry(pair.before, path, mask_digests=mask_digests) if pair.before else None,
+                    subtree.from_entry(pair.after, path, mask_digests=mask_digests) if pair.after else None,
                 )
                 for pair in changes
             ]
@@ -346,7 +361,9 @@ MAX_LISTED_PATH_BYTES = 200_000
 MAX_TEXT_LENGTH = 2_000
 
 # A report lists these statuses first, in this order. Each is a section, and all others share the last section.
-_SECTIONS = {status: rank for rank, status in enumerate(("conflict", "no-acl", "refused", "delete", "overwrite"))}
+_SECTIONS = {
+    status: rank for rank, status in enumerate(("conflict", "no-acl", "refused", "delete", "overwrite", "different"))
+}
 
 # The number of rows of a section that earlier sections cannot displace.
 RESERVED_ROWS = 20
@@ -374,7 +391,14 @@ class Report:
         return self.counts.total()
 
     def add(
-        self, status: str, path: str, differs: Sequence[str] = (), *, listed: bool = True, is_source: bool = False
+        self,
+        status: str,
+        path: str,
+        differs: Sequence[str] = (),
+        *,
+        listed: bool = True,
+        is_source: bool = False,
+        mtimes: Sequence[int] = (),
     ) -> None:
         """Count a znode and, if ``listed``, add its relative ``path`` to the differences."""
         self.counts[status] += 1
@@ -391,17 +415,19 @@ class Report:
             row["differs"] = list(differs)
         if is_source:
             row["source"] = True
+        if mtimes:
+            row["mtimes"] = list(mtimes)
         rows.append(row)
 
     def inherit(self, report: dict[str, Any], without: Sequence[str]) -> None:
         """Start from the serialized report of a dry run, apart from the statuses in ``without``."""
         for row in report["differences"]:
             if row["status"] not in without:
-                self.add(row["status"], row["path"], row.get("differs", ()))
+                self.add(row["status"], row["path"], row.get("differs", ()), mtimes=row.get("mtimes", ()))
         for status, count in report["counts"].items():
             self.counts[status] = 0 if status in without else count
         self._is_truncated = report["truncated"]
-        self.fields = {name: value for name, value in report.items() if name != "plan"}
+        self.fields = {name: value for name, value in report.items() if name not in ("plan", "inherited_acls")}
 
     def serialize(self, *statuses: str) -> dict[str, Any]:
         """Serialize the report. The counts include every status in ``statuses``, even if no znode has that status."""

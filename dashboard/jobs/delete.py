@@ -119,6 +119,7 @@ class Deletion(SubtreeOperation):
 
     async def _delete_unconditionally(self, ops: Sequence[Operation]) -> bool:
         """Apply a batch, and return whether all of its znodes are gone."""
+        await self._applier.record_acls(ops, may_have_changed=True)
         self._context.raise_if_canceled()
         result = await self._context.client.apply(ops, atomic=True)
         if result.failed:

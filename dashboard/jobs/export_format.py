@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from hashlib import sha256
-from typing import Literal, TypeVar
+from typing import Annotated, Literal, TypeVar
 
 import msgspec
 
@@ -24,6 +24,8 @@ MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
 # An ACL cannot be larger than a ZooKeeper request. This limit is checked before the ACL is parsed, because a parsed ACL
 # takes far more memory than its JSON.
 MAX_ACL_BYTES = 1_000_000
+
+MAX_MTIME_MS = 10**14
 
 NO_ACL = msgspec.Raw(b"null")
 
@@ -53,11 +55,11 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     at: str = ""
     # The last known transaction before the first znode was read. The export may include later changes.
     zxid: str = ""
-    # Whether the file includes ACLs. A znode that is imported without an ACL gets the open ACL.
+    # Whether the file includes ACLs. A znode that is imported without an ACL inherits its parent's.
     acl: bool = False
     # Whether znodes or data may be missing because they are hidden, redacted or unreadable.
     partial: bool = False
-    # When the exported state was last current, in UTC. Set only if the ensemble was unavailable.
+    # When the exported state was last current, in UTC. Set only after an outage or a data loss.
     stale_since: str | msgspec.UnsetType = msgspec.UNSET
 
 
@@ -68,7 +70,8 @@ class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
         unreadable: The znode could not be read.
         unlisted: The number of children that are missing because they could not be listed.
         missing_reason: Why an ``unreadable`` znode has no data. Set only in exports of a past or last known state.
-        missing_acl: The ACL is unknown, so the znode can be imported only if the user excludes ACLs.
+        missing_acl: The ACL is unknown, so the user must choose one for the import.
+        mtime: The time of the last write in Unix ms. Set only in exports of a last known state.
     """
 
     path: str
@@ -84,6 +87,7 @@ class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
     sequence_counter: int = 0
     missing_reason: MissingDataReason = ""
     missing_acl: bool = False
+    mtime: Annotated[int, msgspec.Meta(ge=0, le=MAX_MTIME_MS)] = 0
 
 
 class Trailer(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
@@ -93,7 +97,7 @@ class Trailer(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fi
         sha256: The digest of all preceding lines.
         omitted_count: The number of znodes that could not be read or listed.
         hidden_acls: The number of ACLs with hidden password digests, which cannot be restored.
-        missing_acls: The number of unknown ACLs.
+        missing_acls: The number of unknown ACLs, apart from those of ephemeral znodes.
     """
 
     end: Literal[True]
@@ -123,9 +127,11 @@ class ExportWriter:
         self.omitted_count = 0
         self.hidden_acls = 0
         self.missing_acls = 0
+        self._includes_mtimes = False
         self._digest = sha256()
 
     def encode_header(self, header: Header) -> bytes:
+        self._includes_mtimes = bool(header.stale_since)
         return self._hash(_encoder.encode_lines([header]))
 
     def encode_znodes(self, items: Sequence[ZnodeItem]) -> bytes:
@@ -139,8 +145,8 @@ class ExportWriter:
             check_data_length(item.data, line_number=self.znodes + 1)  # The header is line 1.
         self.omitted_count += sum(item.unreadable + item.unlisted for item in items)
         self.hidden_acls += sum(has_hidden_digests(item.acl or []) and not is_unknown_acl(item.acl) for item in items)
-        self.missing_acls += sum(is_unknown_acl(item.acl) for item in items)
-        return self._hash(_encoder.encode_lines([to_line(item) for item in items]))
+        self.missing_acls += sum(is_unknown_acl(item.acl) and item.kind != "ephemeral" for item in items)
+        return self._hash(_encoder.encode_lines([to_line(item, include_mtime=self._includes_mtimes) for item in items]))
 
     def encode_trailer(self) -> bytes:
         trailer = Trailer(
@@ -252,7 +258,7 @@ class ExportReader:
             acl = list(UNKNOWN_ACL)
         if self.header.acl and acl is None and not znode_line.unreadable:
             message = (
-                'the ACL is missing, but the header declares ACLs. To import with open ACLs, set "acl": '
+                'the ACL is missing, but the header declares ACLs. To import with inherited ACLs, set "acl": '
                 "false in the header."
             )
             raise InvalidExportError(self._line_number, message)
@@ -267,6 +273,7 @@ class ExportReader:
             unlisted=znode_line.unlisted,
             sequence_counter=znode_line.sequence_counter,
             missing_reason=znode_line.missing_reason,
+            mtime_ms=znode_line.mtime,
             unspecified="null" if is_null_ambiguous else "",
         )
 
@@ -300,7 +307,7 @@ def check_data_length(data: bytes | None, line_number: int) -> None:
         raise InvalidExportError(line_number, f"the data is {len(data):,} bytes, and the limit is {MAX_DATA_BYTES:,}.")
 
 
-def to_line(item: ZnodeItem) -> ZnodeLine:
+def to_line(item: ZnodeItem, *, include_mtime: bool = False) -> ZnodeLine:
     text = None
     binary = None
     if item.data is not None:
@@ -323,6 +330,7 @@ def to_line(item: ZnodeItem) -> ZnodeLine:
         sequence_counter=counter,
         missing_reason=item.missing_reason,
         missing_acl=is_acl_missing,
+        mtime=item.mtime_ms if include_mtime else 0,
     )
 
 

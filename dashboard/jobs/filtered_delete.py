@@ -23,7 +23,6 @@ from dashboard.jobs.subtree import (
     ZnodeItem,
     has_hidden_digests,
     is_below,
-    is_same_acl,
     join_path,
     name_of,
     parent_of,
@@ -90,8 +89,8 @@ class HistoryCheck:
     def __init__(self, client: BridgeClient, root: str, zxid: int) -> None:
         self._pages = client.iterate_past_pages(root, hex(zxid + 1))
         self._recorded: dict[str, ZnodeItem] = {}
-        # Each current ACL takes a request of its own, so they are read only as far as there are ACLs to compare.
-        self._acl_pages = client.iterate_pages(root, data=False)
+        # Each current ACL takes a request of its own, so they are read only as far as the history has the znodes.
+        self._acl_pages = client.iterate_pages(root, data=False, in_place=True)
         self._acls: dict[str, list[AclEntry] | None] = {}
         self._last_acl_key: str | None = None
         self._last_key = ""
@@ -115,8 +114,8 @@ class HistoryCheck:
             self._missing_root = item.path
             return
         match.restorable_data += recorded.mzxid == item.mzxid
-        if recorded.acl and not has_hidden_digests(recorded.acl):
-            match.restorable_acls += is_same_acl(recorded.acl, await self._read_acl(item.path) or [])
+        if item.kind != "ephemeral" and (acl := await self._read_acl(item.path)):  # The deletion will record it.
+            match.restorable_acls += not has_hidden_digests(acl)
 
     async def aclose(self) -> None:
         await self._acl_pages.aclose()

@@ -95,7 +95,7 @@ class Move(Transfer):
         """Move the subtree in one transaction. If that is not possible, change nothing and return False."""
         if self._planned_counts["create"] + self._summary.parent_count > MAX_ATOMIC_ZNODES:
             return False
-        writes: list[Write] = await self._build_parent_writes()
+        writes: list[Write] = list(self._parent_writes)
         size_bytes = 0
         async for step, decision in self._iterate_approved():
             size_bytes += len(decision.znode.data or b"")
@@ -105,6 +105,7 @@ class Move(Transfer):
         writes += [build_delete(self._origin, step) async for step in self._deletes]
         if sum(estimate_size(write.op) for write in writes) > MAX_BATCH_BYTES:
             return False
+        await self._applier.record_acls([write.op for write in writes], may_have_changed=False)
         for _, error in await self._applier.send(writes, atomic=True):
             # Fall back to batches if a copied ACL forbids creating the children, or if jute.maxbuffer is too low.
             if error.code in ("acl-denied", "too-large"):

@@ -14,7 +14,7 @@ from dashboard.jobs.subtree import join_path
 from dashboard.jobs.write_warnings import UNCHECKED_WARNING, WriteWarningCheck
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import SubtreeCount
-from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
+from zkbridge.protocol.status import ACLS_NOT_RECORDED_NOTE, NOT_RECORDING_NOTE, NOT_RESTORABLE_NOTE
 
 WRITE_STATUSES = ("create", "overwrite", "delete")
 
@@ -26,6 +26,7 @@ class PlanSummary(msgspec.Struct):
         notes: Sentences that end the message of both jobs, each with a leading space.
         obstacle: Why the plan cannot be applied.
         parent_count: The number of missing ancestors to create.
+        inherited_from: The czxid and aversion of the nearest existing ancestor, if new znodes inherit its ACL.
         request: The ``endpoint`` and the ``parameters`` that apply the plan. Only its author may see them.
     """
 
@@ -34,6 +35,7 @@ class PlanSummary(msgspec.Struct):
     notes: str = ""
     obstacle: ErrorInfo | None = None
     parent_count: int = 0
+    inherited_from: tuple[int, ...] = ()
     request: dict[str, Any] = {}
 
 
@@ -103,6 +105,8 @@ class SubtreeOperation(ABC):
         await self._deletes.flush()
         if self._deletes.page_count and self._context.client.is_on_demand:
             message += f" {NOT_RESTORABLE_NOTE}"
+        elif self._deletes.page_count and not await self._context.client.is_recording():
+            message += f" {NOT_RECORDING_NOTE}"
         if self._context.client.is_on_demand and any(self._report.counts[status] for status in WRITE_STATUSES):
             self._warnings.messages.append(UNCHECKED_WARNING)
         summary = self._summary
@@ -129,6 +133,8 @@ class SubtreeOperation(ABC):
         self._report.fields["zxid"] = await self._context.client.read_zxid(self._root)
         await self._apply()
         self._applier.raise_if_conflicts()
+        if self._applier.has_unrecorded_acls:
+            self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
         return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
 
     async def _count_root(self) -> SubtreeCount:

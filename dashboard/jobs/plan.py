@@ -27,7 +27,8 @@ class Step(msgspec.Struct, frozen=True, array_like=True, gc=False):
         revision: The znode as the dry run saw it. None if it did not exist, or is skipped.
         source: The revision of the znode that it is copied from, if that must not change.
         group: Steps with the same number are skipped together after a conflict. Numbers start at 0.
-        checksum: Stands in for ``source`` if that is a znode from the history, which has no revision.
+        checksum: Stands in for ``source`` if that is a znode from the history, which has no revision. It also
+            identifies an inherited ACL.
         copy_version: For the deletion of a moved znode, the version that its copy must have.
     """
 

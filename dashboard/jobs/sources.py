@@ -7,7 +7,8 @@ import gzip
 import zlib
 from codecs import BOM_UTF8
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
-from contextlib import aclosing
+from contextlib import aclosing, suppress
+from datetime import UTC, datetime
 from itertools import chain
 from typing import BinaryIO, Protocol
 
@@ -122,6 +123,9 @@ class FileSource:
     """A file that was exported by Zooscope or by another tool. The file may be gzipped.
 
     Iteration raises `JobFailedError` if the file is invalid.
+
+    Attributes:
+        stale_since: If the file holds a last known state, when that was current, in Unix ms. Valid after iterating.
     """
 
     hidden_acl_reason = "the file lacks it or its password digests"
@@ -133,6 +137,7 @@ class FileSource:
         self.is_partial = True
         self._bytes_read = 0  # Counted after decompression.
         self._original_path = ""
+        self.stale_since: float | None = None
 
     async def get_original_path(self) -> str:
         """Return the path that the subtree was exported from, or "" if the file does not record it.
@@ -178,6 +183,10 @@ class FileSource:
         self.acl = self.acl and reader.header.acl
         self.is_partial = reader.header.partial
         self._original_path = reader.header.path
+        with suppress(ValueError, OverflowError):
+            self.stale_since = (
+                datetime.fromisoformat(reader.header.stale_since or "").astimezone(UTC).timestamp() * 1000
+            )
         return iter(reader)
 
     def _read_batch(self, items: Iterator[ZnodeItem]) -> list[ZnodeItem]:

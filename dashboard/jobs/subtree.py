@@ -47,6 +47,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     # These are 0 unless the znode was read from the ensemble.
     czxid: int = 0
     pzxid: int = 0
+    # The time of the last write, or 0 if it is unknown.
     mtime_ms: int = 0
     is_stat_withheld: bool = False
 

@@ -15,6 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboard.core.acl import mask_digest
+from dashboard.core.ages import format_age
 from dashboard.jobs.applier import Change, Side, Write, estimate_size, find_change
 from dashboard.jobs.candidates import Candidate, SkipReason, format_skipped, open_spool
 from dashboard.jobs.context import (
@@ -22,20 +23,23 @@ from dashboard.jobs.context import (
     JobFailedError,
     format_size,
     format_uncopyable_acls,
+    format_utc,
     format_with_verb,
     format_znodes,
     is_system_path,
 )
+from dashboard.jobs.new_acls import AclReview, ParentAcl
 from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
-from dashboard.jobs.sources import HistorySource, LiveSource, Source
+from dashboard.jobs.sources import FileSource, HistorySource, LiveSource, Source
 from dashboard.jobs.subtree import (
     ZnodeItem,
     has_hidden_digests,
     has_masked_digests,
     is_below,
     is_same_acl,
+    is_unknown_acl,
     join_path,
     merge_by_path,
     parent_of,
@@ -43,9 +47,10 @@ from dashboard.jobs.subtree import (
 )
 from dashboard.jobs.tree_writer import TreeWriter
 from dashboard.live.bridge_connection import CallError
+from zkbridge.common.abbreviation import abbreviate
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry, Operation
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, Operation
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
@@ -56,6 +61,12 @@ from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 Difference = Literal[
     "data", "acl", "kind", "unreadable", "ephemeral", "secret", "withheld", "digests", MissingDataReason
 ]
+
+FallbackAcl = Literal["fail", "inherit", "open"]
+
+AclOrigin = Literal["source", "inherit", "open", "unchanged"]
+
+UNKNOWN_PARENT = ParentAcl(list(UNKNOWN_ACL), (), list(UNKNOWN_ACL))
 
 _NON_EPHEMERAL_KINDS: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
 
@@ -77,24 +88,37 @@ class TransferRules(msgspec.Struct, frozen=True):
     Attributes:
         existing: How to handle existing znodes that differ.
         ephemerals: Ephemeral znodes belong to other sessions, so they can only be skipped or made persistent.
-        acl: Whether to copy ACLs. If false, new znodes get the open ACL.
+        acl: Whether to copy ACLs. If false, the source counts as having none.
+        fallback_acl: What a new znode gets if its ACL cannot be copied. If the source has no ACLs by design, "fail"
+            means "inherit".
     """
 
     existing: Literal["fail", "skip", "overwrite"] = "fail"
     ephemerals: Literal["skip", "persistent"] = "skip"
     acl: bool = True
+    fallback_acl: FallbackAcl = "fail"
 
 
 class Decision(msgspec.Struct, frozen=True):
     """What to do with one znode, and how it differs from the existing one.
 
-    The action "no-acl" means that the znode cannot be written because the password digests in its ACL cannot be copied.
+    The action "no-acl" means that the znode cannot be written because its ACL is not fully known. "different" means
+    that an existing znode differs, and that the user has chosen to keep it.
+
+    Attributes:
+        acl_origin: Where the ACL of ``znode`` comes from. "unchanged" is an existing znode's, instead of the source's.
     """
 
-    action: Literal["create", "overwrite", "same", "skip", "conflict", "no-acl"]
+    action: Literal["create", "overwrite", "same", "skip", "different", "conflict", "no-acl"]
     znode: ZnodeItem
     target: ZnodeItem | None
     differs: list[Difference] = []
+    acl_origin: AclOrigin = "source"
+    parent: ParentAcl = UNKNOWN_PARENT
+
+    @property
+    def sets_acl(self) -> bool:
+        return self.action == "create" or (self.action == "overwrite" and "acl" in self.differs)
 
     @property
     def path(self) -> str:
@@ -117,11 +141,43 @@ class Planner:
     plan would reveal whether the digests match.
     """
 
-    def __init__(self, rules: TransferRules) -> None:
+    def __init__(self, rules: TransferRules, parent: ParentAcl) -> None:
         self._rules = rules
         self._skipped_root: str | None = None
+        # One for each ancestor of the current znode, starting with the parent of the destination.
+        self._parents = [parent]
 
     def decide(self, source: ZnodeItem, target: ZnodeItem | None) -> Decision:
+        depth = source.path.count("/") + 1 if source.path else 0
+        del self._parents[depth + 1 :]
+        parent = self._parents[-1]
+        origin, acl = self._choose_acl(source, target, parent)
+        decision = replace(self._compare(replace(source, acl=acl), target), acl_origin=origin, parent=parent)
+        surviving = parent.surviving if target is None else target.acl or list(UNKNOWN_ACL)
+        if target is not None and not decision.sets_acl:
+            self._parents.append(ParentAcl(surviving, (target.czxid, target.aversion), surviving))
+        else:
+            self._parents.append(parent if origin == "inherit" else ParentAcl(acl or list(UNKNOWN_ACL), (), surviving))
+        return decision
+
+    def _choose_acl(
+        self, source: ZnodeItem, target: ZnodeItem | None, parent: ParentAcl
+    ) -> tuple[AclOrigin, list[AclEntry] | None]:
+        """Return the ACL that the znode should have, or None to leave an existing one alone."""
+        fallback = self._rules.fallback_acl
+        if self._rules.acl and source.acl is not None:
+            acl = source.acl or list(UNKNOWN_ACL)
+            if not _find_digest_problems(acl):
+                return "source", acl
+            if target is not None and (fallback != "fail" or is_unknown_acl(acl)):
+                return "unchanged", None
+            if fallback == "fail":
+                return "source", acl
+        elif target is not None:
+            return "source", None
+        return ("open", list(OPEN_ACL)) if fallback == "open" else ("inherit", parent.acl)
+
+    def _compare(self, source: ZnodeItem, target: ZnodeItem | None) -> Decision:
         znode = self._build_desired(source)
         is_under_skipped = self._is_under_skipped_root(source.path)
         if znode is None or is_under_skipped:
@@ -144,7 +200,7 @@ class Planner:
         if not differs:
             return Decision("same", znode, target)
         if self._rules.existing == "skip":
-            return Decision("skip", znode, target, differs)
+            return Decision("different", znode, target, differs)
         if "acl" in differs:
             differs += digest_problems
         if self._rules.existing == "fail" or {"kind", "unreadable"}.intersection(differs):
@@ -169,8 +225,7 @@ class Planner:
         if source.unreadable or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
         kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
-        acl = source.acl if self._rules.acl else None
-        return replace(source, kind=kind, owner="", acl=acl)
+        return replace(source, kind=kind, owner="")
 
 
 def _find_digest_problems(acl: Sequence[AclEntry]) -> list[Difference]:
@@ -210,11 +265,24 @@ def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
 
 PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
 
-WITHOUT_ACLS_HINT = "To continue, exclude ACLs. Any client can then modify the new znodes until you set their ACLs."
+FALLBACK_ACL_HINT = (
+    "Choose a fallback ACL for them: inherit the parent's, which may be less strict than their own was, or open, which "
+    "lets any client read and modify them."
+)
+
+NO_INHERITANCE_HINT = (
+    "Create them with an ACL of your own first, or choose the fallback ACL open, which lets any client read and "
+    "modify them."
+)
 
 RESTRICTED_DATA_WARNING = (
     "Some of this data is for admins only, because an ACL made it unreadable. That ACL is not restored, so other "
     "clients and users may be able to read the restored data. Set the ACL again afterward."
+)
+
+RECOVERY_WARNING = (
+    "A restarted application may have re-created the znodes that differ, and may fail until they have their old "
+    "state, as Kafka does with a new cluster ID. Stop the application before you overwrite them."
 )
 
 EARLIER_DELETIONS_WARNING = (
@@ -227,7 +295,7 @@ ARCHIVED_DATA_WARNING = (
     "Descendants may be missing. If the search for deleted znodes finds one, restore it separately."
 )
 
-# The reasons for skipping a znode, other than the user's choice to keep existing ones.
+# The reasons for skipping a znode.
 SKIP_REASON_LABELS = {
     "ephemeral": "ephemeral",
     "unreadable": "unreadable",
@@ -252,6 +320,7 @@ SOURCE_IS_INCOMPLETE = ErrorInfo(
 
 # The number of new paths listed in the summary of a dry run.
 MAX_NAMED_ZNODES = 3
+MAX_NAMED_PATH_CHARACTERS = 200
 
 
 class Transfer(SubtreeOperation):
@@ -288,7 +357,11 @@ class Transfer(SubtreeOperation):
         self._topmost_parent = topmost_parent
         self._cluster_suffix = f" on {cluster}" if cluster else ""
         self._writer = TreeWriter(self._applier)
+        self._parent = UNKNOWN_PARENT
+        self._parent_writes: list[Write] = []
         # The remaining attributes serve the dry run.
+        self._acls = AclReview()
+        self._first_different_paths: list[str] = []
         self._first_new_paths: list[str] = []
         self._largest_op: tuple[int, Operation | None] = (0, None)
         self._source_count = 0
@@ -302,12 +375,19 @@ class Transfer(SubtreeOperation):
         self._extra_keep_reason: SkipReason | None = None
         self._retained_extra_counts: Counter[SkipReason] = Counter()
 
+    @property
+    def _stale_since(self) -> float | None:
+        return self._source.stale_since if isinstance(self._source, FileSource) else None
+
     async def _plan(self) -> str:
-        parent_operations = await self._plan_missing_parents()
+        parent_operations = await self._read_ancestors()
+        for op in parent_operations:
+            self._acls.add_inherited(op.path, op.acl)
+            self._summary.inherited_from = self._parent.identity
         parent_path = parent_of(self._root) or "/"
         parent = await self._context.client.get_znode(parent_path)
         counters = SequenceCounterCheck(parent_path, parent.sequence_counter if parent else 0)
-        planner = Planner(self._rules)
+        planner = Planner(self._rules, self._parent)
         with open_spool() as spool:
             async for source, target in self._iterate_pairs():
                 self._on_checked(1)
@@ -328,6 +408,11 @@ class Transfer(SubtreeOperation):
             self._warnings.messages.append(ARCHIVED_DATA_WARNING)
         if isinstance(self._source, HistorySource) and self._source.follows_deletions:
             self._warnings.messages.append(EARLIER_DELETIONS_WARNING)
+        if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
+            self._warnings.messages.append(RECOVERY_WARNING)
+        self._warnings.messages += await self._acls.list_warnings(self._context.client, self._root)
+        if inherited := self._acls.list_inherited():
+            self._report.fields["inherited_acls"] = inherited
         if largest_op := self._largest_op[1]:
             await self._check_operation_size(largest_op)
         self._report.fields |= counters.report()
@@ -349,7 +434,12 @@ class Transfer(SubtreeOperation):
         self._unlisted_count += znode.unlisted
         if znode.unlisted or (znode.unreadable and znode.kind != "ephemeral"):
             self._report.is_incomplete = True
-        self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same")
+        if decision.action == "different" and len(self._first_different_paths) < MAX_NAMED_ZNODES:
+            self._first_different_paths.append(abbreviate(join_path(self._root, znode.path), MAX_NAMED_PATH_CHARACTERS))
+        mtimes = (znode.mtime_ms, decision.target.mtime_ms) if decision.target and self._stale_since else ()
+        self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same", mtimes=mtimes)
+        if decision.action in ("create", "overwrite"):
+            self._review_acl(decision)
         self._first_decisions.setdefault(decision.action, decision)
         step = self._build_step(decision)
         for write in self._build_writes(step, decision):
@@ -358,21 +448,35 @@ class Transfer(SubtreeOperation):
                 self._largest_op = (size_bytes, write.op)
         await self._writes.add(step)
 
+    def _review_acl(self, decision: Decision) -> None:
+        path = join_path(self._root, decision.path)
+        if decision.acl_origin == "inherit":
+            self._acls.add_inherited(path, decision.parent.acl)
+            if decision.parent is self._parent:
+                self._summary.inherited_from = self._parent.identity
+        elif decision.acl_origin != "source":
+            self._acls.add_concern(decision.acl_origin, path)
+        elif decision.sets_acl and self._live_source is None:
+            self._acls.add_recorded(path, decision.znode.acl or [], decision.parent)
+
     def _build_step(self, decision: Decision) -> Step:
         action = decision.action
-        if action == "skip" or action == "conflict" or action == "no-acl":  # noqa: PLR1714
+        if action == "skip" or action == "different" or action == "conflict" or action == "no-acl":  # noqa: PLR1714
             return Step("skip", decision.path)
         revision = decision.target.revision if decision.target else None
         if revision and not self._delete_extra:
             revision = replace(revision, pzxid=None)
         is_source_fixed = self._live_source is not None and not self._include_changes
         source = decision.znode.revision if is_source_fixed else None
-        return Step(action, decision.path, revision, source, checksum=self._compute_checksum(decision.znode))
+        return Step(action, decision.path, revision, source, checksum=self._compute_checksum(decision))
 
-    def _compute_checksum(self, znode: ZnodeItem) -> int:
-        """Identify the state of a past znode. It can change if the history has not reached the position yet."""
-        is_past = isinstance(self._source, HistorySource)
-        return zlib.crc32(msgspec.msgpack.encode((znode.mzxid, znode.acl))) if is_past else 0
+    def _compute_checksum(self, decision: Decision) -> int:
+        """Identify an inherited ACL, and a past znode, which changes if the history had not reached the position."""
+        state: list[object] = [*decision.parent.identity] if decision.acl_origin == "inherit" else []
+        if isinstance(self._source, HistorySource):
+            acl = decision.znode.acl if decision.sets_acl else None
+            state += [decision.znode.mzxid, *map(mask_digest, acl or ())]  # A plan must not help to guess a password.
+        return zlib.crc32(msgspec.msgpack.encode(state)) if state else 0
 
     def _build_writes(self, step: Step, decision: Decision) -> list[Write]:
         znode = decision.znode
@@ -432,6 +536,7 @@ class Transfer(SubtreeOperation):
         await self._applier.delete(self._target, self._deletes)
 
     async def _check_writes(self) -> None:
+        await self._check_ancestors()
         new_root: str | None = None
         async for steps in self._writes.iterate_pages():
             targets = []
@@ -445,17 +550,19 @@ class Transfer(SubtreeOperation):
                 await self._applier.check(self._live_source, [(step, step.source) for step in steps if step.source])
 
     async def _write(self) -> None:
-        await self._applier.write(await self._build_parent_writes())
+        await self._applier.write(self._parent_writes)
         async with self._writer:
             async for (step, decision), following in with_next(self._iterate_approved()):
                 has_children = following is not None and is_below(following[0].path, step.path)
                 await self._writer.add(step.path, self._build_writes(step, decision), has_children=has_children)
 
-    async def _build_parent_writes(self) -> list[Write]:
-        operations = await self._plan_missing_parents()
+    async def _check_ancestors(self) -> None:
+        operations = await self._read_ancestors()
         if len(operations) > self._summary.parent_count:
             self._stop(self._target, "", "parent-deleted")
-        return [Write(op, Step("create", ""), self._target, "") for op in operations]
+        if self._summary.inherited_from not in ((), self._parent.identity):
+            self._stop(self._target, "", "parent-acl-changed")
+        self._parent_writes = [Write(op, Step("create", ""), self._target, "") for op in operations]
 
     async def _iterate_approved(self) -> AsyncIterator[tuple[Step, Decision]]:
         """Pair the steps with the source's znodes. Raise `JobFailedError` at the first that departs from the plan."""
@@ -486,9 +593,10 @@ class Transfer(SubtreeOperation):
         if step.source and (change := find_change(step.source, decision.znode.revision)):
             self._stop(source, step.path, change)
         is_included = self._include_changes and decision.action in ("overwrite", "same")
-        if (decision.action != step.action and not is_included) or step.checksum != self._compute_checksum(
-            decision.znode
-        ):
+        is_same_state = step.checksum == self._compute_checksum(decision)
+        if not is_same_state and decision.acl_origin == "inherit":
+            self._stop(self._target, step.path, "parent-acl-changed")
+        if not is_same_state or (decision.action != step.action and not is_included):
             self._stop(source, step.path, "changed")
         self._report.counts["same"] += (decision.action == "same") - (step.action == "same")
 
@@ -517,37 +625,15 @@ class Transfer(SubtreeOperation):
         self._source.close()
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
-        """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again.
-
-        A new znode for which a file has no ACL gets that of its parent.
-        """
-        # The ACLs of the current znode's ancestors, starting with the parent of the destination.
-        acls = [await self._read_parent_acl()]
-        target_items = self._context.client.iterate_items(self._root, acl=self._rules.acl)
+        """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again."""
+        needs_acls = self._rules.acl or self._rules.fallback_acl != "open"
+        target_items = self._context.client.iterate_items(self._root, acl=needs_acls)
         async for source, target in merge_by_path(self._source.items(), target_items):
-            if source is not None:
-                if self._root == "/" and is_system_path(join_path("/", source.path)):
-                    continue
-                depth = source.path.count("/") + 1 if source.path else 0
-                del acls[depth + 1 :]
-                if target is None and source.acl is None:
-                    source = replace(source, acl=acls[-1])
-                acls.append((target or source).acl or list(UNKNOWN_ACL))
-            yield source, target
-
-    async def _read_parent_acl(self) -> list[AclEntry]:
-        """Return the ACL of the destination's nearest existing ancestor."""
-        client = self._context.client
-        path = parent_of(self._root) or "/"
-        while (parent := await client.get_znode(path, acl=True)) is None and path != "/":
-            path = parent_of(path) or "/"
-        acl = parent.acl if parent and parent.acl else list(UNKNOWN_ACL)
-        # Mask the digests unless the user can export the ancestor. Otherwise they would be copied to the destination,
-        # where the user may be able to read them.
-        return acl if await client.can_export(path) else [mask_digest(ace) for ace in acl]
+            if source is None or self._root != "/" or not is_system_path(join_path("/", source.path)):
+                yield source, target
 
     async def _iterate_decisions(self) -> AsyncIterator[Decision]:
-        planner = Planner(self._rules)
+        planner = Planner(self._rules, self._parent)
         async for source, target in self._iterate_pairs():
             self._context.raise_if_canceled()
             if source is not None:
@@ -560,8 +646,10 @@ class Transfer(SubtreeOperation):
         is_source = root is not None and (root.czxid, root.mtime_ms) == (extra.czxid, extra.mtime_ms)
         return "source" if is_source else None
 
-    async def _plan_missing_parents(self) -> list[Operation]:
-        """Return the operations that create missing ancestors. These inherit the nearest existing ancestor's ACL."""
+    async def _read_ancestors(self) -> list[Operation]:
+        """Read the ACL of the nearest existing ancestor, and return the operations that create the others with it."""
+        if self._root == "/":  # A missing chroot is created like any other znode, but cannot inherit an ACL.
+            return []
         missing: list[str] = []
         ancestor_path = parent_of(self._root) or "/"
         while (ancestor := await self._context.client.get_znode(ancestor_path, acl=True)) is None:
@@ -580,12 +668,21 @@ class Transfer(SubtreeOperation):
                 "cannot fully read."
             )
             raise JobFailedError(ErrorInfo("bad-acl", message, "Create it first."))
+        acl = ancestor.acl or list(UNKNOWN_ACL)
+        # Mask the digests unless the user can export the ancestor. Otherwise they would be copied to the destination,
+        # where the user may be able to read them.
+        if ancestor.acl and not await self._context.client.can_export(ancestor_path):
+            acl = [mask_digest(ace) for ace in acl]
+        self._parent = ParentAcl(acl, (ancestor.czxid, ancestor.aversion), acl)
         return [Operation("create", path, acl=ancestor.acl or []) for path in missing]
 
     def _check_can_create_parent(self, path: str) -> None:
         """Raise `JobFailedError` unless the job is allowed to create this missing ancestor."""
         message = f"The parent {path} does not exist"
-        if self._topmost_parent is None or path == "/":
+        if path == "/":
+            hint = "Restore or import / instead, which creates it with its recorded ACL, or create it with zkCli.sh."
+            raise JobFailedError(ErrorInfo("no-znode", "The chroot does not exist.", hint))
+        if self._topmost_parent is None:
             raise JobFailedError(ErrorInfo("no-znode", f"{message}.", 'Create it first, or send "parents": true.'))
         if not prefixes.covers(self._topmost_parent, path):
             raise JobFailedError(
@@ -628,25 +725,31 @@ class Transfer(SubtreeOperation):
         if (first := self._first_decisions.get("no-acl")) is None:
             return None
         is_hidden = first.differs[-1] == "secret"
-        permission_reason = "copying password digests requires the subtree.export permission at the source"
-        message = format_uncopyable_acls(
-            self._report.counts["no-acl"], self._source.hidden_acl_reason if is_hidden else permission_reason
-        )
-        return ErrorInfo("bad-acl" if is_hidden else "not-permitted", message, WITHOUT_ACLS_HINT)
+        code = "bad-acl" if is_hidden else "not-permitted"
+        count = self._report.counts["no-acl"]
+        permission_reason = "copying password digests requires the subtree.export permission"
+        if first.acl_origin == "inherit":
+            reason = "Zooscope cannot fully read it" if is_hidden else permission_reason
+            message = f"{format_znodes(count)} cannot inherit the parent's ACL, because {reason}."
+            return ErrorInfo(code, message, NO_INHERITANCE_HINT)
+        reason = self._source.hidden_acl_reason if is_hidden else f"{permission_reason} at the source"
+        return ErrorInfo(code, format_uncopyable_acls(count, reason), FALLBACK_ACL_HINT)
 
     def _format_planned_counts(self) -> str:
         counts = self._report.counts
+        conflicts = f", {format_with_verb(counts['conflict'], 'is', 'are')} in conflict"
         deletions = f" and {counts['delete']:,} deleted" if "delete" in counts else ""
         return (
             f"{format_znodes(counts['create'])} would be created{self._cluster_suffix}, "
             f"{counts['overwrite']:,} overwritten{deletions}; "
             f"{format_with_verb(counts['same'], 'is', 'are')} identical, "
-            f"{counts['skip']:,} would be skipped, "
-            f"{format_with_verb(counts['conflict'], 'is', 'are')} in conflict."
+            f"{counts['skip']:,} would be skipped{'' if counts['different'] else conflicts}."
         )
 
     def _format_dry_run(self, parent_operations: Sequence[Operation]) -> str:
         message = self._format_planned_counts()
+        if (since := self._stale_since) is not None:
+            message = f"The file has the state of {format_utc(since)}, {format_age(since)} ago. {message}"
         if self._include_changes:
             message += " Later changes to the source would be copied too"
             message += ", even over identical znodes." if self._rules.existing == "overwrite" else "."
@@ -670,6 +773,9 @@ class Transfer(SubtreeOperation):
         counts = self._skip_counts
         reasons = [f"{counts[reason]:,} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]]
         notes = f" {format_znodes(counts.total(), 'is', 'are')} skipped ({', '.join(reasons)})." if reasons else ""
+        if different_count := self._report.counts["different"]:
+            paths = ", ".join(self._first_different_paths) + (", …" if different_count > MAX_NAMED_ZNODES else "")
+            notes += f" {format_znodes(different_count, 'remains', 'remain')} different from the source: {paths}."
         if self._unlisted_count:
             notes += f" This omits {format_znodes(self._unlisted_count)} that Zooscope cannot list."
         if extra_count := self._report.counts["extra"]:

@@ -12,7 +12,7 @@ from dashboard.jobs.candidates import SkipReason
 from dashboard.jobs.context import JobContext, JobFailedError, format_with_verb
 from dashboard.jobs.sources import BATCH_BYTES, BATCH_SIZE
 from dashboard.jobs.subtree import ZnodeItem
-from dashboard.jobs.transfer import Transfer, TransferRules
+from dashboard.jobs.transfer import FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name, is_ignored
 from zkbridge.protocol.base import ErrorInfo
 
@@ -22,7 +22,7 @@ class ZipSource:
 
     acl = False
     is_partial = False
-    hidden_acl_reason = "Zooscope cannot fully read the ACL of the parent"
+    hidden_acl_reason = "a zip has no ACLs"
 
     def __init__(self, file: BinaryIO, directory: str = "") -> None:
         self._file = file
@@ -69,11 +69,7 @@ def _read_batch(items: Iterator[ZnodeItem]) -> list[ZnodeItem]:
 
 
 class DirectoryUpload(Transfer):
-    """Write the files in a zip to a subtree. Existing data is overwritten, but existing ACLs never change.
-
-    Args:
-        inherit_acls: Give each new znode the ACL of its parent, instead of the open ACL.
-    """
+    """Write the files in a zip to a subtree. Existing data is overwritten, but existing ACLs never change."""
 
     def __init__(
         self,
@@ -81,7 +77,7 @@ class DirectoryUpload(Transfer):
         source: ZipSource,
         destination: str,
         *,
-        inherit_acls: bool = True,
+        fallback_acl: FallbackAcl = "inherit",
         delete_extra: bool = False,
         topmost_parent: str | None = None,
     ) -> None:
@@ -89,7 +85,7 @@ class DirectoryUpload(Transfer):
             context,
             source,
             destination,
-            TransferRules("overwrite", acl=inherit_acls),
+            TransferRules("overwrite", acl=False, fallback_acl=fallback_acl),
             "Wrote",
             delete_extra=delete_extra,
             topmost_parent=topmost_parent,

@@ -147,8 +147,14 @@ def test_deleted_subtree_is_found_and_restored(admin: Page, client: KazooClient)
     admin.find(".search-deleted button", "/orders").first.click()
     admin.find(".history [data-kind=deleted]").get_by_role("button", name="Restore").click()
     dialog = admin.find("dialog[open]")
-    expect(dialog.get_by_label("Include ACLs")).not_to_be_checked()  # Watches do not reveal ACLs, so none are recorded.
-    dialog.get_by_role("button", name="Restore 3 znodes").click()
+    restore, inherit = (
+        dialog.get_by_role("button", name="Restore 3 znodes"),
+        dialog.get_by_role("radio", name="inherit"),
+    )
+    expect(restore.or_(inherit)).to_be_visible()
+    if inherit.is_visible():  # Unless the machine is very slow, the znodes were too short-lived to have recorded ACLs.
+        inherit.check()
+    restore.click()
     expect(dialog.get_by_role("button", name="Show in tree")).to_be_visible()
     assert {path: client.get(path)[0] for path in values} == values
 

@@ -305,6 +305,12 @@ class Mirror:
                 await finished.wait()
         return self.is_live and generation == self._session.generation
 
+    def reread(self, paths: Iterable[str]) -> None:
+        """Start reading znodes whose ACL may have changed, which no watch reports."""
+        if self.is_live and not self._uses_stream and (known := [path for path in paths if path in self._tree]):
+            self.self_check.request_stats(known)
+            self._start_self_check()
+
     def accept_data_loss(self) -> None:
         """Accept the current state of an ensemble that has lost changes, even if it is older than the tree."""
         self._data_loss = None

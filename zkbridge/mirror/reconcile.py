@@ -349,7 +349,7 @@ def _entries_without_events(
     """Return entries for differences that triggered no event, such as changes to ACLs or to unreadable znodes."""
     result = []
     for path, difference in changed.items():
-        if path in indexes_by_path or pending.has_event(path):
+        if (path in indexes_by_path or pending.has_event(path)) and not _has_new_acl(difference):
             continue
         entry = _entry_for_difference(
             difference, now, include_children=path not in last_child_event and not pending.has_child_event(path)
@@ -358,6 +358,13 @@ def _entries_without_events(
             entry.is_inferred = difference.old is None  # The znode may have existed for a long time.
             result.append(entry)
     return result
+
+
+def _has_new_acl(difference: Difference) -> bool:
+    old, new = difference.old, difference.new
+    if old is None or new is None or old.is_unreadable or new.is_unreadable:
+        return False
+    return old.czxid == new.czxid and old.aversion != new.aversion
 
 
 def _entry_for_difference(difference: Difference, now: Ms, *, include_children: bool) -> ChangeEntry | None:

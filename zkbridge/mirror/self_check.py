@@ -54,6 +54,11 @@ class SelfCheck:
         self._requested.update(dict.fromkeys(paths))
         self._callbacks.append(callback)
 
+    def request_stats(self, paths: Iterable[str]) -> None:
+        """Read these znodes in the next batch. `request` may only list their children, which returns no Stat."""
+        self._new_children.update(paths)
+        self.request((), lambda: None)
+
     def cancel(self) -> None:
         """Drop all requests and call their callbacks. Use this when there is no connection to ZooKeeper."""
         self._requested.clear()

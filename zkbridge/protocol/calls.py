@@ -101,6 +101,7 @@ SUBTREE_COUNT = _declare("subtree.count", editing.CountSubtree, editing.SubtreeC
 SUBTREE_PAGE = _declare("subtree.page", editing.ReadSubtreePage, editing.SubtreePage, timeout_seconds=60)
 SUBTREE_REVISIONS = _declare("subtree.revisions", editing.ReadRevisions, editing.Revisions)
 SUBTREE_CHECK = _declare("subtree.check", editing.ApplyBatch, editing.BatchResult)
+SUBTREE_DIGESTS = _declare("subtree.digests", editing.CheckDigests, editing.CheckedDigests)
 SUBTREE_APPLY = _declare("subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True)
 
 # History
@@ -108,6 +109,7 @@ EVENTS_READ = _declare("events.read", events.ReadEvents, events.Events)
 HISTORY_READ = _declare("history.read", history.ReadHistory, history.History)
 HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.PastSubtreePage, timeout_seconds=60)
 HISTORY_DIFF = _declare("history.diff", history.ReadDiff, history.DiffPage, timeout_seconds=60)
+HISTORY_ACLS = _declare("history.acls", history.RecordAcls, history.RecordedAcls)
 HISTORY_TOPIC = _declare("history.topic", history.ReadTopic, history.PastTopic)
 RECORDING_READ = _declare("recording.read", recording.ReadSegment, recording.EncodedSegment)
 RECORDING_OVERVIEW = _declare("recording.overview", recording.ReadRecordingOverview, recording.RecordingOverview)

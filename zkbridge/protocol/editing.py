@@ -99,6 +99,8 @@ class WriteResult(Message, frozen=True):
     zxid: Hex = ""
     created_parents: list[Path] = []
     write_warning: WriteWarning | None = None
+    history_warning: str = ""
+    """Why a deletion may not be fully restorable."""
 
 
 class ReadZnode(Request, frozen=True):
@@ -273,7 +275,7 @@ class SubtreeEntry(Message, frozen=True, gc=False):
     mtime: int = 0
     """The time of the last write, in Unix ms on the leader's clock.
 
-    Entries that come from the history have neither ``mtime`` nor ``pzxid``.
+    Entries that come from the history have no ``pzxid``.
     """
     is_stat_withheld: bool = False
     """Whether the Stat, and thus ``unlisted``, is only the last known one."""
@@ -300,6 +302,18 @@ class SubtreePage(Message, frozen=True):
 
 
 MAX_REVISION_PATHS = 5_000
+MAX_CHECKED_DIGESTS = 1_000
+
+
+class CheckDigests(Request, frozen=True):
+    """``subtree.digests``: compare the IDs of ``digest`` ACL entries with Zooscope's own credentials."""
+
+    ids: Annotated[list[str], Meta(max_length=MAX_CHECKED_DIGESTS)]
+
+
+class CheckedDigests(Message, frozen=True):
+    has_outdated: bool
+    """Whether an ID has Zooscope's username with another password."""
 
 
 class ReadRevisions(Request, frozen=True):

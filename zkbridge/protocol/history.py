@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta
 
 from zkbridge.protocol.base import INTERNAL, Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath, full_match
-from zkbridge.protocol.editing import AclEntry, SubtreeEntry
+from zkbridge.protocol.editing import MAX_REVISION_PATHS, AclEntry, SubtreeEntry
 from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
 from zkbridge.protocol.znodes import MissingDataReason
 
@@ -102,6 +102,23 @@ class History(PastValues, frozen=True):
     changes: list[PastChange]
     horizon: Hex = "0x0"
     """The zxid after which retention has removed no change."""
+    recorded_until: Ms = 0
+    """The time at which the history ends."""
+
+
+class RecordAcls(Request, frozen=True):
+    """``history.acls``: record the missing ACLs of znodes that are about to be deleted.
+
+    Without ``paths``, the result only says whether the history is being recorded.
+    """
+
+    paths: Annotated[list[Path], Meta(max_length=MAX_REVISION_PATHS)]
+    may_have_changed: bool = True
+    """Whether to look for ACL changes first. A plan need not, because its dry run did, and later ones are conflicts."""
+
+
+class RecordedAcls(Message, frozen=True):
+    is_complete: bool
 
 
 class ReadDiff(ReadValues, frozen=True):

@@ -32,6 +32,8 @@ TREE_TOO_LARGE = "tree-too-large"
 ON_DEMAND = "on-demand"
 
 NOT_RESTORABLE_NOTE = "In on-demand mode, deleted znodes cannot be restored, so export them first if you may need them."
+NOT_RECORDING_NOTE = "The history is not being recorded, so this deletion may not be restorable."
+ACLS_NOT_RECORDED_NOTE = "Zooscope could not record every ACL before the deletion, so a restore may lack some."
 
 ACCEPT_HINT = (
     "To restore what was lost, or to continue without it, click Recover in the dashboard, or run "
@@ -100,6 +102,14 @@ class HistoryReach(Message, frozen=True):
     """Large values that were replaced up to this time remain only in the archive. Absent if they last like the rest."""
 
 
+class AclCoverage(Message, frozen=True):
+    """An estimate of how many znodes have their ACL in the history. Ephemeral znodes are not counted."""
+
+    recorded: int
+    """This includes the ACLs whose password digests the servers hide from Zooscope."""
+    total: int
+
+
 class Status(Message, frozen=True):
     """The connection state.
 
@@ -159,6 +169,10 @@ class Status(Message, frozen=True):
     """The ``status`` of the ``health`` topic."""
     history: HistoryReach | None = None
     """Absent while the history is disabled, empty or unavailable."""
+    acl_coverage: AclCoverage | None = None
+    """Absent while the history is not up to date."""
+    is_recording_stopped: bool = False
+    """Whether the change history is disabled, or cannot be written."""
     data_directory: DataDirectory | None = None
     """Set by ``zooscope datadir open``."""
     on_demand: ErrorInfo | None = None

@@ -91,6 +91,16 @@ class ClusterCredentials:
             identities.add(("sasl", self._cluster.sasl.user))
         return lambda acl: any("r" in entry.perms and (entry.scheme, entry.id) in identities for entry in acl)
 
+    def has_outdated_digest(self, ids: Iterable[str]) -> bool:
+        """Return whether the ID of a digest entry is known to name this user with another password."""
+        try:
+            user, _, password = self._read_digest().partition(":")
+        except SettingError:
+            return False
+        own_id = make_digest_acl_credential(user, password)
+        # Another length means that the servers do not use SHA-1 (DigestAuthenticationProvider.digestAlg).
+        return bool(user) and any(id.startswith(f"{user}:") and len(id) == len(own_id) and id != own_id for id in ids)
+
     async def authenticate(self, connection: WireConnection, host: str) -> None:
         """Log in on ``connection``. ``host`` is the server's name as it appears in the connect string.
 

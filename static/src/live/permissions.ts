@@ -40,10 +40,15 @@ export class PathPermissions {
   allowsInSubtree(permission: string, root: string): boolean {
     if (!this.allows(permission, root)) return false;
     if (READ_ONLY_PERMISSIONS.has(permission)) return true;
-    const protectedDescendants = this.protectedPrefixes.filter((protectedPath) => isInSubtree(root, protectedPath));
-    // An import skips the znodes in /zookeeper, so its subtree may contain that path.
-    if (permission === "subtree.import") return protectedDescendants.every((prefix) => prefix === SYSTEM_PATH);
-    return protectedDescendants.length === 0;
+    if (permission === "subtree.import") return !this.listImportObstacles(root).length;
+    return !this.protectedPrefixes.some((prefix) => isInSubtree(root, prefix));
+  }
+
+  /** Returns the protected paths that prevent an import. It skips /zookeeper, so its subtree may contain that path. */
+  listImportObstacles(root: string): string[] {
+    return this.protectedPrefixes.filter(
+      (prefix) => isInSubtree(prefix, root) || (isInSubtree(root, prefix) && prefix !== SYSTEM_PATH),
+    );
   }
 
   allowsAnywhere(permission: string): boolean {

@@ -116,6 +116,7 @@ def populate(page: Page, ensemble: RunningEnsemble) -> float:
         for cluster in ("watch", "stream"):
             page.wait_until("the secret is recorded", lambda: is_recorded(cluster, "/app/locked", CANARY.encode()))  # noqa: B023
             page.wait_until("the value is recorded", lambda: is_recorded(cluster, "/app/large", LARGE_VALUE))  # noqa: B023
+        page.wait_until("the ACLs are recorded", lambda: get(page, "/api/history?path=/app/guarded")[0]["acl"])
         earlier_ms = time.time() * 1000
         client.set_acls("/app/locked", [make_digest_acl("bob", "password", all=True)])
         client.set("/app/config", b"second")
@@ -176,7 +177,7 @@ def check_reads(page: Page) -> None:
     assert "data" not in get(page, "/c/bare/api/znodes?path=/app/large")
     assert [hit["path"] for hit in get(page, "/api/search?q=needle&full_data=true")["hits"]] == ["/app/large"]
     assert get(page, "/c/stream/api/acl?path=/app/guarded")["acl"][0]["perms"] == "r"
-    assert "problem" in get(page, "/api/acl?path=/app/guarded")
+    assert "problem" in get(page, "/c/bare/api/acl?path=/app/guarded")
     assert "problem" in get(page, "/api/znodes?path=/app/config&allow_stale=false")
     for cluster in CLUSTERS:
         api = f"/c/{cluster}/api"
@@ -215,6 +216,8 @@ def check_export(text: str, *, has_values: bool, has_acls: bool, is_from_history
     if is_from_history:  # It keeps the names that were readable at the time.
         assert lines.pop("locked/child")["unreadable"]
     assert header["stale_since"]
+    mtimes = {path: line.pop("mtime", 0) for path, line in lines.items()}
+    assert mtimes["config"] >= mtimes["guarded"] > 0
     assert header["partial"]
     assert list(lines) == ["", "config", "guarded", "large", "large/child", "locked", "redacted"]
     assert lines["config"]["text"] == "second"
@@ -238,7 +241,7 @@ def check_after_restart(page: Page, zxid: str) -> None:
         url = f"/c/{cluster}/api/znodes?path=/app"
         page.wait_until("the history is open", lambda: get(page, url)["problem"]["code"] == "no-tree")  # noqa: B023
         export = get(page, f"/c/{cluster}/api/export?path=/app")
-        check_export(export, has_values=True, has_acls=cluster == "stream", is_from_history=True)
+        check_export(export, has_values=True, has_acls=True, is_from_history=True)
         check_zip(page, cluster, is_from_history=True)
     page.tab.goto(page.base_url + znode_url("/app/config"))
     with page.tab.expect_download() as download:
@@ -300,7 +303,7 @@ def test_last_known_state_is_available_after_every_server_is_killed(chromium: Br
                 "without-acls": get(page, "/c/stream/api/export?path=/app&acl=false"),
             }
             for name, text in exports.items():
-                check_export(text, has_values=name != "bare", has_acls=name == "stream")
+                check_export(text, has_values=name != "bare", has_acls=name in ("watch", "stream"))
             for cluster in CLUSTERS:
                 check_zip(page, cluster)
             check_reads(page)

@@ -18,6 +18,7 @@ from tests.integration.conftest import Factory
 from tests.support.cli import Client, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
+from tests.support.recorded_acls import wait_for_acls
 
 pytestmark = pytest.mark.thorough
 
@@ -45,6 +46,7 @@ def test_lost_znodes_are_exported_and_restored(chromium: Browser, make_ensemble:
     with open_dashboard(chromium, tmp_path / "home", ensemble) as page:
         cli = Client(tmp_path / "home")
         wait_for("the value is recorded", lambda: cli.run("get /app/config --raw --at 0s").stdout == large)
+        wait_for_acls(cli, "/")
         ensemble.kill("1")
         shutil.rmtree(tmp_path / "logs")
         ensemble.launch("1")
@@ -56,10 +58,9 @@ def test_lost_znodes_are_exported_and_restored(chromium: Browser, make_ensemble:
         with page.tab.expect_download() as download:
             page.button("Export the last known state").click()
         assert b"config" in download.value.path().read_bytes()
+        expect(dialog).to_contain_text("This state is from")
         page.button("Accept and continue").click()
 
-        expect(dialog.get_by_label("Include ACLs")).to_be_checked()
-        dialog.get_by_label("Include ACLs").uncheck()
         page.button("Dry run").click()
         expect(page.button("Create 2 znodes")).to_be_visible()
         page.button("Create 2 znodes").click()

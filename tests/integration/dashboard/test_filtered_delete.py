@@ -59,7 +59,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         request = {"path": "/q", "pattern": "n*"}
         dry_run = api.wait_for_job(api.post(URL, {**request, "dry_run": True}))
         assert nonzero_counts(dry_run["report"]) == {"delete": 600, "skip": 3}
-        assert f"{'all' if learner else 'none'} of the ACLs" in dry_run["message"]
+        assert "all of the ACLs" in dry_run["message"]
         client.set("/q/n003", b"changed")
         client.delete("/q/n004")
         client.create("/q/n004")
@@ -71,10 +71,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
 
         restore = {"path": "/q", "before": hex(int(job["report"]["zxid"], 16) + 1), "existing": "skip"}
         job = api.apply("/api/jobs/restore", restore)
-        if not learner:
-            assert job["problem"]["code"] == "bad-acl"
-            job = api.apply("/api/jobs/restore", {**restore, "acl": False})
         assert job["report"]["counts"]["create"] == ZNODE_COUNT - 2, job
         client.sync("/q")
         assert (client.get("/q/n002")[0], client.get("/q/n599")[0]) == (b"rewritten", b"n599")
-        assert (client.get_acls("/q/n001")[0] == acl) == bool(learner)
+        assert client.get_acls("/q/n001")[0] == acl

@@ -292,7 +292,7 @@ def test_move_leaves_skipped_znodes_at_the_source(api: ApiClient, client: KazooC
     move = {"path": "/app", "to": "/there", "confirm": "/app", "existing": "skip"}
     job = api.apply("/api/jobs/move", move)
     assert job["state"] == "done", job
-    assert nonzero_counts(job["report"]) == {"create": 2, "delete": 2, "same": 2, "skip": 2}, job
+    assert nonzero_counts(job["report"]) == {"create": 2, "delete": 2, "same": 2, "skip": 1, "different": 1}, job
     assert sorted(read_subtree(client, "/app")) == ["", "/db", "/db/host", "/live"]
     assert client.get("/app/db/host")[0] == b"db1"
     assert client.get("/there/db/host")[0] == b"other"

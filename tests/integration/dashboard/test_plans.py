@@ -264,7 +264,7 @@ def find_differences(left: Tree, right: Tree) -> set[str]:
 @pytest.fixture
 def site(ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[Site]:
     stack = Stack(ensemble.hosts)
-    # Only the learner records ACLs, which a restore needs.
+    # The learner records at once the ACLs that a restore needs.
     stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     with stack, ensemble.client() as client:
         api = ApiClient(stack)

@@ -191,7 +191,7 @@ def test_deleted_subtree_is_restored(cli: Client, zk: KazooClient) -> None:
     cli.text("rm -r /deleted -y")
     assert read(zk, "/deleted") is None
     wait_for_changes(cli, "/deleted", "created", "deleted")
-    cli.text("restore /deleted --no-acl -y")
+    cli.text("restore /deleted -y")
     assert read(zk, "/deleted/a") == b"restored"
 
 

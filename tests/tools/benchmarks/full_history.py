@@ -74,6 +74,13 @@ def measure(directory: Path) -> Iterator[Metric]:
         operations: list[tuple[str, Callable[[], object], float, float]] = [
             ("reconnect", lambda: reconciler.reconcile(messages.Reconcile(zxid, now_ms)), short, 3 / 8),
             ("learner's ACLs", lambda: reconciler.fill_metadata(messages.FillMetadata(zxid, now_ms, {})), short, 3 / 8),
+            ("missing ACLs", lambda: reader.read_missing_acls(messages.ReadMissingAcls((0, 0))), long, 1 / 8),
+            (
+                "ACLs before a deletion",
+                lambda: reader.read_missing_acls_of(messages.ReadMissingAclsOf(list(TREE))),
+                short,
+                1 / 8,
+            ),
             ("a znode's changes", lambda: history.list_values("/app"), short, 1 / 8),
             (
                 "a past znode",

@@ -23,7 +23,7 @@ from zkbridge.datadir.files import counter_of, epoch_of
 from zkbridge.datadir.log_file import is_successor
 from zkbridge.datadir.offline.timeline import Timeline
 from zkbridge.features.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, AddCounters, Append, Row, SessionEvent
-from zkbridge.features.history.rows import build_transaction_rows, encode_acl_json, is_recordable
+from zkbridge.features.history.rows import build_transaction_rows, encode_masked_acl_json, is_recordable
 from zkbridge.model.text import format_count
 from zkbridge.model.transactions import Transaction
 from zkbridge.model.znode import TTL_OWNER, Znode, join, name_of, parent_of
@@ -42,7 +42,7 @@ _FIRST_NUMBERS = {
     kind: order * MIN_RECONCILED_NUMBER for order, kind in enumerate(("deleted", "created", "data", "acl"), 1)
 }
 
-_encode_acl = functools.lru_cache(maxsize=1_000)(encode_acl_json)
+_encode_acl = functools.lru_cache(maxsize=1_000)(encode_masked_acl_json)
 
 Batch = Append | AddCounters
 SnapshotZnode = tuple[Path, Znode, tuple[AclEntry, ...]]

@@ -40,7 +40,7 @@ from zkbridge.protocol.ensemble import (
 )
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import HealthStatus
-from zkbridge.protocol.status import HistoryReach, Status
+from zkbridge.protocol.status import AclCoverage, HistoryReach, Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
@@ -89,6 +89,8 @@ class EnsembleFeature:
         self._restarts = RestartDetector(self.state.evidence, self.restart_plan.note_rejoin, self._on_restart)
         self._overhead_meter = OverheadMeter()
         self._history_reach: HistoryReach | None = None
+        self._acl_coverage: AclCoverage | None = None
+        self._is_recording_stopped = False
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
         self._sampled_second = 0
@@ -196,6 +198,15 @@ class EnsembleFeature:
             self._history_reach = reach
             self._status_changed.send()
 
+    def set_acl_coverage(self, coverage: AclCoverage | None) -> None:
+        if coverage != self._acl_coverage:
+            self._acl_coverage = coverage
+            self._status_changed.send()
+
+    def set_recording_stopped(self, is_stopped: bool) -> None:
+        self._is_recording_stopped = is_stopped
+        self._status_changed.send()
+
     def set_health(self, health: HealthStatus) -> None:
         if health != self._health:
             self._health = health
@@ -231,6 +242,8 @@ class EnsembleFeature:
             chroot=context.chroot,
             health=self._health,
             history=self._history_reach,
+            acl_coverage=self._acl_coverage,
+            is_recording_stopped=self._is_recording_stopped,
         )
 
     def _note_response(self, status: SessionStatus, now_ms: Ms) -> None:

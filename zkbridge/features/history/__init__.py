@@ -2,6 +2,7 @@
 
 - Znode changes: `change_recorder` sends the changes to a child process (`process`), which stores them in DuckDB
   (`change_store`). `messages` defines the protocol between the two processes.
+- ACLs: `acl_recorder` reads those that `missing_acls` finds to be lacking.
 - The store's parts: `change_writer`, `reconciliation`, `retention` and `change_reader` (with `tree_at`, `aggregates`
   and `past_access`) share the files in `change_tables` and `values`. `lifetimes` is their index. `archive` and
   `fair_share` keep rare changes for longer than the others.

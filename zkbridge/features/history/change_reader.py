@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from zkbridge.features.history import aggregates, lifetimes, past_access
+from zkbridge.features.history import aggregates, lifetimes, missing_acls, past_access
 from zkbridge.features.history.change_tables import (
     IN_SUBTREE,
     IS_GAP,
@@ -30,6 +30,8 @@ from zkbridge.features.history.messages import (
     ChangePage,
     Differences,
     LatestStates,
+    MissingAcls,
+    MissingAclsOf,
     PastDirectory,
     PastLog,
     PastSubtree,
@@ -42,6 +44,8 @@ from zkbridge.features.history.messages import (
     ReadDirectory,
     ReadLatestStates,
     ReadLog,
+    ReadMissingAcls,
+    ReadMissingAclsOf,
     ReadReach,
     ReadSessions,
     ReadSubtree,
@@ -106,7 +110,7 @@ _ARCHIVED_CHANGES = f"""(
         UNION ALL BY NAME
         SELECT parent_hash, path_hash, zxid: end_zxid, number: end_number, time_ms: end_ms, kind: 'deleted', parent,
             name, version: -1, writes: 1, session: end_session, author: end_author, is_exact: end_is_exact, missing: '',
-            acl: '', since_ms: end_since_ms, znode_kind: '', size: -1, leader_time_ms: 0, ttl_ms: 0
+            acl: '', since_ms: end_since_ms, znode_kind: '', size: -1, leader_time_ms: 0, ttl_ms: 0, aversion: -1
         FROM archive WHERE is_deleted
     ) WHERE zxid <= (SELECT zxid FROM pruned)
 )"""
@@ -189,8 +193,8 @@ class _Moment(NamedTuple):
 class ChangeReader:
     """Read changes, past subtrees and diffs.
 
-    `read_tree_and_changes`, `read_write_stats` and `read_sessions` use their own cursors, so another thread may call
-    them.
+    `read_tree_and_changes`, `read_write_stats`, `read_sessions` and `read_missing_acls` use their own cursors, so
+    another thread may call them.
     """
 
     def __init__(self, tables: ChangeTables, past_trees: PastTreeReader) -> None:
@@ -222,7 +226,8 @@ class ChangeReader:
             query = """SELECT session, max(client) FROM session_events
                 WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
             clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
-            return ChangePage(rows, dict(clients), horizon_zxid)
+            until_ms = query_int(self._database, "SELECT until_ms FROM watermark")
+            return ChangePage(rows, dict(clients), horizon_zxid, until_ms)
 
     def _read_rows(self, request: ReadChanges, source: str) -> list[Row]:
         """Read up to a page of changes and a page of gaps from a table or subquery."""
@@ -434,7 +439,8 @@ class ChangeReader:
             zxids = format_integers({position >> 32 for _, _, position, *_ in batch})
             writes = {}
             for source in {state[-1] for state in batch} - {""}:
-                query = f"""SELECT path(parent, name), sort_key(zxid, number), version, data, size, missing
+                query = f"""SELECT path(parent, name), sort_key(zxid, number), version, data, size, missing,
+                        coalesce(nullif(leader_time_ms, 0), time_ms)
                     FROM {source}
                     WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind IN ('created', 'data')"""
                 for path, position, *write in self._database.execute(query).fetchall():
@@ -442,7 +448,9 @@ class ChangeReader:
             for path, _, position, kind, owner, acl, ttl, source in batch:
                 # Retention may have removed the row or its value since the table was built.
                 missing: MissingValue
-                version, data, size, missing = writes.get((source, path, position), (-1, None, -1, "expired"))
+                version, data, size, missing, mtime_ms = writes.get(
+                    (source, path, position), (-1, None, -1, "expired", 0)
+                )
                 value = self._values.resolve(data, size)
                 if value is None and data is not None:
                     missing = "expired"
@@ -457,6 +465,7 @@ class ChangeReader:
                     version=version,
                     data=value,
                     missing=missing,
+                    mtime_ms=mtime_ms,
                 )
 
     def read_differences(self, request: ReadDifferences) -> Differences:
@@ -514,7 +523,7 @@ class ChangeReader:
         query = f"""SELECT min(number) FROM {_ARCHIVED_CHANGES if before < horizon else "changes"}
             WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND number >= {number:d}"""
         ((root_number,),) = self._database.execute(query, bind_path(path)).fetchall()
-        if root_number is None or path == "/":
+        if root_number is None:
             return _Moment(before, before, is_incomplete=before < horizon)
         last = zxid, root_number
         values = bind_path(path) | {"last": to_key(last), "horizon": horizon_zxid, "pause": MAX_DELETION_PAUSE_MS}
@@ -541,6 +550,14 @@ class ChangeReader:
         """Aggregate the writes in a time range by session."""
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
             return aggregates.read_sessions(database, request)
+
+    def read_missing_acls(self, request: ReadMissingAcls) -> MissingAcls:
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            return missing_acls.read_page(database, request.start)
+
+    def read_missing_acls_of(self, request: ReadMissingAclsOf) -> MissingAclsOf:
+        with translate_errors():
+            return MissingAclsOf(missing_acls.read_by_path(self._database, request.paths))
 
     def read_access(self, request: ReadAccess) -> AccessList:
         """Return what may be shown of some rows."""

@@ -56,7 +56,13 @@ from zkbridge.features.history.messages import (
     TreeAndChanges,
     WriteStats,
 )
-from zkbridge.features.history.rows import build_change_row, build_metadata, build_transaction_rows, is_recordable
+from zkbridge.features.history.rows import (
+    build_change_row,
+    build_metadata,
+    build_transaction_rows,
+    is_recordable,
+    lacks_acl,
+)
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
@@ -223,6 +229,7 @@ class ChangeRecorder:
         # reconciliation resets this flag.
         self._has_dropped_rows = False
         self._backfill_due = asyncio.Event()
+        self._first_missing_acl: messages.Position | None = (0, 0)
 
         # Resuming after a restart.
         self._opened = asyncio.Event()
@@ -280,6 +287,25 @@ class ChangeRecorder:
     def end_zxid(self) -> int:
         """The zxid that the ensemble is known to have reached. It decreases only after a data loss is accepted."""
         return max(self._stored_end_zxid or 0, self._tree.zxid)
+
+    @property
+    def is_stopped(self) -> bool:
+        """Whether recording is disabled, or has failed."""
+        return not self._config or self._config.is_set_aside or self._error is not None
+
+    @property
+    def is_current(self) -> bool:
+        """Whether the last rows describe the live tree."""
+        is_complete = self._state is RecordingState.COMPLETE and self._stored_end_zxid is not None
+        return is_complete and not self.is_stopped and self._mirror.is_live
+
+    def note_missing_acl(self, position: messages.Position) -> None:
+        self._first_missing_acl = min(self._first_missing_acl or position, position)
+
+    def take_first_missing_acl(self) -> messages.Position | None:
+        """Return the earliest position that was noted since the last call. Rows from there on may lack their ACL."""
+        position, self._first_missing_acl = self._first_missing_acl, None
+        return position
 
     def accept_data_loss(self) -> None:
         """Allow the history to be set aside if the ensemble is older than it."""
@@ -441,6 +467,8 @@ class ChangeRecorder:
             row = msgspec.structs.replace(row, data=None, missing="dropped", size=size)
         if row.missing in ("pending", "dropped"):
             self._backfill_due.set()
+        if lacks_acl(row):
+            self.note_missing_acl((row.zxid, row.number))
         self._buffered_bytes += (
             ROW_OVERHEAD_BYTES + len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")
         )
@@ -557,6 +585,19 @@ class ChangeRecorder:
         tree = [self._with_author(row) for row in response.tree]
         rows = [self._with_author(row) for row in response.rows]
         return msgspec.structs.replace(response, tree=tree, rows=rows)
+
+    async def read_missing_acls(self, request: messages.ReadMissingAcls) -> messages.MissingAcls:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.MissingAcls)
+        return response
+
+    async def read_missing_acls_of(self, request: messages.ReadMissingAclsOf) -> list[messages.RowAcl]:
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.MissingAclsOf)
+        return response.rows
+
+    async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
+        await self._query(messages.FillAcls(rows), SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def _query(self, request: messages.Request, timeout_seconds: float) -> messages.Response:
         if not self._config:
@@ -774,6 +815,7 @@ class ChangeRecorder:
                 metadata = self._pending_metadata
                 self._pending_metadata = None
                 await self._request(metadata)
+                self.note_missing_acl((0, 0))
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
             if self._error is not None and not self._is_stalled:
                 logger.info("history recording resumed")
@@ -799,6 +841,7 @@ class ChangeRecorder:
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
         response = self._send(request)
+        self.note_missing_acl((0, 0))
         # Mark the history as complete without waiting for the response. This is safe, because the history process
         # handles requests in order. If the bridge waited and were killed in the meantime, the rows sent during the wait
         # would appear to belong to the next gap.

@@ -58,6 +58,7 @@ ROW_COLUMNS = {
     "size": "INTEGER DEFAULT -1",
     "leader_time_ms": "BIGINT DEFAULT 0",
     "ttl_ms": "BIGINT DEFAULT 0",
+    "aversion": "INTEGER DEFAULT -1",
 }
 assert tuple(ROW_COLUMNS) == Row.__struct_fields__
 
@@ -172,6 +173,8 @@ INSERT INTO stream VALUES ('', 0);
 """
 
 _MIGRATE_TO_2 = """
+ALTER TABLE sorted ADD COLUMN aversion INTEGER DEFAULT -1;
+ALTER TABLE recent ADD COLUMN aversion INTEGER DEFAULT -1;
 CREATE TABLE archive AS SELECT *, owner: 0::BIGINT, created_key: 0::HUGEINT, created_ms: 0::BIGINT, acl_key: 0::HUGEINT,
     is_deleted: false, end_zxid: zxid, end_number: number, end_ms: time_ms, end_session: session, end_author: author,
     end_is_exact: is_exact, end_since_ms: since_ms, is_restricted: false, listable_key: 0::HUGEINT
@@ -225,8 +228,11 @@ INSERT_ROWS = (
 )
 
 IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND parent = $parent AND name = $name"
-# Matches a znode and its descendants. It does not work for the root.
-IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, $path || '/'))"
+# Matches a znode and its descendants.
+IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, rtrim($path, '/') || '/'))"
+
+# The ACL version of a 'created' or 'acl' row, or -1 if it is unknown. The rows of transactions imply theirs.
+ACL_VERSION = "CASE WHEN aversion <> -1 THEN aversion WHEN acl = '' THEN -1 WHEN kind = 'acl' THEN version ELSE 0 END"
 
 IS_GAP = "parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap'"
 

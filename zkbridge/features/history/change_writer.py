@@ -22,6 +22,7 @@ from zkbridge.features.history.messages import (
     ChangePage,
     ResumeInfo,
     Row,
+    RowAcl,
     SessionEvent,
 )
 from zkbridge.features.history.values import MAX_INLINE_BYTES
@@ -49,6 +50,8 @@ SELECT * FROM (
 """
 
 _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
+
+_ACL_COLUMNS = {"path": "VARCHAR"} | {name: ROW_COLUMNS[name] for name in ("zxid", "number", "aversion", "acl")}
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
 SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind,
@@ -153,6 +156,19 @@ class ChangeWriter:
                         AND {table}.parent = filled.parent AND {table}.name = filled.name
                         AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
                         AND {table}.missing IN ('pending', 'dropped')""",
+                    [encoded_rows],
+                )
+
+    def fill_acls(self, rows: Sequence[RowAcl]) -> None:
+        """Store ACLs in the existing rows that they belong to."""
+        encoded_rows = msgspec.json.encode(rows).decode()
+        with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
+            for table in ("sorted", "recent"):
+                self._database.execute(
+                    f"""UPDATE {table} SET acl = filled.acl, aversion = filled.aversion
+                    FROM ({select_from_json(_ACL_COLUMNS)}) AS filled({", ".join(_ACL_COLUMNS)})
+                    WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
+                        AND path_hash = hash_path(filled.path)""",
                     [encoded_rows],
                 )
 

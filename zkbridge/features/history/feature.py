@@ -15,6 +15,7 @@ from functools import partial
 from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.ensemble.feature import EnsembleFeature
 from zkbridge.features.events.log import EventLog
+from zkbridge.features.history.acl_recorder import AclRecorder
 from zkbridge.features.history.change_recorder import ChangeRecorder
 from zkbridge.features.history.frame_recorder import FrameRecorder
 from zkbridge.features.history.markers import MarkerCollector
@@ -28,7 +29,7 @@ from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.features.znodes.feature import ZnodesFeature
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.status import HistoryReach
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
@@ -92,7 +93,7 @@ class HistoryFeature:
             self._context.hidden,
             services.clock,
             session_name=self._applications.get_session_name,
-            report_error=partial(self._context.inputs.storage_error.send, "changes"),
+            report_error=self._report_error,
             describe_client=self._describe_client,
             resume_state=lambda: (
                 connection.learner.checkpoint if connection.learner and connection.resumes_stream else b""
@@ -111,9 +112,16 @@ class HistoryFeature:
         self._context.event_observed.connect(
             lambda event: recorder.accept_data_loss() if event.kind == "data-loss-accepted" else None
         )
-        services.tasks += [recorder.run, self._report_end_of_previous_run, self._report_reach]
+        acls = AclRecorder(recorder, self._context.tree, mirror, connection.client, self._ensemble.set_acl_coverage)
+        services.dispatcher.register(calls.HISTORY_ACLS, acls.record_now)
+        self._ensemble.set_recording_stopped(recorder.is_stopped)
+        services.tasks += [recorder.run, acls.run, self._report_end_of_previous_run, self._report_reach]
         if connection.learner is not None:
             services.tasks.append(partial(self._stream_transactions, connection, connection.learner))
+
+    def _report_error(self, error: ErrorInfo | None) -> None:
+        self._context.inputs.storage_error.send("changes", error)
+        self._ensemble.set_recording_stopped(error is not None)
 
     def _attach_frame_recorder(
         self, services: Services, database: Database, values: TopicCache, recorder_class: type[FrameRecorder]

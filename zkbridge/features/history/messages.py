@@ -80,6 +80,9 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     leader_time_ms: int = 0
     # For a 'created' row, the TTL of the new znode; 0 if the znode has no TTL or the TTL is unknown.
     ttl_ms: int = 0
+    # For a 'created' or 'acl' row, the ACL version that a server reported; -1 if none did. `acl` belongs to this
+    # version, so a creation with a version above 0 holds the first ACL that Zooscope saw, and not the original one.
+    aversion: int = -1
 
 
 class SessionEvent(msgspec.Struct, frozen=True, gc=False):
@@ -180,6 +183,45 @@ class FillValues(msgspec.Struct, frozen=True, tag=True):
     """Update rows from `ReadRowsToBackfill`. Each row has either its fetched value or the reason why it has none."""
 
     rows: list[Row]
+
+
+class RowAcl(msgspec.Struct, frozen=True, gc=False):
+    """The ACL of a 'created' or 'acl' row, as JSON. ``aversion`` is -1 and ``acl`` is '' while they are unknown."""
+
+    path: Path
+    zxid: int
+    number: int
+    aversion: int
+    acl: str = ""
+
+
+class ReadMissingAcls(msgspec.Struct, frozen=True, tag=True):
+    """Read a page of the rows at or after ``start`` that lack the current ACL of an existing znode."""
+
+    start: Position
+
+
+class MissingAcls(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadMissingAcls`, oldest first. ``total`` includes the later pages."""
+
+    rows: list[RowAcl]
+    total: int
+
+
+class ReadMissingAclsOf(msgspec.Struct, frozen=True, tag=True):
+    """Like `ReadMissingAcls`, for certain znodes. It does not wait for slow requests."""
+
+    paths: list[Path]
+
+
+class MissingAclsOf(msgspec.Struct, frozen=True, tag=True):
+    rows: list[RowAcl]
+
+
+class FillAcls(msgspec.Struct, frozen=True, tag=True):
+    """Store ACLs in their rows."""
+
+    rows: list[RowAcl]
 
 
 class ZnodeMetadata(msgspec.Struct, frozen=True, gc=False):
@@ -388,6 +430,9 @@ Request = (
     | AddCounters
     | FillMetadata
     | FillValues
+    | FillAcls
+    | ReadMissingAcls
+    | ReadMissingAclsOf
     | ReadRowsToBackfill
     | ReadChanges
     | ReadSubtree
@@ -402,10 +447,10 @@ Request = (
     | ReadReach
 )
 
-WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues
+WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues | FillAcls
 
 # Requests that scan all rows in a time range, which can take seconds.
-SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges
+SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges | ReadMissingAcls
 
 
 class Done(msgspec.Struct, frozen=True, tag=True):
@@ -437,6 +482,8 @@ class ChangePage(msgspec.Struct, frozen=True, tag=True):
     clients: dict[int, str] = {}
     # Retention has removed changes up to this zxid; 0 if it has removed none.
     horizon_zxid: int = 0
+    # The time up to which changes have been recorded.
+    until_ms: int = 0
 
 
 class Reach(msgspec.Struct, frozen=True, tag=True):
@@ -490,6 +537,8 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     sequence_counter: int = 0
     # The `Row.number` of the last write.
     number: int = 0
+    # The time of the last write; 0 if unknown.
+    mtime_ms: int = 0
 
     @property
     def location(self) -> Location:
@@ -716,11 +765,13 @@ Response = (
     | TreeAndChanges
     | AccessList
     | Reach
+    | MissingAcls
+    | MissingAclsOf
     | Failed
     | QueryFailed
 )
 
-SlowResponse = WriteStats | SessionList | TreeAndChanges
+SlowResponse = WriteStats | SessionList | TreeAndChanges | MissingAcls
 
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)

@@ -27,6 +27,7 @@ from zkbridge.features.history.messages import (
     Append,
     Done,
     Failed,
+    FillAcls,
     FillMetadata,
     FillValues,
     QueryFailed,
@@ -36,6 +37,8 @@ from zkbridge.features.history.messages import (
     ReadDirectory,
     ReadLatestStates,
     ReadLog,
+    ReadMissingAcls,
+    ReadMissingAclsOf,
     ReadReach,
     ReadRowsToBackfill,
     ReadSessions,
@@ -221,6 +224,8 @@ def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
             store.reconciler.add_counters(request)
         case FillMetadata():
             store.reconciler.fill_metadata(request)
+        case FillAcls(acls):
+            store.writer.fill_acls(acls)
         case FillValues(rows):
             store.writer.fill_values(rows)
 
@@ -229,6 +234,10 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
     match request:
         case ReadRowsToBackfill():
             return store.writer.read_rows_to_backfill()
+        case ReadMissingAcls():
+            return store.reader.read_missing_acls(request)
+        case ReadMissingAclsOf():
+            return store.reader.read_missing_acls_of(request)
         case ReadChanges():
             return store.reader.read(request)
         case ReadSubtree():

@@ -149,6 +149,7 @@ class HistoryCommands:
         return History(
             changes[-request.limit :] if request.latest else changes[: request.limit],
             hex(result.horizon_zxid),
+            result.until_ms,
             restricted=values.restricted_paths,
         )
 
@@ -219,7 +220,9 @@ class HistoryCommands:
         is_ttl_unknown = znode.kind == "ttl" and not znode.ttl_ms
         missing_reason = values.get_missing_reason(znode.location, znode.missing)
         is_withheld = bool(missing_reason) or len(data or b"") > MAX_DATA_BYTES
-        acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if znode.acl else list(UNKNOWN_ACL)
+        # The recorded ACL of restricted data predates the one that protected it.
+        is_acl_known = znode.acl and znode.location not in values.restricted
+        acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if is_acl_known else list(UNKNOWN_ACL)
         return SubtreeEntry(
             path,
             "persistent" if znode.kind == "" or is_ttl_unknown else znode.kind,
@@ -234,6 +237,7 @@ class HistoryCommands:
             unreadable=is_withheld,
             sequence_counter=0 if is_withheld else znode.sequence_counter,
             missing_reason=missing_reason,
+            mtime=znode.mtime_ms,
         )
 
 
@@ -241,6 +245,7 @@ def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
     """Convert a database row to a protocol message. The value is omitted if there is a ``missing_reason``."""
     is_gap = row.kind == "gap"
     path = join(row.parent, row.name) if row.name else "/"
+    has_own_acl = row.acl and (row.kind == "acl" or row.aversion <= 0)
     return PastChange(
         id=format_change_id(row),
         zxid=format_hex(row.zxid),
@@ -254,7 +259,7 @@ def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
         is_zxid_exact=row.is_exact,
         data=None if missing_reason else row.data,
         missing_reason=missing_reason,
-        acl=msgspec.json.decode(row.acl, type=list[AclEntry]) if row.acl else None,
+        acl=msgspec.json.decode(row.acl, type=list[AclEntry]) if has_own_acl else None,
         since=row.since_ms if is_gap or 0 < row.since_ms < row.time_ms else None,
     )
 

@@ -12,6 +12,7 @@ import msgspec
 
 from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import (
+    ACL_VERSION,
     COUNTER_COLUMNS,
     HASHES,
     INSERT_ROWS,
@@ -55,7 +56,7 @@ _INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
 # Compares each path's last recorded state before the gap (`last`) with the snapshot. A znode may have changed again
 # between the end of the gap and the snapshot. Those changes are already recorded and must not be recorded twice. For
 # such a znode, the comparison uses what is known about its state just before the first of those changes (`next`).
-_CREATE_COMPARISON = """
+_CREATE_COMPARISON = f"""
 CREATE TEMP TABLE comparison AS
 WITH last AS (
     SELECT parent, name, max(zxid) AS latest_zxid, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
@@ -66,10 +67,10 @@ WITH last AS (
         coalesce(arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark) <> 'deleted',
             false) AS existed,
         arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
-        arg_max(if(acl = '', -1, if(kind = 'acl', version, 0)), sort_key(zxid, number))
-            FILTER (kind IN ('created', 'acl')) AS aversion
+        arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS aversion,
+        max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid
     FROM changes
-    WHERE kind <> 'gap' AND path_hash IN ({existing} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
+    WHERE kind <> 'gap' AND path_hash IN ({{existing}} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
     GROUP BY parent, name
 ),
 next AS (
@@ -95,8 +96,9 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     if(is_current, data, NULL) AS data,
     if(is_current, missing, 'overwritten') AS missing,
     if(is_current, size, -1) AS size,
-    latest_zxid <= $zxid AND (coalesce(last.aversion NOT IN (-1, snapshot.aversion), false)
-        OR coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
+    if(snapshot.readable, snapshot.aversion, -1) AS aversion,
+    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $zxid AND last.aversion NOT IN (-1, snapshot.aversion),
+        false) OR (latest_zxid <= $zxid AND coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
     row_number() OVER () + $time_ms % 100000000 AS row_index,  -- The offset keeps IDs unique to this bridge.
     $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
 FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
@@ -129,7 +131,7 @@ _SELECT_RECONCILED_ROWS = (
     # Znodes that were created.
     f"""SELECT kind: 'created', zxid: czxid, number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: ctime,
         is_exact: true, version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
-        size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten')
+        size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten'), aversion
         FROM comparison WHERE is_present AND is_new""",
     # Znodes that were written.
     f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
@@ -145,11 +147,11 @@ _SELECT_RECONCILED_ROWS = (
     # Deleted znodes that the backup brought back.
     f"""SELECT kind: 'created', zxid: if(is_current, snapshot_zxid, least(snapshot_zxid, mzxid)),
         number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
-        version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size
+        version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size, aversion
         FROM comparison WHERE is_undeleted""",
     # Znodes whose ACL changed, and unreadable ones at a reused path, whose czxid the servers do not reveal.
     f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
-        since_ms: gap_start_ms, is_exact: false, parent, name, readable
+        since_ms: gap_start_ms, is_exact: false, parent, name, readable, aversion
         FROM comparison WHERE is_present AND NOT is_new AND if(existed, acl_changed, NOT readable)""",
 )
 
@@ -171,7 +173,8 @@ FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion,
 WHERE cversion <> 0 OR aversion <> 0 OR name = ''
 """
 
-# Lists the znodes whose creation was recorded without an ACL.
+# Lists the znodes whose creation was recorded without an ACL or a kind. One that was deleted at an uncertain zxid may
+# be absent from the metadata because it was already gone, and must not be taken for open.
 _CREATE_MISSING_METADATA = """
 CREATE OR REPLACE TEMP TABLE missing_metadata AS
 SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number, last_acl = '' AS needs_acl,
@@ -179,13 +182,14 @@ SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number
     metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
 FROM (
     SELECT path_hash, parent, name,
-        arg_max(struct_pack(zxid, number, acl), sort_key(zxid, number))
+        arg_max(struct_pack(zxid, number, acl, znode_kind), sort_key(zxid, number))
             FILTER (kind = 'created') AS creation,
         arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
         arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
     FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {existing} GROUP BY path_hash, parent, name
 ) LEFT JOIN metadata USING (parent, name)
-WHERE kind <> 'deleted' AND creation.acl = ''
+WHERE kind <> 'deleted' AND '' IN (creation.acl, creation.znode_kind) AND (metadata.acl IS NOT NULL
+    OR path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'deleted' AND NOT is_exact))
 """
 
 
@@ -320,8 +324,10 @@ class Reconciler:
                 {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()},
             )
             for table in ("sorted", "recent"):
+                is_filled = f"{table}.acl = '' AND source.aversion = 0 AND {table}.aversion <= 0"
                 self._database.execute(
-                    f"""UPDATE {table} SET acl = if(aversion = 0, source.acl, ''), ttl_ms = coalesce(source.ttl_ms, 0),
+                    f"""UPDATE {table} SET acl = if({is_filled}, source.acl, {table}.acl),
+                        aversion = if({is_filled}, -1, {table}.aversion), ttl_ms = coalesce(source.ttl_ms, 0),
                         znode_kind = coalesce(nullif(source.znode_kind, ''), nullif({table}.znode_kind, ''),
                             if({table}.readable, 'persistent', ''))
                     FROM missing_metadata AS source

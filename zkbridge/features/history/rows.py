@@ -25,6 +25,14 @@ MAX_RECORDED_PATH_BYTES = 4_000
 # A larger ACL is recorded as unknown.
 MAX_RECORDED_ACL_BYTES = 8_000
 
+HIDDEN_DIGEST_JSON = f'{HIDDEN_DIGEST_SUFFIX}"'
+
+
+def lacks_acl(row: Row) -> bool:
+    """Return whether a new row needs `zkbridge.features.history.acl_recorder` to complete it."""
+    sets_acl = row.kind in ("created", "acl") and row.znode_kind != "ephemeral"
+    return sets_acl and (not row.acl or HIDDEN_DIGEST_JSON in row.acl)
+
 
 def is_recordable(path: Path) -> bool:
     return len(path) <= MAX_RECORDED_PATH_BYTES and len(path.encode(errors="replace")) <= MAX_RECORDED_PATH_BYTES
@@ -71,6 +79,7 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
         znode_kind="ephemeral" if creator else "",
         size=size,
         leader_time_ms=leader_time_ms,
+        aversion=znode.aversion if znode and not znode.is_unreadable and kind in ("created", "acl") else -1,
     )
     if not is_write:
         return row
@@ -104,7 +113,7 @@ def build_transaction_rows(
             session=transaction.session,
             readable=None if write.acl is None else can_read(write.acl),
             data=write.data,
-            acl="" if write.acl is None else encode_acl_json(write.acl),
+            acl="" if write.acl is None else encode_masked_acl_json(write.acl),
             znode_kind=write.znode_kind,
             ttl_ms=write.ttl_ms,
         )
@@ -129,8 +138,8 @@ def build_metadata(gap: TransactionGap, chroot: Path) -> dict[Path, ZnodeMetadat
 
 def _build_znode_metadata(acl_state: AclState, owner: int) -> ZnodeMetadata:
     if kind_of(owner) == "ttl":
-        return ZnodeMetadata(encode_acl_json(acl_state.acl), acl_state.aversion, "ttl", owner & ~TTL_OWNER)
-    return ZnodeMetadata(encode_acl_json(acl_state.acl), acl_state.aversion, "container" if owner else "", 0)
+        return ZnodeMetadata(encode_masked_acl_json(acl_state.acl), acl_state.aversion, "ttl", owner & ~TTL_OWNER)
+    return ZnodeMetadata(encode_masked_acl_json(acl_state.acl), acl_state.aversion, "container" if owner else "", 0)
 
 
 def _mask_digest(ace: AclEntry) -> AclEntry:
@@ -140,7 +149,12 @@ def _mask_digest(ace: AclEntry) -> AclEntry:
     return msgspec.structs.replace(ace, id=ace.id.partition(":")[0] + HIDDEN_DIGEST_SUFFIX)
 
 
+def encode_masked_acl_json(acl: Iterable[AclEntry]) -> str:
+    """Encode an ACL from a transaction or snapshot, which has password digests even if Zooscope may not read them."""
+    return encode_acl_json(map(_mask_digest, acl))
+
+
 def encode_acl_json(acl: Iterable[AclEntry]) -> str:
     """Return an ACL as JSON, or '' (unknown) if it is too large to record."""
-    encoded = msgspec.json.encode(list(map(_mask_digest, acl)))
+    encoded = msgspec.json.encode(list(acl))
     return encoded.decode() if len(encoded) <= MAX_RECORDED_ACL_BYTES else ""

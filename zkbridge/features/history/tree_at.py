@@ -15,6 +15,7 @@ import duckdb
 import msgspec
 
 from zkbridge.features.history import lifetimes
+from zkbridge.features.history.change_tables import ACL_VERSION
 from zkbridge.features.history.messages import (
     MIN_RECONCILED_NUMBER,
     Counters,
@@ -96,7 +97,7 @@ UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number <
 
 # The `Counters` of the znodes with the given paths and czxids; see `PastTreeReader._load_details`.
 _SELECT_COUNTERS = f"""
-SELECT path, coalesce(any_value(cversion), 0) + count(changes.zxid), coalesce(any_value(aversion), 0),
+SELECT path, coalesce(any_value(cversion), 0) + count(changes.zxid), coalesce(any_value(znodes.aversion), 0),
     coalesce(max(changes.zxid), any_value(start))
 FROM changes RIGHT JOIN (
     SELECT creation.path, cversion, aversion, coalesce(pzxid, czxid) AS start, coalesce(pzxid, czxid - 1) AS counted
@@ -129,7 +130,7 @@ WHERE znode_kind = 'ephemeral'
 _SELECT_LATEST = f"""
 SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid,
     arg_max((zxid, if(missing = '', data, NULL), size), {_SORT_KEY}) FILTER (kind IN ('created', 'data')),
-    arg_max((if(kind = 'acl', version, 0), acl), {_SORT_KEY}) FILTER (kind IN ('created', 'acl'))
+    arg_max(({ACL_VERSION}, acl), {_SORT_KEY}) FILTER (kind IN ('created', 'acl'))
 FROM changes WHERE path_hash IN ({{keys}}) AND kind <> 'gap' GROUP BY parent, name HAVING czxid IS NOT NULL
 """
 

@@ -50,6 +50,7 @@ class VisibleHistory:
                 rows + page.rows if query.latest else page.rows + rows,
                 page.clients | result.clients,
                 result.horizon_zxid,
+                result.until_ms,
             )
             if len(rows) == len(result.rows) or sum(len(row.data or b"") for row in page.rows) >= PAGE_DATA_BYTES:
                 return page

@@ -52,7 +52,13 @@ ErrorCodesByIndex = dict[int, int]
 class BatchWriteCommands:
     """Handle ``subtree.apply`` and its dry run, ``subtree.check``."""
 
-    def __init__(self, client: CommandClient, on_job_step: Callable[[], None] = lambda: None) -> None:
+    def __init__(
+        self,
+        client: CommandClient,
+        on_job_step: Callable[[], None] = lambda: None,
+        on_acl_change: Callable[[Sequence[str]], None] = lambda paths: None,
+    ) -> None:
+        self._on_acl_change = on_acl_change
         self._on_job_step = on_job_step
         self._client = client
 
@@ -77,7 +83,9 @@ class BatchWriteCommands:
         requests = build_requests(batch, self._client.session.hosts.to_absolute)
         if batch.atomic:
             return await self._apply_atomically(batch.ops, requests)
-        return await self._apply_individually(batch.ops, requests)
+        result = await self._apply_individually(batch.ops, requests)
+        self._on_acl_change([op.path for op in batch.ops if op.action == "acl"])
+        return result
 
     async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         try:

@@ -93,7 +93,9 @@ class ZnodeCommands:
         allow_changes: bool = False,
         find_write_warning: Callable[[Path], WriteWarning | None] = lambda path: None,
         count_read_bytes: Callable[[int], None] = lambda size_bytes: None,
+        on_acl_change: Callable[[Sequence[str]], None] = lambda paths: None,
     ) -> None:
+        self._on_acl_change = on_acl_change
         self._count_read_bytes = count_read_bytes
         self._find_write_warning = find_write_warning
         self._last_known = last_known
@@ -240,6 +242,7 @@ class ZnodeCommands:
         if not request.acl:
             raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
         reply = await self._write(SetAclRequest(self._absolute(request.path), request.acl, request.aversion), request)
+        self._on_acl_change([request.path])
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
     async def _check_zxids(self, path: Path, *, czxid: Hex = "", mzxid: Hex = "") -> None:

@@ -27,6 +27,7 @@ from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import ErrorInfo, Hex, Ms, Path
+from zkbridge.protocol.editing import CheckDigests, CheckedDigests
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, split_paths
 from zkbridge.protocol.znodes import Change, Changes, Znode
@@ -143,7 +144,9 @@ class ZnodesFeature:
         OnDemandSubtrees(self.job_reader, hidden, connection.mirror.policy.on_job_step).register(dispatcher)
 
         self.published = PublishedTopics(self._context, services, last_known, viewer_reader, search)
-        subtrees = SubtreeReadCommands(client, tree, connection.mirror.catch_up, hidden, last_known)
+        subtrees = SubtreeReadCommands(
+            client, tree, connection.mirror.catch_up, hidden, last_known, connection.mirror.reread
+        )
         subtrees.register(dispatcher)
         ZnodeCommands(
             viewer_reader.client,
@@ -152,13 +155,19 @@ class ZnodesFeature:
             allow_changes=dispatcher.allow_changes,
             find_write_warning=self._detector.find_write_warning,
             count_read_bytes=viewer_reader.count_bytes,
+            on_acl_change=connection.mirror.reread,
         ).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
-        BatchWriteCommands(client, connection.mirror.policy.on_job_step).register(dispatcher)
+        BatchWriteCommands(client, connection.mirror.policy.on_job_step, connection.mirror.reread).register(dispatcher)
         ApplicationTableCommand(
             self._context, self._applications, connection.mirror.read, subtrees.catch_up, last_known, services.clock
         ).register(dispatcher)
+
+        async def check_digests(request: CheckDigests) -> CheckedDigests:
+            return CheckedDigests(connection.config.credentials.has_outdated_digest(request.ids))
+
+        dispatcher.register(calls.SUBTREE_DIGESTS, check_digests)
 
     def _get_version(self, topic: Topic) -> int:
         return self._versions.get(topic.parameters["path"])

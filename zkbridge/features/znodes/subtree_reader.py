@@ -264,10 +264,12 @@ class SubtreeReadCommands(PageReader):
         catch_up: CatchUp,
         hidden: PathFilter = NO_FILTER,
         last_known: LastKnownState | None = None,
+        on_acl_change: Callable[[Sequence[str]], None] = lambda paths: None,
     ) -> None:
         super().__init__(client, tree, hidden)
         self._last_known = last_known or LastKnownState(tree)
         self._order = SubtreeOrder(tree)
+        self._on_acl_change = on_acl_change
         self._mirror_catch_up = catch_up
 
     def register(self, dispatcher: Dispatcher) -> None:
@@ -321,7 +323,9 @@ class SubtreeReadCommands(PageReader):
         items, has_more = await self._read_page(request)
         has_fresh_stats = request.data or request.acl or request.stat
         stale_paths = [item.path for item in items if self._has_stale_children(item)] if has_fresh_stats else []
-        if stale_paths:
+        new_acl_paths = [item.path for item in items if item.mirrored and item.mirrored.aversion != item.znode.aversion]
+        self._on_acl_change(new_acl_paths)
+        if stale_paths := stale_paths + new_acl_paths:
             await self.catch_up(*stale_paths)
             items, has_more = await self._read_page(request)
         entries = [self._build_entry(item, request) for item in items if not item.deleted]

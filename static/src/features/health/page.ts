@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
-import { formatHistoryReach } from "../../format/history_reach";
+import { formatAclCoverage, formatHistoryReach } from "../../format/history_reach";
 import { renderMessage } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { isOnDemand } from "../../live/on_demand";
@@ -56,7 +56,8 @@ export class HealthPage extends AppComponent {
     const reports = getReports(view);
     const count = countProblems(health);
     const overhead = this.isMonitoring && view.status?.overhead;
-    const historyReach = formatHistoryReach(view.status?.history, view.serverNow);
+    const reach = formatHistoryReach(view.status?.history, view.serverNow);
+    const historyReach = `${reach} ${formatAclCoverage(view.status?.acl_coverage)}`.trim();
     const columns = html`<div class="health-columns">
       <div>
         ${this.renderProblems(health, reports)} ${this.isMonitoring ? renderUnusedState(view.unusedState) : nothing}

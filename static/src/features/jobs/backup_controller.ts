@@ -23,7 +23,7 @@ const INCOMPLETE_EXPORT: ErrorInfo = {
 type BackupState =
   | { phase: "idle"; error: ErrorInfo | null }
   | { phase: "running"; receivedBytes: number }
-  | { phase: "saved"; files: readonly File[]; trailers: readonly ExportTrailer[] };
+  | { phase: "saved"; files: readonly File[]; trailers: readonly ExportTrailer[]; staleSinceMs: number };
 
 /** What to export: the current state, or the last known one from before a data loss. */
 const SOURCES = {
@@ -51,8 +51,8 @@ export class BackupController implements ReactiveController {
     return this.state.phase === "running";
   }
 
-  /** The finished export, with one file and one trailer for each path. */
-  get result(): { files: readonly File[]; trailers: readonly ExportTrailer[] } | null {
+  /** The finished export, with one file for each path. `staleSinceMs` is the time of a last known state, or 0. */
+  get result(): { files: readonly File[]; staleSinceMs: number } | null {
     return this.state.phase === "saved" ? this.state : null;
   }
 
@@ -66,8 +66,12 @@ export class BackupController implements ReactiveController {
   }
 
   render(): TemplateResult {
-    const warning = "Deleted znodes cannot be restored, because on-demand mode records no history.";
-    return html`${isOnDemand(this.host.view) ? note("unknown", warning) : nothing}${this.renderExport()}`;
+    const { view } = this.host;
+    const warning = isOnDemand(view)
+      ? "Deleted znodes cannot be restored, because on-demand mode records no history."
+      : view.status?.is_recording_stopped &&
+        "The history is not being recorded, so this deletion may not be restorable.";
+    return html`${warning ? note("unknown", warning) : nothing}${this.renderExport()}`;
   }
 
   renderExport(): TemplateResult | typeof nothing {
@@ -94,6 +98,7 @@ export class BackupController implements ReactiveController {
     this.setState({ phase: "running", receivedBytes: 0 });
     const files: File[] = [];
     const trailers: ExportTrailer[] = [];
+    let staleSinceMs = 0;
     for (const path of this.getPaths()) {
       const { ok, value, error } = await this.host.services.api.request("GET", "/api/export", {
         query: { path, ...SOURCES[this.source].query },
@@ -106,8 +111,9 @@ export class BackupController implements ReactiveController {
       if (!ok || !trailer) return this.setState({ phase: "idle", error: error ?? INCOMPLETE_EXPORT });
       files.push(new File([value.file], saveFile(value.file, value.headers)));
       trailers.push(trailer);
+      staleSinceMs = Number(value.headers.get("Zooscope-Stale-Since"));
     }
-    this.setState({ phase: "saved", files, trailers });
+    this.setState({ phase: "saved", files, trailers, staleSinceMs });
   }
 
   private setState(state: BackupState): void {

@@ -104,11 +104,15 @@ export class DestinationField {
   }
 }
 
+type FallbackAcl = "fail" | "inherit" | "open";
+
 /** How a job handles existing znodes, ephemeral znodes and ACLs. The field names are those of the API. */
 interface WriteOptionValues {
   existing: "fail" | "skip" | "overwrite";
   ephemerals: "skip" | "persistent";
   acl: boolean;
+  /** What a new znode gets if its ACL cannot be copied. It is absent until the user has chosen. */
+  fallback_acl?: FallbackAcl;
 }
 
 const EXISTING_CHOICES: readonly Choice<WriteOptionValues["existing"]>[] = [
@@ -122,15 +126,35 @@ const EPHEMERAL_CHOICES: readonly Choice<WriteOptionValues["ephemerals"]>[] = [
   { value: "persistent", label: "make persistent", description: "Create persistent znodes instead." },
 ];
 
+const FALLBACK_ACL_CHOICES: readonly Choice<FallbackAcl>[] = [
+  { value: "inherit", label: "inherit", description: "Use the parent’s ACL, which may be less strict than their own." },
+  { value: "open", label: "open", description: "Any client can read and modify them." },
+];
+
 /** The form fields that are common to copying, moving, importing and restoring a subtree. */
 export class WriteOptions {
   values: Readonly<WriteOptionValues> = { existing: "fail", ephemerals: "skip", acl: true };
+  private offersFallbackAcl = false;
 
   constructor(private readonly host: ReactiveControllerHost) {}
 
   set(changes: Partial<WriteOptionValues>): void {
     this.values = { ...this.values, ...changes };
     this.host.requestUpdate();
+  }
+
+  /** Offers the choice of a fallback ACL from now on, if this dry run needs one. */
+  review(dryRun: Job): void {
+    this.offersFallbackAcl ||= needsFallbackAcl(dryRun);
+    this.host.requestUpdate();
+  }
+
+  renderFallbackAcl(): TemplateResult | typeof nothing {
+    if (!this.offersFallbackAcl) return nothing;
+    const selected = this.values.fallback_acl ?? "fail";
+    return radioGroup("fallback-acl", "New znodes whose ACL is unavailable", selected, FALLBACK_ACL_CHOICES, (choice) =>
+      this.set({ fallback_acl: choice }),
+    );
   }
 
   renderAll(): TemplateResult {
@@ -150,12 +174,19 @@ export class WriteOptions {
   }
 
   renderAcl(): TemplateResult {
-    const description = "Otherwise, any client can modify the new znodes.";
+    const description =
+      this.values.fallback_acl === "open"
+        ? "Otherwise, any client can read and modify all new znodes."
+        : "Otherwise, new znodes inherit their parent’s ACL.";
     return html`<fieldset class="choices">
       <legend>ACLs</legend>
       ${checkbox("Include ACLs", description, this.values.acl, (acl) => this.set({ acl }))}
     </fieldset>`;
   }
+}
+
+export function needsFallbackAcl({ report }: Job): boolean {
+  return Boolean(report?.counts["no-acl"]);
 }
 
 /** The fields that make a request a dry run, or the application of one. */
@@ -165,6 +196,7 @@ interface DryRunFormOptions {
   /** Names the operation in notifications. */
   describe(): string;
   isValid(): boolean;
+  writeOptions?: WriteOptions;
   send(phase: JobPhase): Promise<Outcome<JobResponse>>;
 }
 
@@ -177,7 +209,8 @@ export class DryRunForm {
       describe: () => options.describe(),
       isValid: () => options.isValid(),
       send: () => options.send({ dry_run: true }),
-      onSuccess: ({ job }) => showDryRun(host, job, (phase) => void this.form.submit(() => options.send(phase))),
+      onSuccess: ({ job }) =>
+        showDryRun(host, job, (phase) => void this.form.submit(() => options.send(phase)), options.writeOptions),
     });
   }
 
@@ -191,12 +224,24 @@ export class DryRunForm {
 }
 
 /** Shows a job that the form in `host` has started. A dry run gets buttons to return to the form and to apply it. */
-export function showDryRun(host: Dialog, { id }: Job, submit: (phase: JobPhase) => void): void {
+export function showDryRun(
+  host: Dialog,
+  { id }: Job,
+  submit: (phase: JobPhase) => void,
+  writeOptions?: WriteOptions,
+): void {
   const { dialogs } = host.services;
   const getFollowUps = (job: Job): FollowUp[] => {
     // The report has replaced the form's dialog, so both buttons open that dialog again.
     const back: FollowUp = { label: "Change options…", variant: "quiet", onClick: () => dialogs.open(host) };
     if (!isDryRun(job)) return job.report?.counts["conflict"] ? [{ ...back, label: "Review again…" }] : [];
+    if (writeOptions && needsFallbackAcl(job)) {
+      const choose = (): void => {
+        writeOptions.review(job);
+        dialogs.open(host);
+      };
+      return [{ label: "Choose ACLs…", variant: "main", onClick: choose }];
+    }
     const apply = (): void => {
       dialogs.open(host);
       submit({ dry_run_id: job.id });
@@ -215,10 +260,8 @@ export function describeApplyButton(job: Job): Omit<FollowUp, "onClick"> | null 
     overwrite: overwriteCount = 0,
     delete: deleteCount = 0,
     conflict: conflictCount = 0,
-    // These znodes cannot be written, because the password digests in their ACLs are hidden.
-    "no-acl": hiddenAclCount = 0,
   } = counts;
-  const isBlocked = job.state !== "done" || conflictCount > 0 || hiddenAclCount > 0;
+  const isBlocked = job.state !== "done" || conflictCount > 0 || needsFallbackAcl(job);
   const isDestructive = overwriteCount + deleteCount > 0;
   const hasChanges = createCount > 0 || isDestructive;
   if (isBlocked || !hasChanges) return null;

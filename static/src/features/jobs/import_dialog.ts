@@ -9,8 +9,6 @@ import { fileField } from "../../ui/form_fields";
 import { DestinationField, DryRunForm, WriteOptions } from "./dry_run_form";
 import { type ExportOrigin, readExportOrigin, suggestDestination } from "./export_file";
 
-const NO_ACL_NOTE = "Zooscope did not know all ACLs. To restore the znodes without any, clear Include ACLs below.";
-
 /** Imports an export file. It always starts with a dry run. */
 @customElement("zs-import-dialog")
 export class ImportDialog extends Dialog {
@@ -25,6 +23,7 @@ export class ImportDialog extends Dialog {
   private readonly form = new DryRunForm(this, {
     describe: () => `Import into ${truncateName(this.path)}`,
     isValid: () => this.file !== null && this.destination.error === "",
+    writeOptions: this.writeOptions,
     send: (phase) => {
       const query = { path: this.destination.path, ...this.writeOptions.values, parents: true, ...phase };
       return this.services.jobs.upload("/api/jobs/import", query, this.file!);
@@ -34,13 +33,13 @@ export class ImportDialog extends Dialog {
   /** `recovery` is an export from before a data loss. Its import keeps the existing znodes by default. */
   constructor(
     private readonly path: string,
-    private readonly recovery?: { file: File; lacksAcls: boolean },
+    recovery?: File,
   ) {
     super();
     this.destination = new DestinationField(this, { initialPath: path, permission: "subtree.import" });
     if (recovery) {
       this.writeOptions.set({ existing: "skip" });
-      void this.selectFile(recovery.file);
+      void this.selectFile(recovery);
     }
   }
 
@@ -48,16 +47,11 @@ export class ImportDialog extends Dialog {
     return this.file !== null;
   }
 
-  private get needsAclChoice(): boolean {
-    return this.recovery?.lacksAcls === true && this.file === this.recovery.file && this.writeOptions.values.acl;
-  }
-
   protected override render(): TemplateResult {
     const destinationField = this.file
       ? this.destination.render({ hint: this.renderOrigin() })
       : note("plain", "Accepts exports from Zooscope, zkui and ZooNavigator.");
-    const fields = html`${pathHeading("Import into", this.path)}
-      ${this.needsAclChoice ? note("unknown", NO_ACL_NOTE) : nothing}
+    const fields = html`${pathHeading("Import into", this.path)} ${this.writeOptions.renderFallbackAcl()}
       <fieldset class="payload">
         <legend>File</legend>
         ${fileField("Export file to import", this.file, (file) => void this.selectFile(file))}

@@ -4,8 +4,9 @@ import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Difference, Job, Report } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
-import { renderZnodePath } from "../../format/names";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
+import { formatPointInTime } from "../../format/times";
 import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
@@ -38,6 +39,7 @@ const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; applied
   "only-right": { sign: "+", label: "only on the right" },
   delete: { sign: "−", label: "to delete", appliedLabel: "deleted" },
   overwrite: { sign: "~", label: "to overwrite", appliedLabel: "overwritten" },
+  different: { sign: "≠", label: "different, but kept" },
   create: { sign: "+", label: "to create", appliedLabel: "created" },
   changed: { sign: "~", label: "changed" },
   created: { sign: "+", label: "created" },
@@ -64,6 +66,7 @@ const DETAIL_LABELS: Record<string, string> = {
   "acl-changed": "ACL changed",
   recreated: "re-created",
   "parent-deleted": "parent deleted",
+  "parent-acl-changed": "inherited ACL changed",
   // The reasons why a znode is not copied or not deleted.
   ephemeral: "is ephemeral",
   children: "has children",
@@ -74,7 +77,7 @@ const DETAIL_LABELS: Record<string, string> = {
 };
 
 /** The backend lists each of these statuses in a section of its own, before all others. */
-const SECTION_STATUSES = new Set(["conflict", "no-acl", "refused", "delete", "overwrite"]);
+const SECTION_STATUSES = new Set(["conflict", "no-acl", "refused", "delete", "overwrite", "different"]);
 
 /** The number of rows that each section shows at first. */
 const INITIAL_ROW_COUNT = 100;
@@ -111,6 +114,7 @@ export class JobReport extends AppComponent {
     const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status] !== undefined);
     const listedCount = formatCount(report.differences.length);
     return html`<div class="report">
+      ${report.inherited_acls?.map((sentence) => html`<p class="report-acl">${escapeInvisible(sentence)}</p>`)}
       <div class="report-counts" role="group" aria-label="Filter by status">
         ${statuses.map((status) => this.renderCount(report, status))}
       </div>
@@ -160,7 +164,12 @@ export class JobReport extends AppComponent {
       return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
     }
     const { status } = difference;
-    const details = (difference.differs ?? []).map((detail) => DETAIL_LABELS[detail] ?? detail).join(", ");
+    const labels = (difference.differs ?? []).map((detail) => DETAIL_LABELS[detail] ?? detail);
+    const [inFile, inCluster] = (difference.mtimes ?? []).map((timeMs) =>
+      timeMs ? formatPointInTime(timeMs, this.view.serverNow) : "at an unknown time",
+    );
+    if (inFile) labels.push(`written ${inFile} in the file and ${inCluster} in the cluster`);
+    const details = labels.join(", ");
     return html`<li data-status=${status} style=${indent}>
         <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
         ><span class="visually-hidden">${formatDifferenceStatus(status, !isDryRun(job))}:</span>

@@ -1,9 +1,12 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { getPathError, ROOT } from "../../format/paths";
+import { formatList } from "../../format/text";
+import { formatTimeAgo, formatTimestamp } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
 import type { Problem } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
-import { FormController } from "../../ui/form";
+import { FormController, note } from "../../ui/form";
 import { checkbox, textField } from "../../ui/form_fields";
 import { BackupController } from "./backup_controller";
 import { ImportDialog } from "./import_dialog";
@@ -44,14 +47,30 @@ export class RecoveryDialog extends Dialog {
     const fields = html`<h2 id="dialog-title">Recover from data loss</h2>
       <p>${problem.message} ${problem.evidence ?? nothing}</p>
       <p>
-        Export the last known state, and then accept the current one, which does not modify the ensemble. A dry run of
-        the import then lists the znodes that are missing or different, before you restore them.
+        Stop the applications. Export the last known state, and then accept the current one, which does not modify the
+        ensemble. A dry run of the import then lists the znodes that are missing or different, before you restore them.
       </p>
       ${backup.result || backup.isRunning ? nothing : this.renderPath()}
-      ${getPathError(this.path) ? nothing : backup.renderExport()}
+      ${this.canImport ? nothing : note("unknown", this.explainBlockedImport())}
+      ${getPathError(this.path) ? nothing : backup.renderExport()} ${this.renderAge()}
       ${backup.result ? nothing : html`<fieldset class="choices">${skipField}</fieldset>`}`;
     const label = backup.result && this.canImport ? "Accept and continue" : "Accept current state";
     return this.form.render(fields, { label, pendingLabel: backup.pendingLabel, focus: "cancel" });
+  }
+
+  private explainBlockedImport(): string {
+    const paths = this.services.permissions.paths.listImportObstacles(this.path).map((path) => truncateName(path));
+    if (!paths.length)
+      return "You cannot import here. Choose another subtree, or keep the file until changes are allowed.";
+    return `You cannot restore this subtree, because the setting “protected” covers ${formatList(paths)}. Lift it first, or choose another subtree.`;
+  }
+
+  private renderAge(): TemplateResult | typeof nothing {
+    const sinceMs = this.backup.result?.staleSinceMs;
+    if (!sinceMs) return nothing;
+    return html`<p>
+      This state is from ${formatTimestamp(sinceMs)}, <b>${formatTimeAgo(this.view.serverNow - sinceMs)}</b>.
+    </p>`;
   }
 
   private renderPath(): TemplateResult {
@@ -59,19 +78,13 @@ export class RecoveryDialog extends Dialog {
       label: "Subtree",
       value: this.path,
       error: getPathError(this.path),
-      hint: this.canImport
-        ? nothing
-        : "You cannot import here. Choose another subtree, or keep the file until changes are allowed.",
       onInput: (path) => (this.path = path),
     });
   }
 
   private continueWithImport(): void {
-    const { files: [file] = [], trailers: [trailer] = [] } = this.backup.result ?? {};
-    if (file && this.canImport) {
-      const lacksAcls = Boolean(trailer?.missing_acls || trailer?.hidden_acls);
-      return this.services.dialogs.open(new ImportDialog(this.path, { file, lacksAcls }));
-    }
+    const { files: [file] = [] } = this.backup.result ?? {};
+    if (file && this.canImport) return this.services.dialogs.open(new ImportDialog(this.path, file));
     this.close();
     this.services.toasts.add("done", "Accepted the current state.", file ? `To restore, import ${file.name}.` : "");
   }

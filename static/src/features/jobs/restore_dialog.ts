@@ -13,7 +13,7 @@ import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { ZnodeSubscription } from "../../ui/topic_controller";
-import { type JobPhase, WriteOptions } from "./dry_run_form";
+import { type JobPhase, needsFallbackAcl, WriteOptions } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
 import { renderCounterWarning, renderWriteWarnings } from "./job_summary";
 
@@ -31,7 +31,6 @@ const NOT_RECORDED: ErrorInfo = {
 };
 
 const WARNING_TONE = "unknown";
-const NO_ACL_WARNING = "ACLs will not be restored. Any client can modify these znodes until you set their ACLs.";
 
 /**
  * Restores a deleted subtree from the history. Whenever the options change, a dry run previews the result. Its report
@@ -51,9 +50,7 @@ export class RestoreDialog extends Dialog {
     task: ([parentExists]) => (parentExists ? this.runDryRun() : initialState),
     onComplete: ({ job, error }) => {
       const report = job?.report;
-      // "no-acl" counts the znodes whose ACL is not in the history. ACLs are restored for all znodes or for none, so
-      // turn the option off if any is missing. Changing the option starts another dry run.
-      if (this.writeOptions.values.acl && report?.counts["no-acl"]) return this.writeOptions.set({ acl: false });
+      if (job) this.writeOptions.review(job);
       this.form.setError(error);
       // The user resolves a conflict by choosing, in the options, how to handle existing znodes.
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
@@ -61,7 +58,7 @@ export class RestoreDialog extends Dialog {
   });
   private readonly form: FormController<JobResponse> = new FormController(this, {
     describe: () => `Restore ${truncateName(this.path)}`,
-    isValid: () => this.writeCount > 0 && !this.report?.counts["conflict"],
+    isValid: () => this.writeCount > 0 && !this.report?.counts["conflict"] && !needsFallbackAcl(this.dryRun!),
     send: () => this.services.jobs.start("/api/jobs/restore", this.buildRequest({ dry_run_id: this.dryRun!.id })),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
   });
@@ -98,7 +95,8 @@ export class RestoreDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { dryRun, report, writeCount } = this;
-    const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()} ${renderCounterWarning(report)}
+    const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()}
+      ${this.writeOptions.renderFallbackAcl()} ${renderCounterWarning(report)}
       ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
       <details ?open=${this.areOptionsOpen}>
         <summary>Options</summary>
@@ -106,7 +104,7 @@ export class RestoreDialog extends Dialog {
       </details>
       ${dryRun ? html`<zs-job-report .job=${dryRun}></zs-job-report>` : nothing}`;
     return this.form.render(fields, {
-      label: writeCount > 0 ? `Restore ${pluralize(writeCount, "znode")}` : "Restore",
+      label: writeCount > 0 && !needsFallbackAcl(dryRun!) ? `Restore ${pluralize(writeCount, "znode")}` : "Restore",
       destructive: Boolean(report?.counts["overwrite"]),
       focus: "submit",
       pendingLabel: this.isLoading ? "Loading…" : "",
@@ -119,12 +117,10 @@ export class RestoreDialog extends Dialog {
   };
 
   private renderSummary(): TemplateResult | typeof nothing {
-    const { report } = this;
     if (this.isParentMissing) return this.renderMissingParent();
     if (this.isLoading) return html`<p role="status">Loading history…</p>`;
-    if (!report) return nothing;
-    const restoresAcls = this.writeOptions.values.acl;
-    return html`${renderPlan(report)} ${restoresAcls ? nothing : note(WARNING_TONE, NO_ACL_WARNING)}`;
+    const { acl, fallback_acl: fallbackAcl } = this.writeOptions.values;
+    return this.report ? renderPlan(this.report, !acl || fallbackAcl === "inherit") : nothing;
   }
 
   private renderMissingParent(): TemplateResult {
@@ -162,18 +158,21 @@ export class RestoreDialog extends Dialog {
   }
 }
 
-function renderPlan({ counts, differences }: Report): TemplateResult {
-  const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0 } = counts;
+function renderPlan({ counts, differences }: Report, inherits: boolean): TemplateResult {
+  const aclHint = inherits ? "So is the parent’s, which therefore cannot be inherited." : "Choose what to use instead.";
+  const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0, different = 0, "no-acl": noAcl = 0 } = counts;
   const skipReasons = new Set(differences.filter(({ status }) => status === "skip").map(formatSkipReason));
   const conflictMessage =
     `${pluralize(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with different content. ` +
     "Choose how to handle existing znodes.";
   return html`<p>
-      <b>${pluralize(create, "znode")}</b> will be restored to the state before the deletion.
+      <b>${pluralize(create + noAcl, "znode")}</b> will be restored to the state before the deletion.
       ${same > 0 ? `${pluralize(same, "znode")} ${same === 1 ? "is" : "are"} already identical.` : nothing}
       ${overwrite > 0 ? `${pluralize(overwrite, "znode")} will be overwritten.` : nothing}
       ${skip > 0 ? `${pluralize(skip, "znode")} will be skipped: ${formatList([...skipReasons])}.` : nothing}
+      ${different > 0 ? `${pluralize(different, "existing znode")} will remain different.` : nothing}
     </p>
+    ${noAcl > 0 ? note(WARNING_TONE, `The ACL of ${pluralize(noAcl, "znode")} is unavailable. ${aclHint}`) : nothing}
     ${conflict > 0 ? note("problem", conflictMessage) : nothing}`;
 }
 
@@ -181,6 +180,5 @@ function formatSkipReason({ differs }: Difference): string {
   const code = differs?.[0];
   // A znode that is skipped along with its parent has no code of its own.
   if (!code) return "parent skipped";
-  // Any other code, such as "data" or "acl", names what differs in an existing znode that the user chose to skip.
-  return SKIP_REASONS[code] ?? "exists with different content";
+  return SKIP_REASONS[code] ?? code;
 }

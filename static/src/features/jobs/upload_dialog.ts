@@ -45,7 +45,7 @@ export class UploadDialog extends Dialog {
       const query = {
         path: this.destination.path,
         directory: this.source === "zip" ? this.zipDirectory : "",
-        acl: this.inheritsAcls,
+        fallback_acl: this.inheritsAcls ? ("inherit" as const) : ("open" as const),
         delete_extra: this.deletesExtra && this.canDelete,
         ...phase,
       };
@@ -79,7 +79,7 @@ export class UploadDialog extends Dialog {
     );
     const aclField = checkbox(
       "Inherit ACLs",
-      "New znodes get their parent’s ACL. Otherwise, any client can modify them.",
+      "New znodes get their parent’s ACL. Otherwise, any client can read and modify them.",
       this.inheritsAcls,
       (isChecked) => (this.inheritsAcls = isChecked),
     );

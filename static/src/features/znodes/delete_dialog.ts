@@ -109,7 +109,7 @@ export class DeleteDialog extends Dialog {
     describe: () => `Delete ${truncateName(this.path)}`,
     isValid: () => this.isValid,
     send: () => this.send(),
-    onSuccess: () => this.handleDeleted(),
+    onSuccess: ({ history_warning: warning = "" }) => this.handleDeleted(warning),
   });
 
   constructor(private readonly path: string) {
@@ -204,10 +204,12 @@ export class DeleteDialog extends Dialog {
     });
   }
 
-  private handleDeleted(): void {
+  private handleDeleted(warning: string): void {
     const { toasts, znodeActions } = this.services;
     this.close();
-    toasts.add("done", `Deleted ${truncateName(this.path)}.`, "", { undo: znodeActions.getRestoreAction(this.path) });
+    toasts.add("done", `Deleted ${truncateName(this.path)}.`, warning, {
+      undo: znodeActions.getRestoreAction(this.path),
+    });
   }
 }
 

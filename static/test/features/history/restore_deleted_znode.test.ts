@@ -5,14 +5,13 @@ import { createJob } from "../jobs/support";
 import { change, mountHistory, PATH } from "./history_fixture";
 
 interface RestoreRequest {
-  /** Whether to restore the recorded ACLs. */
-  acl: boolean;
+  fallback_acl?: string;
   dry_run: boolean;
 }
 
-/** Reports on a deleted subtree of three znodes whose ACLs were not recorded. They can be created only without ACLs. */
-function buildReport({ acl }: RestoreRequest) {
-  const counts = acl ? { "no-acl": 3 } : { create: 3 };
+/** Reports on a deleted subtree of three znodes whose ACLs were not recorded. */
+function buildReport(request: RestoreRequest) {
+  const counts = request.fallback_acl ? { create: 3 } : { "no-acl": 3 };
   return { counts, differences: [], truncated: false };
 }
 
@@ -30,6 +29,13 @@ async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
   return { page, requests };
 }
 
+async function chooseInherit(page: Awaited<ReturnType<typeof mountHistory>>): Promise<void> {
+  await waitFor(() => expect(page.text(".dialog")).toContain("read and modify"));
+  expect(document.querySelector('[name="fallback-acl"]:checked')).toBeNull();
+  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+  page.find<HTMLInputElement>('[value="inherit"]').click();
+}
+
 it("does not restore a deleted znode while its parent is missing", async () => {
   const { page, requests } = await openRestoreDialog();
   expect(page.text(".dialog")).toContain("/app does not exist. Restore it first");
@@ -37,12 +43,12 @@ it("does not restore a deleted znode while its parent is missing", async () => {
   expect(requests).toEqual([]);
 });
 
-it("restores a deleted znode once its parent exists, without ACLs if they were not recorded", async () => {
+it("restores a deleted znode once its parent exists, and the user has chosen what replaces unknown ACLs", async () => {
   const deletion = change(9, { kind: "deleted" });
   const { page, requests } = await openRestoreDialog(deletion);
   page.fakeTree.create("/app");
+  await chooseInherit(page);
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
-  expect(page.text(".dialog")).toContain("Any client can modify");
   // The dialog previews the result with dry runs, but must not expose that to the user.
   expect(page.text(".dialog")).not.toMatch(/import|dry run/i);
   await page.click("Restore 3 znodes");
@@ -52,7 +58,8 @@ it("restores a deleted znode once its parent exists, without ACLs if they were n
     // By default, existing znodes are not overwritten and ephemeral znodes are not restored.
     existing: "fail",
     ephemerals: "skip",
-    acl: false,
+    acl: true,
+    fallback_acl: "inherit",
     dry_run_id: "job-2",
   });
   // All earlier requests were previews.
@@ -63,6 +70,7 @@ it("previews the same deletion again after a conflict", async () => {
   const deletion = change(9, { kind: "deleted" });
   const { page, requests } = await openRestoreDialog(deletion);
   page.fakeTree.create("/app");
+  await chooseInherit(page);
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   const report = { counts: { conflict: 1 }, differences: [], truncated: false };
   page.server.handlers.unshift(({ pathname, body }) =>

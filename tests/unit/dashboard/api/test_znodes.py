@@ -69,11 +69,11 @@ async def audit_entries() -> list[AuditEntry]:
 @pytest.mark.parametrize("method", REQUESTS)
 async def test_write_is_sent_once_and_is_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     http_method, url, body = REQUESTS[method]
-    hub.outcomes = {method: {"path": "/a", "zxid": "0x6"}}
+    hub.outcomes = {method: {"path": "/a", "zxid": "0x6"}, "history.acls": {"is_complete": True}}
     response = await operator.send(http_method, url, body)
     assert response.status_code == (201 if http_method == "post" else 200), response.content
     assert response.json() == {"result": "ok", "path": "/a", "zxid": "0x6"}
-    assert [called for called, _, _ in hub.calls] == [method]
+    assert [called for called, _, _ in hub.calls if called != "history.acls"] == [method]
     [audit_entry] = await audit_entries()
     assert (audit_entry.action, audit_entry.target, audit_entry.user, audit_entry.result, audit_entry.cluster) == (
         method,
@@ -324,7 +324,7 @@ async def test_lost_reply_is_audited_as_unknown_and_not_retried(
     response = await operator.send(*REQUESTS[method])
     assert (response.status_code, problem(response)) == (504, "unknown")
     assert [entry.result for entry in await audit_entries()] == ["unknown"]
-    assert [called for called, _, _ in hub.calls] == [method]
+    assert [called for called, _, _ in hub.calls if called != "history.acls"] == [method]
 
 
 # Reading

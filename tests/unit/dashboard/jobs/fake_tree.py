@@ -68,6 +68,8 @@ class FakeTree(ScriptedHub):
         self.page_size = page_size
         # The result of `can_export`. It matters only to tests that run jobs without the web process.
         self.allows_export = True
+        self.is_recording = True
+        self.outdated_digest = ""
         self.max_data_bytes = 1_000_000
         self.batches: list[tuple[list[Operation], bool]] = []
         self.before_batch: Callable[[list[Operation]], None] = lambda ops: None
@@ -133,6 +135,10 @@ class FakeTree(ScriptedHub):
             value = self._check(msgspec.convert(params, ApplyBatch).ops)
         elif method == "subtree.apply":
             value = self._apply(msgspec.convert(params, ApplyBatch))
+        elif method == "history.acls":
+            value = {"is_complete": self.is_recording}
+        elif method == "subtree.digests":
+            value = {"has_outdated": self.outdated_digest in params["ids"]}
         elif method == "history.subtree":
             raise CallError(ErrorInfo("no-recording", "History is disabled."))
         else:

@@ -92,7 +92,15 @@ async def test_existing_option_controls_how_conflicts_are_handled() -> None:
     assert await failure_code(make_copy(tree).run()) == "exists"
     assert tree.batches == []
     outcome = await make_copy(tree, existing="skip").run()
-    assert outcome.report["counts"] == {"create": 1, "overwrite": 0, "same": 5, "skip": 2, "conflict": 0, "extra": 1}
+    assert outcome.report["counts"] == {
+        "create": 1,
+        "overwrite": 0,
+        "same": 5,
+        "skip": 0,
+        "different": 2,
+        "conflict": 0,
+        "extra": 1,
+    }
     assert tree.nodes["/copy/e"].data == b"mine"
     assert "/copy/b/c" in tree.nodes
     outcome = await make_copy(tree, existing="overwrite").run()
@@ -123,7 +131,7 @@ async def test_copy_rejects_acls_with_hidden_digests() -> None:
         await make_copy(tree).run()
     message = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
     assert error.value.info.message == message
-    assert "Any client can then modify" in error.value.info.hint
+    assert "read and modify" in error.value.info.hint
     assert tree.batches == []
     assert (await make_copy(tree, acl=False).run()).state == "done"
     assert tree.nodes["/copy/e"].acl == list(OPEN_ACL)

@@ -14,7 +14,7 @@ from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compi
 from tests.support.results import nonzero_counts
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import SESSION, PlannedJob, failure_code
-from zkbridge.protocol.editing import READ_ONLY_ACL, Operation
+from zkbridge.protocol.editing import AclEntry, Operation
 from zkbridge.protocol.topics import InvalidTopicError
 
 
@@ -233,7 +233,7 @@ async def test_dry_run_counts_the_znodes_that_it_did_not_compare_with_the_histor
     assert job.dry_run.report["restorable"] == {"data": 3, "acls": 3, "unchecked": 3}
 
 
-async def test_dry_run_without_recorded_acls_reads_no_acls() -> None:
+async def test_dry_run_without_a_history_reads_no_acls() -> None:
     """Each ACL takes a request of its own, which made a dry run ten times slower."""
     tree = make_tree(*"abcdefghij")
     await perform_dry_run(tree)
@@ -242,7 +242,7 @@ async def test_dry_run_without_recorded_acls_reads_no_acls() -> None:
     assert all(page["stat"] and not page["acl"] for page in pages)
 
 
-async def test_acl_that_differs_from_the_recorded_one_is_not_restorable(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_acl_with_a_hidden_digest_is_not_restorable(monkeypatch: pytest.MonkeyPatch) -> None:
     recorded = [page async for page in BridgeClient(make_tree(*"abcdefghij")).iterate_pages("/q")]
 
     async def iterate_past_pages(client: BridgeClient, root: str, before: str) -> AsyncIterator[Any]:
@@ -252,7 +252,7 @@ async def test_acl_that_differs_from_the_recorded_one_is_not_restorable(monkeypa
     monkeypatch.setattr(BridgeClient, "iterate_past_pages", iterate_past_pages)
     tree = make_tree(*"abcdefghij")
     tree.page_size = 3
-    tree.nodes["/q/b"].acl = tree.nodes["/q/i"].acl = list(READ_ONLY_ACL)
+    tree.nodes["/q/b"].acl = tree.nodes["/q/i"].acl = [AclEntry("digest", "bob:x", "r")]
     job = await perform_dry_run(tree)
     assert job.dry_run.report["restorable"] == {"data": 10, "acls": 8, "unchecked": 0}
 

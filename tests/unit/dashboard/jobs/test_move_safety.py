@@ -104,7 +104,7 @@ async def test_znode_remains_at_source_if_it_is_skipped_because_of_a_conflict() 
     assert tree.list_subtree("/from") == ["/from", "/from/db", "/from/db/host"]
     assert (tree.nodes["/from/db/host"].data, tree.nodes["/to/db/host"].data) == (b"db1", b"other")
     assert outcome.state == "done"
-    assert nonzero_counts(outcome.report) == {"create": 1, "same": 2, "delete": 1, "skip": 1}
+    assert nonzero_counts(outcome.report) == {"create": 1, "same": 2, "delete": 1, "different": 1}
 
 
 async def test_move_fails_if_every_znode_is_skipped() -> None:

@@ -195,7 +195,7 @@ async def test_new_znodes_inherit_the_acl_of_their_parent() -> None:
     tree.add("/c/a/old")
     await upload(tree, make_zip(dict.fromkeys(["a/new/file", "a/old", "b"], b"x")))
     await upload(tree, make_zip({"file": b""}), "/c/root")
-    await upload(tree, make_zip({"open": b""}), inherit_acls=False)
+    await upload(tree, make_zip({"open": b""}), fallback_acl="open")
     acls = {path: acl for path, (_, _, acl) in tree.contents("/c").items()}
     assert acls == {
         **dict.fromkeys(["", "/b", "/root", "/root/file"], outer),

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from kazoo.security import make_digest_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support import canary
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected
@@ -92,7 +92,10 @@ AREAS_WITH_KAFKA = (OPEN, HIDDEN, HIDDEN_LATER, PROTECTED_LATER)
 
 ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
-MARKER_TITLES = {
+# Zooscope may read this password digest, and records it. Only exports may contain it.
+DIGEST_ENTRY = make_digest_acl("carol", "password", read=True)
+DIGEST_MARKER = DIGEST_ENTRY.id.id.partition(":")[2]
+MARKER_TITLES = {DIGEST_MARKER: "a password digest"} | {
     area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, *UNSEEN, "acl")
 }
 
@@ -470,6 +473,13 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
         if area is not PROTECTED_AT_RUNTIME:
             deployment.plant(area, protected=area is PROTECTED)
     deployment.start_bridge(hidden=[HIDDEN], redacted=[REDACTED])
+    clients[OPEN].set_acls(OPEN.root, [*OPEN_ACL_UNSAFE, DIGEST_ENTRY])
+    past_export = f"/api/export?path={OPEN.root}&before=0x7fffffffffffffff"
+
+    def has_recorded_digest() -> bool:
+        exports, _ = canary.read_endpoints(deployment.stack.origin, deployment.token, {"/api/export": [past_export]})
+        return bool(canary.find_markers([DIGEST_MARKER], exports))
+
     deployment.plant(PROTECTED_AT_RUNTIME, protected=True)
     for area in AREAS:
         deployment.exercise(area)
@@ -490,11 +500,14 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     assert status == 200, response
     deployment.wait_until_recorded()
 
+    wait_for("the digest is recorded", has_recorded_digest)
     restricted = {ACL_MARKER, *REDACTED.markers(*DATA)}
     for area in (HIDDEN, PROTECTED, PROTECTED_AT_RUNTIME):
         restricted |= area.markers(*EVERYTHING)
     outputs = await deployment.read_everything(HIDDEN, REDACTED, PROTECTED, PROTECTED_AT_RUNTIME, also=AREAS)
     assert_absent(restricted, outputs)
+    exports = ("/api/export?", "/api/history/diff?")
+    assert_absent({DIGEST_MARKER}, {source: text for source, text in outputs.items() if not source.startswith(exports)})
     for area in (OPEN, HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED):
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")

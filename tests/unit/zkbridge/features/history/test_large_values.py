@@ -205,7 +205,7 @@ def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeyp
     assert "memory limit" in str(out_of_memory)
     assert isinstance(failed, QueryFailed)
     assert failed.is_slow
-    assert later == [Done(), ChangePage([change])]
+    assert later == [Done(), ChangePage([change], until_ms=NOW)]
 
 
 def test_failed_write_is_retried_once(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,109 @@
+"""Describe the ACLs that a transfer would set, and warn about those that grant more than the user may expect."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Literal, NamedTuple
+
+from dashboard.core.acl import mask_digest
+from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.subtree import has_hidden_digests, has_masked_digests, is_unknown_acl
+from zkbridge.common.abbreviation import abbreviate
+from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, AclEntry
+
+MAX_LISTED_ACLS = 10
+MAX_QUOTED_CHARACTERS = 300
+
+Concern = Literal["open", "wider", "unchanged"]
+
+_WARNINGS: dict[Concern, str] = {
+    "open": "Any client will be able to read and modify {znodes}.",
+    "wider": "The recorded ACL of {znodes} grants more than that of the nearest existing ancestor.",
+    "unchanged": "The data of {znodes} is overwritten, but the current ACL stays, because the source's is unavailable.",
+}
+
+OUTDATED_DIGEST_WARNING = (
+    "A recorded ACL has an outdated password digest for Zooscope's own user. The old password would work again, and "
+    "the current one may not. To give new znodes their parent's ACL instead, exclude ACLs (--no-acl)."
+)
+
+
+class ParentAcl(NamedTuple):
+    """The ACL that the new children of a znode can inherit.
+
+    Attributes:
+        identity: The czxid and aversion of the existing znode that it comes from. Empty if the job sets it.
+        surviving: The current ACL of the nearest znode that exists already.
+    """
+
+    acl: list[AclEntry]
+    identity: tuple[int, ...]
+    surviving: list[AclEntry]
+
+
+def grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry]) -> bool:
+    """Return whether ``acl`` is known to grant what ``other`` does not. Digests count only if both show theirs."""
+    if acl == other or is_unknown_acl(other):
+        return False
+    if any(has_hidden_digests(side) or has_masked_digests(side) for side in (acl, other)):
+        acl, other = (list(map(mask_digest, side)) for side in (acl, other))
+    granted = {(ace.scheme, ace.id, permission) for ace in other for permission in ace.perms}
+    return any(
+        granted.isdisjoint({(ace.scheme, ace.id, permission), ("world", "anyone", permission)})
+        for ace in acl
+        for permission in ace.perms
+    )
+
+
+class _Tally:
+    """Count znodes by a key, and remember the first path of each."""
+
+    def __init__(self) -> None:
+        self.counts: Counter[str] = Counter()
+        self._first_paths: dict[str, str] = {}
+
+    def add(self, key: str, path: str) -> None:
+        self.counts[key] += 1
+        self._first_paths.setdefault(key, path)
+
+    def format(self, key: str) -> str:
+        path = abbreviate(self._first_paths[key], MAX_QUOTED_CHARACTERS)
+        return f"{path} and {self.counts[key] - 1:,} more" if self.counts[key] > 1 else path
+
+
+class AclReview:
+    """Collect what a dry run says about ACLs. Paths are absolute."""
+
+    def __init__(self) -> None:
+        self._inherited = _Tally()
+        self._concerns = _Tally()
+        self._digests: set[str] = set()
+
+    def add_concern(self, concern: Concern, path: str) -> None:
+        self._concerns.add(concern, path)
+
+    def add_inherited(self, path: str, acl: Sequence[AclEntry]) -> None:
+        text = ", ".join(f"{ace.scheme}:{mask_digest(ace).id}:{ace.perms}" for ace in acl)
+        key = f"the ACL {abbreviate(text, MAX_QUOTED_CHARACTERS)}"
+        has_room = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
+        self._inherited.add(key if has_room else "other ACLs", path)
+
+    def add_recorded(self, path: str, acl: Sequence[AclEntry], parent: ParentAcl) -> None:
+        if grants_more(acl, parent.surviving):
+            self.add_concern("wider", path)
+        for ace in acl:
+            has_room = len(self._digests) < MAX_CHECKED_DIGESTS and len(ace.id) <= MAX_QUOTED_CHARACTERS
+            if ace.scheme == "digest" and has_room:
+                self._digests.add(ace.id)
+
+    def list_inherited(self) -> list[str]:
+        return [f"{self._inherited.format(key)} will inherit {key}." for key in self._inherited.counts]
+
+    async def list_warnings(self, client: BridgeClient, root: str) -> list[str]:
+        concerns = self._concerns
+        warnings = [text.format(znodes=concerns.format(key)) for key, text in _WARNINGS.items() if concerns.counts[key]]
+        # Without the permission, an import could test guesses of Zooscope's password.
+        if self._digests and await client.can_export(root) and await client.has_outdated_digest(self._digests):
+            warnings.append(OUTDATED_DIGEST_WARNING)
+        return warnings

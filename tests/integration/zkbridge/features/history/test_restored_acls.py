@@ -1,0 +1,138 @@
+"""Restore znodes with digest ACLs, and compare the result with what a client of a real server reads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from pathlib import Path
+
+import pytest
+from kazoo.client import KazooClient
+from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
+
+from tests.support.cli import Client, Command, serving
+from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
+from tests.support.recorded_acls import read_subtree, wait_for_acls
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
+
+STRICT = [make_digest_acl("solr", "secret", all=True)]
+SHARED = [*STRICT, make_digest_acl("reader", "other", read=True, create=True, delete=True)]
+
+
+@pytest.fixture
+def zk(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
+    with ensemble.client() as client:
+        client.add_auth("digest", "solr:secret")
+        for path in ("/solr", "/solr/app", "/solr/app/config"):
+            client.create(path, path.encode(), SHARED)
+        yield client
+        client.delete("/solr", recursive=True)
+
+
+@pytest.fixture
+def cli(tmp_path: Path) -> Client:
+    return Client(tmp_path)
+
+
+def serve(
+    cli: Client, ensemble: RunningEnsemble, credentials: str = "solr:secret", **environment: str
+) -> AbstractContextManager[Command]:
+    options = ("--zookeeper", f"{ensemble.hosts}/solr", "--allow-changes")
+    return serving(cli.home, *options, ZOOSCOPE_DIGEST=credentials, **environment)
+
+
+def list_kinds(cli: Client, path: str) -> list[str]:
+    return [change["kind"] for change in cli.json(f"history {path}") if change["kind"] != "gap"]
+
+
+def delete(zk: KazooClient, cli: Client, path: str) -> None:
+    zk.delete(f"/solr{path}", recursive=True)
+    wait_for("the deletion is recorded", lambda: "deleted" in list_kinds(cli, path or "/"))
+
+
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
+def test_deleted_chroot_is_restored_with_its_latest_acls(
+    ensemble: RunningEnsemble, zk: KazooClient, cli: Client, learner: str
+) -> None:
+    with serve(cli, ensemble, ZOOSCOPE_LEARNER=learner):
+        wait_for_acls(cli, "/")
+        zk.set_acls("/solr/app/config", STRICT)
+        zk.set("/solr/app/config", b"The read after this write reveals the new ACL version.")
+        wait_for("the ACL change is recorded", lambda: "acl" in list_kinds(cli, "/app/config"))
+        wait_for_acls(cli, "/")
+        assert list_kinds(cli, "/app") == ["created"]
+        original = read_subtree(zk, "/solr")
+        delete(zk, cli, "")
+        cli.text("restore /. -y")
+        assert read_subtree(zk, "/solr") == original
+
+
+def test_deletion_first_records_new_and_changed_acls(ensemble: RunningEnsemble, zk: KazooClient, cli: Client) -> None:
+    with serve(cli, ensemble):
+        wait_for_acls(cli, "/")
+        for path, options, acl in (
+            ("/app/config", "", STRICT),
+            ("/app", "-r", SHARED),
+            ("/app", "-r --include-changes", STRICT),
+        ):
+            zk.create(f"/solr/app/new{options}", acl=STRICT)
+            zk.set_acls("/solr/app/config", acl)
+            original = read_subtree(zk, "/solr")
+            assert "could not record" not in cli.text(f"rm {path} {options} -y")
+            cli.text(f"restore {path} -y")
+            assert read_subtree(zk, "/solr") == original
+
+
+def test_deletion_without_a_history_warns_and_proceeds(ensemble: RunningEnsemble, zk: KazooClient, cli: Client) -> None:
+    with serve(cli, ensemble, ZOOSCOPE_HISTORY_SIZE_MB="0"):
+        wait_for("the tree is loaded", lambda: cli.run("get /app").returncode == 0)
+        for command in ("rm /app/config", "rm -r /app"):
+            assert "may not be restorable" in cli.json(f"{command} --dry-run")["message"]
+            assert "could not record" in str(cli.json(f"{command} -y"))
+        assert read_subtree(zk, "/solr").keys() == {"/solr"}
+
+
+def test_unknown_acl_needs_a_choice(ensemble: RunningEnsemble, zk: KazooClient, cli: Client) -> None:
+    too_large = [*STRICT, make_digest_acl("u" * 9_000, "", read=True)]
+    zk.create("/solr/app/security.json", b"{}", too_large)
+    zk.set_acls("/solr/app/config", STRICT)
+    with serve(cli, ensemble):
+        wait_for_acls(cli, "/app/config")
+        delete(zk, cli, "/app")
+        assert b"--fallback-acl" in cli.run("restore /app -y").stderr
+        assert read_subtree(zk, "/solr").keys() == {"/solr"}
+        cli.text("restore /app --fallback-acl inherit -y")
+        acls = {path: acl for path, (_, acl) in read_subtree(zk, "/solr/app").items()}
+        assert acls == {"/solr/app": SHARED, "/solr/app/config": STRICT, "/solr/app/security.json": SHARED}
+
+
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
+def test_hidden_digests_are_neither_restored_nor_inherited(
+    ensemble: RunningEnsemble, zk: KazooClient, cli: Client, learner: str
+) -> None:
+    with serve(cli, ensemble, "reader:other", ZOOSCOPE_LEARNER=learner):
+        wait_for_acls(cli, "/", may_be_hidden=True)
+        cli.text("rm -r /app -y")
+        for option in ("", "--no-acl", "--fallback-acl inherit"):
+            assert cli.json(f"restore /app {option} --dry-run", 2)["report"]["counts"]["no-acl"] == 2
+        assert b"read and modify" in cli.run("restore /app --fallback-acl open -y").stderr
+        assert [acl for _, acl in read_subtree(zk, "/solr").values()] == [SHARED, OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE]
+
+
+def test_preview_warns_about_a_rotated_password(ensemble: RunningEnsemble, zk: KazooClient, cli: Client) -> None:
+    with serve(cli, ensemble):
+        cli.wait_until_recording()
+        cli.text("rm -r /app -y")
+        assert "warnings" not in cli.json("restore /app --dry-run")["report"]
+    rotated = [make_digest_acl("solr", "rotated", all=True), SHARED[1]]
+    zk.add_auth("digest", "solr:rotated")
+    zk.set_acls("/solr", rotated)
+    with serve(cli, ensemble, "solr:rotated"):
+        cli.wait_until_recording()
+        wider, outdated = cli.json("restore /app --dry-run")["report"]["warnings"]
+        assert "grants more" in wider
+        assert "outdated password digest" in outdated
+        cli.text("restore /app --no-acl -y")
+        assert [acl for _, acl in read_subtree(zk, "/solr/app").values()] == [rotated, rotated]

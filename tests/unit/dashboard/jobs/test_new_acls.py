@@ -1,0 +1,108 @@
+"""Tests for the ACLs that a transfer gives to new znodes, and for what its dry run says about them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+import pytest
+
+from dashboard.jobs.compare import HistoryDiff
+from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
+from dashboard.jobs.subtree import ZnodeItem
+from tests.unit.dashboard.jobs.fake_tree import FakeTree
+from tests.unit.dashboard.jobs.support import READ_ONLY, failure_code, make_context, make_copy, make_import
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
+from zkbridge.protocol.history import DiffPage, ZnodeDiff
+
+OPEN, UNKNOWN = list(OPEN_ACL), list(UNKNOWN_ACL)
+LOCAL = [AclEntry("ip", "127.0.0.1", "cdrwa")]
+OLD, NEW, HIDDEN = ([*LOCAL, AclEntry("digest", f"bob:{digest}", "r")] for digest in ("b2xk", "bmV3", "x"))
+
+
+def make_file(acls: dict[str, list[AclEntry]]) -> bytes:
+    writer = ExportWriter()
+    content = writer.encode_header(Header("export", FORMAT_VERSION, "/", acl=True, stale_since="2020-01-01T00:00:00Z"))
+    content += writer.encode_znodes([ZnodeItem(path, data=b"lost", acl=acl, mtime_ms=5) for path, acl in acls.items()])
+    return content + writer.encode_trailer()
+
+
+def make_tree(acl: list[AclEntry]) -> FakeTree:
+    tree = FakeTree()
+    tree.add("/p", acl=acl, mtime_ms=9)
+    return tree
+
+
+@pytest.mark.parametrize(("fallback", "expected"), [("inherit", NEW), ("open", OPEN)])
+async def test_fallback_applies_only_to_new_znodes_without_a_usable_acl(
+    fallback: str, expected: list[AclEntry]
+) -> None:
+    tree = make_tree(NEW)
+    file = make_file({"": UNKNOWN, "hidden": HIDDEN, "known": READ_ONLY, "unknown": UNKNOWN})
+    assert await failure_code(make_import(tree, file, "/p", existing="overwrite").run()) == "bad-acl"
+    assert tree.batches == []
+    await make_import(tree, file, "/p", existing="overwrite", fallback_acl=fallback).run()
+    assert [acl for _, _, acl in tree.contents("/p").values()] == [NEW, expected, READ_ONLY, expected]
+
+
+async def test_child_inherits_the_acl_that_its_parent_is_restored_to() -> None:
+    tree = make_tree(OPEN)
+    await make_import(
+        tree, make_file({"": OLD, "a": UNKNOWN}), "/p", existing="overwrite", fallback_acl="inherit"
+    ).run()
+    assert tree.nodes["/p/a"].acl == OLD
+
+
+@pytest.mark.parametrize(("acl", "can_export", "code"), [(HIDDEN, True, "bad-acl"), (NEW, False, "not-permitted")])
+async def test_inheritance_never_falls_back_to_open(acl: list[AclEntry], can_export: bool, code: str) -> None:
+    tree = make_tree(acl)
+    tree.add("/a")
+    tree.allows_export = can_export
+    assert await failure_code(make_copy(tree, "/p/copy", acl=False).run()) == code
+
+
+@pytest.mark.parametrize("destination", ["/p", "/p/new"])
+async def test_inherited_acl_is_shown_and_must_not_change(destination: str) -> None:
+    tree = make_tree(NEW)
+    job = make_import(
+        tree, make_file({"": UNKNOWN, "a": UNKNOWN}), destination, existing="skip", fallback_acl="inherit"
+    )
+    (sentence,) = (await job.plan()).report["inherited_acls"]
+    assert "ip:127.0.0.1:cdrwa, digest:bob:•••:r" in sentence
+    tree.nodes["/p"].acl, tree.nodes["/p"].aversion = OPEN, 1
+    assert await failure_code(job.run()) == "wrong-version"
+    assert ([*job.conflicts.values()], tree.batches) == (["parent-acl-changed"], [])
+
+
+@pytest.mark.parametrize(
+    ("acl", "can_export", "count"),
+    [(NEW, True, 0), (LOCAL, True, 0), (OLD, True, 2), (OLD, False, 0), (OPEN, False, 1)],
+)
+async def test_warnings_compare_digests_only_with_the_export_permission(
+    acl: list[AclEntry], can_export: bool, count: int
+) -> None:
+    tree = make_tree(NEW)
+    tree.allows_export, tree.outdated_digest = can_export, OLD[1].id
+    assert len((await make_import(tree, make_file({"": acl}), "/p/new").plan()).report.get("warnings", ())) == count
+
+
+@pytest.mark.parametrize("can_export", [True, False])
+async def test_diff_of_the_history_compares_digests_only_with_the_export_permission(can_export: bool) -> None:
+    class Rotated(FakeTree):
+        async def respond(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
+            sides = (SubtreeEntry("/p", "persistent", 0, -1, "", "0x5", acl=acl) for acl in (OLD, NEW))
+            return dict(msgspec.to_builtins(DiffPage([ZnodeDiff("/p", *sides)])))
+
+    tree = Rotated()
+    tree.allows_export = can_export
+    assert (await HistoryDiff(make_context(tree), "/p", 1, 2).run()).report["counts"]["changed"] == can_export
+
+
+async def test_recovery_names_what_remains_different_with_both_times() -> None:
+    job = make_import(make_tree(OPEN), make_file({"": LOCAL}), "/p", existing="skip")
+    outcome = await job.run()
+    assert "days ago" in job.dry_run.message
+    assert "different from the source: /p." in outcome.message
+    assert outcome.report["differences"] == [
+        {"path": "", "status": "different", "differs": ["data", "acl"], "mtimes": [5, 9]}
+    ]

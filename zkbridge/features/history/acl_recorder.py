@@ -1,0 +1,153 @@
+"""Read the ACLs that the history lacks: slowly in the background, and at once before a deletion.
+
+Watches report no ACLs. The transaction stream does, but only a server can say whether Zooscope may read their password
+digests. An ACL is stored in the existing row of the znode's creation or last ACL change, so reading it adds no change.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Sequence
+
+from msgspec.structs import replace
+
+from zkbridge.features.history.change_recorder import ChangeRecorder
+from zkbridge.features.history.messages import Position, ReadMissingAcls, ReadMissingAclsOf, RowAcl
+from zkbridge.features.history.rows import encode_acl_json
+from zkbridge.features.znodes.subtree_reader import ACL_READ_BATCH_SIZE
+from zkbridge.mirror.mirror import Mirror
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.znode import unpack
+from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.history import RecordAcls, RecordedAcls
+from zkbridge.protocol.status import AclCoverage
+from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.errors import NO_NODE
+from zkbridge.zookeeper.requests import GetAclRequest
+from zkbridge.zookeeper.session import ZooKeeperError
+
+READS_PER_SECOND = 200
+
+# A znode that is deleted sooner costs no request.
+MIN_AGE_SECONDS = 5.0
+
+# An ACL that is too large to record can have a megabyte, so each one slows the background reads down.
+FAILURE_PAUSE_SECONDS = 0.1
+
+DELETION_TIMEOUT_SECONDS = 5.0
+RECONCILIATION_POLL_SECONDS = 0.1
+
+MAX_FAILED_PATHS = 10_000
+
+
+class AclRecorder:
+    """Complete the rows of ``recorder``. ``report_coverage`` receives None while the coverage is unknown."""
+
+    def __init__(
+        self,
+        recorder: ChangeRecorder,
+        tree: Tree,
+        mirror: Mirror,
+        client: CommandClient,
+        report_coverage: Callable[[AclCoverage | None], None],
+    ) -> None:
+        self._recorder = recorder
+        self._tree = tree
+        self._mirror = mirror
+        self._client = client
+        self._report_coverage = report_coverage
+        self._failed_paths: set[Path] = set()
+
+    async def run(self) -> None:
+        """Read the missing ACLs, oldest first, until canceled."""
+        while True:
+            old_zxid = max(self._tree.zxid, self._client.session.zxid)
+            await asyncio.sleep(MIN_AGE_SECONDS)
+            if not self._recorder.is_current:
+                self._report_coverage(None)
+            elif (start := self._recorder.take_first_missing_acl()) is None:
+                self._report(pending_count=0)
+            else:
+                try:
+                    await self._record_page(start, old_zxid)
+                except CommandError:
+                    self._recorder.note_missing_acl(start)
+                    self._report_coverage(None)
+
+    async def record_now(self, request: RecordAcls) -> RecordedAcls:
+        """Handle ``history.acls``."""
+        if self._recorder.is_stopped or self._mirror.on_demand:
+            return RecordedAcls(is_complete=False)
+        if not request.paths:
+            return RecordedAcls(is_complete=True)
+        with contextlib.suppress(CommandError, TimeoutError, ZooKeeperError):
+            self._client.require_connection()
+            async with asyncio.timeout(DELETION_TIMEOUT_SECONDS):
+                if request.may_have_changed:
+                    self._mirror.reread(request.paths)
+                    await self._mirror.catch_up(*filter(self._tree.__contains__, request.paths))
+                else:  # Otherwise a large deletion overloads the mirror, and the history falls behind.
+                    await self._mirror.wait_until_applied()
+                while not self._recorder.is_current:  # noqa: ASYNC110
+                    await asyncio.sleep(RECONCILIATION_POLL_SECONDS)
+                generation = self._tree.generation
+                rows = await self._recorder.read_missing_acls_of(ReadMissingAclsOf(request.paths))
+                is_readable = not any(path in self._tree.unreadable for path in request.paths)
+                return RecordedAcls(is_complete=not await self._record(rows, generation) and is_readable)
+        return RecordedAcls(is_complete=False)
+
+    async def _record_page(self, start: Position, old_zxid: int) -> None:
+        generation = self._tree.generation
+        page = await self._recorder.read_missing_acls(ReadMissingAcls(start))
+        due = [row for row in page.rows if row.zxid <= old_zxid]
+        self._report(page.total)
+        for offset in range(0, len(due), READS_PER_SECOND):
+            rows = due[offset : offset + READS_PER_SECOND]
+            failure_count = await self._record(rows, generation)
+            self._report(page.total - offset - len(rows))
+            await asyncio.sleep(len(rows) / READS_PER_SECOND + failure_count * FAILURE_PAUSE_SECONDS)
+        if len(due) < page.total:
+            self._recorder.note_missing_acl((due[-1].zxid, due[-1].number + 1) if due else start)
+
+    async def _record(self, rows: Sequence[RowAcl], generation: int) -> int:
+        """Read and store the ACLs of rows that were listed at a `Tree.generation`. Return how many stay unknown."""
+        rows = [
+            row for row in rows if (znode := self._tree.get(row.path)) and not (znode.is_unreadable or znode.session)
+        ]
+        to_absolute = self._client.session.hosts.to_absolute
+        results: list[RowAcl] = []
+        for offset in range(0, len(rows), ACL_READ_BATCH_SIZE):
+            batch = rows[offset : offset + ACL_READ_BATCH_SIZE]
+            replies = await self._client.read(*(GetAclRequest(to_absolute(row.path)) for row in batch))
+            results += [
+                _fill(row, reply) if isinstance(reply, Reply) else row
+                for row, reply in zip(batch, replies, strict=True)
+                if isinstance(reply, Reply) or reply.code != NO_NODE
+            ]
+        # After a data loss, another znode can have the same czxid.
+        if generation != self._tree.generation or not self._recorder.is_current:
+            raise CommandError("not-live", "The tree was reloaded while its ACLs were being read.")
+        if filled := [row for row in results if row.acl]:
+            await self._recorder.fill_acls(filled)
+        failed = [row.path for row in results if not row.acl]
+        self._failed_paths.difference_update(row.path for row in filled)
+        self._failed_paths.update(failed[: MAX_FAILED_PATHS - len(self._failed_paths)])
+        self._mirror.reread(failed)  # If the ACL has changed, this adds the row that the new one belongs to.
+        return len(failed)
+
+    def _report(self, pending_count: int) -> None:
+        tree = self._tree
+        self._failed_paths = {path for path in self._failed_paths if path in tree and path not in tree.unreadable}
+        total = len(tree) - sum(map(len, tree.owners.values()))
+        missing_count = pending_count + len(tree.unreadable) + len(self._failed_paths)
+        self._report_coverage(AclCoverage(max(0, total - missing_count), total))
+
+
+def _fill(row: RowAcl, reply: Reply) -> RowAcl:
+    """Add the ACL from a reply, unless it belongs to a later znode or to another ACL version."""
+    acl, packed = reply.value
+    znode = unpack(packed)
+    if znode.czxid > row.zxid or row.aversion not in (-1, znode.aversion):
+        return row
+    return replace(row, aversion=znode.aversion, acl=encode_acl_json(acl))
