@@ -3,6 +3,7 @@
 import shlex
 import sys
 from pathlib import Path
+from typing import BinaryIO
 
 import click
 
@@ -10,8 +11,8 @@ from dashboard.cli import jobs, options
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
-from zkbridge.model.text import format_count
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.model.text import format_count, format_list
+from zkbridge.protocol import CLI_COMMAND, prefixes
 
 
 @options.command("zooscope accept --export lost.ndjson")
@@ -43,12 +44,35 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
     if file is None:
         write_result(api.send("POST", "/ensemble/accept"), "Accepted the current state.")
         return
+    me = api.get("/me")
+    _check_not_protected(znode.path, me["protected"])
     trailer = _export(znode, file)
     saved = f"Saved {format_count(trailer['znodes'], 'znode')} from before the loss to {file}"
     write_result(
         api.send("POST", "/ensemble/accept") | {"export": trailer}, f"{saved}, and accepted the current state."
     )
-    _restore(api, znode, file, lacks_acls="missing_acls" in trailer or "hidden_acls" in trailer)
+    location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
+    command = shlex.join([CLI_COMMAND, "cp", f"file:{file}", location])
+    note(f"To restore the missing znodes, and keep the existing ones as they are, run: {command} --existing skip")
+    if me["read_only"] or "subtree.import" not in me["permissions"]:
+        note("That needs the subtree.import permission, and a Zooscope that was started with --allow-changes.")
+        return
+    with file.open("rb") as content:
+        _restore(api, znode, content, command)
+
+
+def _check_not_protected(path: str, protected: list[str]) -> None:
+    # An import into the root skips /zookeeper.
+    blocking = [
+        prefix
+        for prefix in protected
+        if prefixes.covers(prefix, path) or (prefixes.covers(path, prefix) and prefix != "/zookeeper")
+    ]
+    if blocking:
+        raise click.ClickException(
+            f"{path} could not be restored, because the setting 'protected' covers {format_list(blocking)}. Nothing "
+            "was accepted. Lift that setting and restart Zooscope, or name a subtree without protected paths."
+        )
 
 
 def _export(znode: Znode, file: Path) -> Json:
@@ -62,14 +86,29 @@ def _export(znode: Znode, file: Path) -> Json:
         ) from None
 
 
-def _restore(api: Api, znode: Znode, file: Path, *, lacks_acls: bool) -> None:
-    location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
-    command = shlex.join([CLI_COMMAND, "cp", f"file:{file}", location, "--existing", "skip"])
-    note(f"To preview and apply the restore, which keeps existing znodes as they are, run: {command}")
-    if lacks_acls:
-        note("The file lacks some ACLs, so add --no-acl. Any client can then modify the restored znodes.")
-    question = "Preview the restore now, without ACLs?" if lacks_acls else "Preview the restore now?"
-    if sys.stdin.isatty() and click.confirm(question, default=not lacks_acls, err=True):
-        request = {"path": znode.path, "existing": "skip", "acl": not lacks_acls, "parents": True}
-        with file.open("rb") as content:
-            jobs.review_and_run(api, "/import", request, znode, content)
+def _restore(api: Api, znode: Znode, content: BinaryIO, command: str) -> None:
+    """Show what the user must decide. On a terminal, ask and restore. Otherwise say how to extend ``command``."""
+    is_interactive = sys.stdin.isatty()
+    request = {"path": znode.path, "existing": "skip", "parents": True}
+    dry_run = jobs.run(api, "/import", request | {"dry_run": True}, content)
+    counts = dry_run["report"]["counts"]
+    if counts.get("different"):
+        jobs.write_differences(dry_run, sys.stderr, only="different")
+        note(
+            "These znodes exist, but differ from the lost ones. A restarted application may have re-created them, and "
+            "may fail until they are overwritten. Stop the application first."
+        )
+        if not is_interactive:
+            note(f"To overwrite them too, run: {command} --existing overwrite")
+        elif click.confirm("Overwrite them?", default=False, err=True):
+            request["existing"] = "overwrite"
+    if counts.get("no-acl"):
+        jobs.write_differences(dry_run, sys.stderr, jobs.PREVIEW_ROWS, only="no-acl")
+        obstacle = dry_run["plan"]["obstacle"]
+        note(f"{obstacle['message']} {obstacle['hint']}")
+        if is_interactive:
+            request["fallback_acl"] = click.prompt("Fallback ACL", type=jobs.FALLBACK_ACLS, err=True)
+        else:
+            note("Add --fallback-acl inherit or --fallback-acl open to the command.")
+    if is_interactive:
+        jobs.review_and_run(api, "/import", request, znode, content)

@@ -39,8 +39,8 @@ class Solr:
         if not (self._install_dir / "server/start.jar").exists():
             pytest.fail("Solr is not installed. Install micromamba, or set SOLR_TIP to its directory.", pytrace=False)
 
-    def start(self, node: str) -> None:
-        self.launch(node, {"zkClientTimeout": SESSION_TIMEOUT_MS})
+    def start(self, node: str, **properties: str) -> None:
+        self.launch(node, {"zkClientTimeout": SESSION_TIMEOUT_MS, **properties})
         wait_for(f"{node} responds", lambda: _is_ready(node), 90)
         self.running.add(node)
 

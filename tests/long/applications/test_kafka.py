@@ -22,6 +22,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.problems import assert_no_critical_notifications
 from tests.support.receiver import Receiver
+from tests.support.recorded_acls import wait_for_acls
 from tests.support.stack import LiveClient, Stack
 
 pytestmark = pytest.mark.timeout(1_200)
@@ -208,6 +209,7 @@ def test_kafka_starts_again_with_its_topic_after_zookeeper_lost_its_logs(
         kafka.run("create orders 1")
         kafka.wait_for_write("orders", "ok")
         view, stored_bytes = kafka.run(), count_stored_bytes()
+        wait_for_acls(cli, PATH)
         ensemble.kill("1")
         programs.kill("1")
         shutil.rmtree(tmp_path / "logs")
@@ -216,10 +218,17 @@ def test_kafka_starts_again_with_its_topic_after_zookeeper_lost_its_logs(
         with ensemble.client() as client:
             assert not client.exists(PATH)
 
+        kafka.start("1")  # As its supervisor would. It writes a new cluster ID, and exits.
+        wait_for("the broker has exited", lambda: not programs.is_running("1"), 120)
+        assert "Invalid cluster.id" in programs.log("1")
+
         wait_for("the loss is reported", lambda: b"data-loss" in cli.run("status --format json").stdout)
         advice = cli.run(f"accept --export {tmp_path / 'lost.ndjson'}").stderr.decode()
-        restore = re.findall(r"run: \S*zooscope (.*)", advice)[0]
-        cli.text(f"{restore} --no-acl --yes")
+        assert re.search(rf"{PATH}/cluster/id\tdata, written \d\S+ in the file and \d\S+ in the cluster", advice)
+        assert "Stop the application" in advice
+        keep, overwrite = re.findall(r"run: \S*zooscope (.*)", advice)
+        assert f"{PATH}/cluster/id" in cli.text(f"{keep} --yes")
+        assert "different" not in cli.text(f"{overwrite} --yes")
 
         kafka.start("1")
         wait_for("Kafka has its topic again", lambda: kafka.run() == view, 120)

@@ -19,7 +19,7 @@ from zkbridge.mirror.tree import Difference
 from zkbridge.model.clock_steps import shift
 from zkbridge.model.observations import ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.ensemble import SERVING_ROLES
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.status import DATA_LOSS_CODES
@@ -36,6 +36,11 @@ MAX_SCANNED_ZNODES = 5_000
 # ZooKeeperServer's defaults, for servers that do not report their settings.
 DEFAULT_TICK_MS = 3_000
 DEFAULT_MAX_SESSION_TIMEOUT_MS = 20 * DEFAULT_TICK_MS
+
+EARLIER_LOSS_NOTE = (
+    "An earlier loss was not accepted either, and the last known state may lack what was lost then. Before you "
+    "accept, find its time in the events, and also export the state from before it with --at."
+)
 
 
 class DataLoss(msgspec.Struct, frozen=True):
@@ -80,6 +85,8 @@ class DataLossTracker:
         self._previous: _Checkpoint | None = None
         self._recent_paths: dict[Path, None] = {}
         self._last_live_at: Ms | None = None
+        # The session keeps reporting the same error until the loss is accepted.
+        self._reported_error: ErrorInfo | None = None
         # Set from an acceptance until the tree has been read again. Until then, the tree still holds the lost data.
         self._is_reloading = False
         context.inputs.session.connect(self._on_session)
@@ -160,7 +167,9 @@ class DataLossTracker:
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         error = status.error
-        if error is not None and error.code in DATA_LOSS_CODES and not self._is_reloading:
+        is_new = self.current is None or error is not self._reported_error
+        if error is not None and error.code in DATA_LOSS_CODES and is_new and not self._is_reloading:
+            self._reported_error = error
             evidence = "Znodes are missing or older than when Zooscope last read them, and no change explains that."
             if error.code == "moved-backwards":
                 evidence = f"The ensemble is behind zxid {format_hex(status.zxid)}, which Zooscope has already seen."
@@ -168,7 +177,7 @@ class DataLossTracker:
         # A read-only server may be behind without any loss.
         if status.state not in ("live", "catching-up"):
             self._expiring_since = None
-            if self.current is not None:  # Another restore would not be reported separately.
+            if self.current is not None:  # Another restore may not be reported separately.
                 self._aftermath = replace(self._aftermath, has_restored_sessions=True)
             return
         if self._previous is not None:
@@ -228,8 +237,9 @@ class DataLossTracker:
             self._report(evidence, checkpoint.at, now_ms)
 
     def _report(self, evidence: str, earliest: Ms | None, now_ms: Ms) -> None:
-        if self.current is None:
-            self.current = DataLoss(now_ms, evidence)
+        # Unless Zooscope has been live since the current loss, this is only more evidence of that one.
+        if self.current is None or (earliest or 0) > self.current.detected_at:
+            self.current = DataLoss(now_ms, f"{evidence} {EARLIER_LOSS_NOTE}" if self.current else evidence)
             self._aftermath = _Aftermath(has_restored_sessions=True, rejoined=frozenset())
             self._expiring_since = None
             detail = evidence[0].lower() + evidence[1:]

@@ -17,6 +17,7 @@ from tests.integration.zkbridge.datadir.support import run_datadir
 from tests.support.cli import Client, Command, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
+from tests.support.recorded_acls import wait_for_acls
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
@@ -178,19 +179,19 @@ def test_accepted_loss_can_be_opened_restored_and_purged(
         assert "/after" not in second_cli.paths("ls --at 0s")
 
 
-@pytest.mark.parametrize("situation", ["lower zxid", "later epoch with ACLs", "restart", "overtaken zxid"])
+@pytest.mark.parametrize("situation", ["lower zxid", "later epoch and learner", "restart", "overtaken zxid"])
 def test_lost_volume_is_recovered_by_following_the_messages(
     make_ensemble: Factory, tmp_path: Path, situation: str
 ) -> None:
-    has_acls = situation == "later epoch with ACLs"
-    ensemble = make_ensemble(1, standaloneEnabled=str(not has_acls).lower(), dataLogDir=str(tmp_path / "logs"))
+    has_learner = situation == "later epoch and learner"
+    ensemble = make_ensemble(1, standaloneEnabled=str(not has_learner).lower(), dataLogDir=str(tmp_path / "logs"))
     cli = Client(tmp_path / "home")
-    options = ["--zookeeper", ensemble.hosts, "--allow-changes", *(["--learner", "plain"] if has_acls else [])]
-    acl = [*OPEN_ACL_UNSAFE, make_acl("ip", "10.0.0.0/8", read=True)] if has_acls else OPEN_ACL_UNSAFE
+    options = ["--zookeeper", ensemble.hosts, "--allow-changes", *(["--learner", "plain"] if has_learner else [])]
+    acl = [*OPEN_ACL_UNSAFE, make_acl("ip", "10.0.0.0/8", read=True)]
     lost = {"/app/large": b"large" * 1_000, "/app/last": b"written just before the loss"}
     with contextlib.ExitStack() as running:
         running.enter_context(serving(cli.home, *options))
-        if has_acls:
+        if has_learner:
             wait_for_learner(ensemble)
         with ensemble.client(10) as client:
             for _ in range(200):  # Zooscope's own sessions must not overtake the zxid.
@@ -198,6 +199,7 @@ def test_lost_volume_is_recovered_by_following_the_messages(
             for path, value in {"/app": b"parent", "/app/rewritten": b"old", **lost}.items():
                 client.create(path, value, acl)
                 wait_for_value(cli, path, value)
+        wait_for_acls(cli, "/")
         if situation == "restart":
             running.close()
         ensemble.kill("1")
@@ -222,18 +224,45 @@ def test_lost_volume_is_recovered_by_following_the_messages(
         assert cli.text("accept", 2) == ""
         if situation == "lower zxid":
             terminal = Command(cli.home, *command.split(), terminal=True)
-            for question in ("without ACLs?", "Apply this"):
+            for question, answer in (("Overwrite them?", ""), ("Apply this", "y")):
                 terminal.wait_for_output(question)
-                terminal.type("y\n")
+                terminal.type(f"{answer}\n")
             terminal.wait_for_output("Imported 2 of 2")
         else:
             advice = cli.run(command).stderr.decode()
-            restore = re.findall(r"run: \S*zooscope (.*)", advice)[0]
-            assert ("--no-acl" in advice) != has_acls
-            if not has_acls:
-                assert b"--no-acl" in cli.run(f"{restore} --yes").stderr
-            cli.text(f"{restore} --yes {'' if has_acls else '--no-acl'}")
+            assert re.search(r"The last known state is from .* ago", advice)
+            assert re.search(r"/app/rewritten\tdata,acl, written \d\S+ in the file and \d", advice)
+            keep, _ = re.findall(r"run: \S*zooscope (.*)", advice)
+            assert "/app/rewritten" in cli.text(f"{keep} --yes")
     with ensemble.client(10) as client:
         assert {path: client.get(path)[0] for path in lost} == lost
         assert client.get_acls("/app/last")[0] == acl
         assert client.get("/app/rewritten")[0] == b"new"
+
+
+def test_second_loss_offers_the_state_before_it_unless_a_path_is_protected(
+    make_ensemble: Factory, tmp_path: Path
+) -> None:
+    ensemble = make_ensemble(1, standaloneEnabled="true")
+    cli = Client(tmp_path / "home")
+    file = tmp_path / "lost.ndjson"
+
+    def write(path: str, count: int) -> None:
+        with ensemble.client(10) as client:
+            for _ in range(count):
+                client.set("/", b"")
+            client.create(path, b"value")
+
+    with serving(cli.home, "--zookeeper", ensemble.hosts):
+        write("/first", 50)
+        wait_for_value(cli, "/first", b"value")
+        replace_data(ensemble, None)
+        wait_for("the loss is reported", lambda: b"data-loss" in cli.run("status --format json").stdout)
+        write("/second", 300)
+        wait_for_value(cli, "/second", b"value")
+        assert b"earlier loss" not in cli.run("accept").stderr
+    replace_data(ensemble, None)
+    with serving(cli.home, "--zookeeper", ensemble.hosts, ZOOSCOPE_PROTECTED="/first"):
+        wait_for("both losses are reported", lambda: b"earlier loss" in cli.run("accept").stderr)
+        assert b"'protected' covers /first" in cli.run(f"accept --export {file}").stderr
+        assert "Saved 1 znode" in cli.text(f"accept /second --export {file}")
