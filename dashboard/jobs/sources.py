@@ -173,7 +173,7 @@ class FileSource:
         first_line = next(lines, b"").removeprefix(BOM_UTF8)
         blank_count = 0
         while first_line.isspace() and blank_count < MAX_LEADING_BLANK_LINES:
-            first_line = next(lines, b"")
+            first_line = next(lines, b"").removeprefix(BOM_UTF8)
             blank_count += 1
         all_lines = chain([b"\n"] * blank_count, [first_line], lines)  # Errors give the line numbers of the file.
         if (foreign_export := other_formats.parse(first_line, all_lines)) is not None:

@@ -156,9 +156,9 @@ def _is_persistent_write(difference: Difference) -> bool:
     old, new = difference.old, difference.new
     if old is not None and new is not None and old.mzxid == new.mzxid and not old.is_unreadable:
         return False
-    return (old is not None and old.kind not in _TRANSIENT_KINDS) or (
-        new is not None and new.kind not in _TRANSIENT_KINDS
-    )
+    # Newer servers withhold the owner of an unreadable znode.
+    was_persistent = old is not None and not old.is_unreadable and old.kind not in _TRANSIENT_KINDS
+    return was_persistent or (new is not None and new.kind not in _TRANSIENT_KINDS)
 
 
 class _Leader(NamedTuple):

@@ -34,6 +34,7 @@ CATCHING_UP_REASON = "Zooscope's copy of the tree is catching up."
 UNREADABLE_PATH_REASON = "Zooscope may not read the rule's znode, or one of its ancestors."
 UNREADABLE_DESCENDANT_REASON = "Zooscope may not read some of the znodes under the rule's path."
 NO_ENSEMBLE_LEADER_REASON = "Zooscope sees no leader of the ensemble."
+NO_ZNODE_REASON = "The rule's znode does not exist."
 ONE_SHOT_REASON = "Only a running Zooscope notices changes."
 
 # Even with ``clear_for = 0``, a problem must last until the next evaluation, and long enough to be sent.
@@ -41,6 +42,8 @@ MIN_OCCURRENCE_MS = 3_000
 
 # A change that is found after a reconnect is older than its problem.
 LINK_MARGIN_MS = 3_600_000
+# The end of a link's period is rounded up, so that its problem does not change every second.
+LINK_STEP_MS = 60_000
 
 
 class _Kind(NamedTuple):
@@ -208,6 +211,8 @@ class RuleMonitor:
             return CheckResult(
                 check, [_build_problem(check, rule, rule.path, f"{format_path(rule.path)} does not exist.")]
             )
+        if rule.kind == "children" and rule.path not in self._context.tree:  # A backlog is over, but a typo must show.
+            return CheckResult(check, skip_reason=NO_ZNODE_REASON, is_partial=True)
         return self._compare_with_threshold(check, rule, now_ms)
 
     def _explain_unknown_znode(self, path: Path) -> str:
@@ -234,7 +239,9 @@ class RuleMonitor:
         if latest is not None and self._context.to_monotonic(now_ms) - latest.monotonic_ms < duration_ms:
             problem = _build_problem(check, rule, rule.path or ENSEMBLE, latest.message)
             problems.append(
-                replace(problem, link=_build_history_link(problem, self._tracker.get_start(problem.id) or now_ms))
+                replace(
+                    problem, link=_build_history_link(problem, self._tracker.get_start(problem.id) or now_ms, now_ms)
+                )
             )
         if not reason and rule.recursive and self._changes.has_unreadable_descendant(rule.path):
             return CheckResult(check, problems, UNREADABLE_DESCENDANT_REASON, is_partial=True)
@@ -352,8 +359,8 @@ def _build_problem(check: Check, rule: Rule, subject: str, message: str) -> Prob
     return problem if check.id in DEFAULT_RULES else replace(problem, docs=f"{DOCS_PAGE}#rules")
 
 
-def _build_history_link(problem: Problem, since_ms: Ms) -> str:
-    query = {"from": f"{since_ms - LINK_MARGIN_MS:.0f}"}
+def _build_history_link(problem: Problem, since_ms: Ms, now_ms: Ms) -> str:
+    query = {"from": f"{since_ms - LINK_MARGIN_MS:.0f}", "to": f"{(now_ms // LINK_STEP_MS + 2) * LINK_STEP_MS:.0f}"}
     if problem.subject != ENSEMBLE:
         query["path"] = problem.subject
     return f"/activity?{urlencode(query)}"

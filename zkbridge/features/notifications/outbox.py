@@ -235,6 +235,8 @@ class Outbox:
         alert = self.alerts.get(firing.problem) or Alert(firing, {}, "another" if self._is_standby else "none")
         members = alert.members | dict.fromkeys(problem_ids)
         is_owed = firing.is_occurrence and not self._is_standby
+        if is_owed and not alert.is_firing_owed:  # The receiver already has the previous occurrence.
+            alert = replace(alert, firing=replace(firing, cluster=alert.firing.cluster))
         self.alerts[firing.problem] = replace(alert, members=members, resolution=None, is_firing_owed=is_owed)
 
     def _drop_resolutions(self, now_ms: Ms) -> None:

@@ -111,8 +111,8 @@ def test_missing_and_children_rules_follow_their_znode() -> None:
         for cluster in (missing, backlog):
             cluster.put(path)
             cluster.advance(2_000)
-        counts.append((len(missing.rule_problems), backlog.measured))
-    assert counts == [(1, {}), (0, {}), (0, {"/queue": 2})]
+        counts.append((len(missing.rule_problems), backlog.measured, backlog.is_rule_skipped))
+    assert counts == [(1, {}, True), (0, {}, False), (0, {"/queue": 2}, False)]
 
 
 def test_changed_rule_has_one_incident_until_the_changes_stop() -> None:
@@ -200,3 +200,11 @@ def test_changed_rule_does_not_pass_if_it_could_miss_a_change(unreadable: str) -
     cluster.put("/app/configs")  # A user opens it by its path.
     cluster.advance(12_000)
     assert cluster.is_rule_skipped
+
+
+def test_ephemeral_znode_that_becomes_readable_is_no_change() -> None:
+    cluster = MonitoredCluster(Rule("changed", path="/member"))
+    cluster.protect("/member")
+    cluster.put("/member", owner=1)
+    cluster.advance(2_000)
+    assert cluster.rule_problems == []
