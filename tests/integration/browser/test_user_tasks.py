@@ -221,10 +221,12 @@ def test_add_and_evaluate_alert_rule(admin: Page) -> None:
     user.type_text("100000")
     user.click(admin.button("Evaluate now"))
     expect(admin.find(".dialog")).to_contain_text("The condition is not met.")
+    expect(admin.tab.get_by_text("The condition is not met.")).to_be_in_viewport()
     user.click(admin.button("Save rule"))
     expect(rules).to_contain_text("more than 100,000 transactions")
     assert user.steps == 6
     admin.button("Reset to configured rules").click()
+    admin.button("Reset rules").click()
     expect(rules).not_to_contain_text("100,000")
     assert find_accessibility_violations(admin) == []
 

@@ -1,6 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { reportOutcome } from "../../api/outcomes";
 import { clusterUrl, hasConnectForm } from "../../api/urls";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { pluralize } from "../../format/numbers";
@@ -13,7 +12,7 @@ import { TopicController } from "../../ui/topic_controller";
 import { renderSection } from "./fragments";
 import { renderStatusLabel } from "./problems";
 import { openRuleDialog } from "./rule_actions";
-import { TEST_TIMEOUT_MS } from "./rule_dialog";
+import { ResetRulesDialog, TEST_TIMEOUT_MS } from "./rule_dialog";
 
 const DELIVERY_LABELS = {
   ok: renderStatusLabel("healthy", "Delivering"),
@@ -90,7 +89,7 @@ export class Notifications extends AppComponent {
     const editedNote = (at: number) =>
       html`<p class="health-note">
         Edited here (${formatPointInTime(at, this.view.now)}), which overrides the configuration.
-        ${this.renderButton("Reset to configured rules", "", () => this.resetRules())}
+        ${this.renderButton("Reset to configured rules", "", () => this.services.dialogs.open(new ResetRulesDialog()))}
       </p>`;
     return renderSection("Rules", items, {
       count: items.length,
@@ -114,18 +113,13 @@ export class Notifications extends AppComponent {
   }
 
   /** Renders an action, if the user may change the alerts. `subject` completes its name for screen readers. */
-  private renderButton(label: string, subject: string, run: () => Promise<void>): unknown {
+  private renderButton(label: string, subject: string, run: () => unknown): unknown {
     const { permissions, connection } = this.view;
     if (!permissions.has("alerts.change")) return nothing;
     const name = subject ? `${label} ${subject}` : nothing;
     return html`<button class="health-link" aria-label=${name} ?disabled=${connection.stale} @click=${run}>
       ${label}
     </button>`;
-  }
-
-  private async resetRules(): Promise<void> {
-    const { api, toasts } = this.services;
-    reportOutcome(toasts, "Reset rules", await api.request("DELETE", "/api/alerts"));
   }
 
   private async sendTest(receiver: string): Promise<void> {

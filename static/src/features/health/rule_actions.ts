@@ -3,15 +3,17 @@ import { reportOutcome } from "../../api/outcomes";
 import type { AppComponent } from "../../ui/app_component";
 import type { RuleConfig } from "./rule_dialog";
 
-/** Edits the named rule, or a new one. The topic has only a summary of each rule, so this loads their settings. */
+/** Edits the named rule, the one like `template`, or a new one. The topic lacks the settings, so this loads them. */
 export async function openRuleDialog(
   { api, dialogs, toasts }: AppComponent["services"],
   name: string | null,
   template?: RuleConfig,
 ): Promise<void> {
   const [outcome, { RuleDialog }] = await Promise.all([api.request("GET", "/api/alerts"), import("./rule_dialog")]);
-  if (outcome.ok) dialogs.open(new RuleDialog(outcome.value, name, template));
-  else reportOutcome(toasts, "Edit rules", outcome);
+  if (!outcome.ok) return reportOutcome(toasts, "Edit rules", outcome);
+  const { rules } = outcome.value;
+  const isSame = (key: string) => rules[key]?.["kind"] === template?.kind && rules[key]?.["path"] === template?.path;
+  dialogs.open(new RuleDialog(outcome.value, name ?? Object.keys(rules).find(isSame) ?? null, template));
 }
 
 /** Renders "Alert me…", which starts a new rule from `template`, if the user may change the alerts. */

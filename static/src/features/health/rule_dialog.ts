@@ -260,6 +260,8 @@ export class RuleDialog extends Dialog {
     this.isTesting = false;
     this.testResult = ok ? value : null;
     this.form.setError(error);
+    await this.updateComplete;
+    this.querySelector(".rules-actions + [role=status]")?.scrollIntoView({ block: "center" });
   }
 
   protected override render(): TemplateResult {
@@ -350,6 +352,26 @@ export class RuleDialog extends Dialog {
       ${renderTestButton("Evaluate now", { sendsNotification: false })}
       ${this.ruleSet.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
     </div>`;
+  }
+}
+
+@customElement("zs-reset-rules-dialog")
+export class ResetRulesDialog extends Dialog {
+  readonly kind = "rules";
+
+  private readonly form = new FormController(this, {
+    describe: () => "Reset rules",
+    isValid: () => true,
+    send: () => this.services.api.request("DELETE", "/api/alerts"),
+    onSuccess: () => this.close(),
+  });
+
+  protected override render(): TemplateResult {
+    return this.form.render(
+      html`<h2 id="dialog-title">Reset the rules?</h2>
+        <p>The rules that were added or edited here are deleted. Only those in the configuration file remain.</p>`,
+      { label: "Reset rules" },
+    );
   }
 }
 

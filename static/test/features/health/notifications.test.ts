@@ -80,9 +80,11 @@ it("reports a failed test notification", async () => {
   expect(page.text()).toContain("ops failed: timed out");
 });
 
-it("resets the rules with a single request", async () => {
+it("resets the rules after a confirmation", async () => {
   const page = await mountRules();
   await page.click("Reset to configured rules");
+  expect(page.server.requests).toEqual([]);
+  await page.click("Reset rules");
   expect(page.server.requests.map(({ method }) => method)).toEqual(["DELETE"]);
 });
 
