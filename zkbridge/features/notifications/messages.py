@@ -119,6 +119,8 @@ def describe_end(firing: Notification, last_members: Sequence[Problem | None], n
     recovered_at = [problem.resolved_at or now_ms for problem in last_members if problem is not None]
     if len(recovered_at) < len(last_members):
         return "No longer observed"
+    if firing.is_occurrence:
+        return "No further change"
     return f"Resolved after {format_duration(max(recovered_at) - firing.since)}"
 
 
