@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import statistics
 from collections.abc import Iterable, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import msgspec
+
+from tests.tools.benchmarks.regression_limits import REGRESSION_LIMITS
 
 RESULTS_DIRECTORY = Path(__file__).parent / "results"
 
@@ -66,6 +68,7 @@ class Summary(msgspec.Struct, frozen=True):
     ratio: Statistics | None = None
     target: str = ""
     meets_target: bool = True
+    has_regressed: bool = False
 
 
 def evaluate_target(metric: Metric, value: Statistics, ratio: Statistics | None) -> tuple[str, bool]:
@@ -77,6 +80,16 @@ def evaluate_target(metric: Metric, value: Statistics, ratio: Statistics | None)
     if ratio is not None and metric.min_ratio is not None:
         return f"ratio >= {metric.min_ratio:g}", ratio.median >= metric.min_ratio
     return "", True
+
+
+def has_regressed(metric: Metric, value: Statistics, ratio: Statistics | None) -> bool:
+    """Compare the median with the metric's regression limit, which is its target unless it has a separate one."""
+    if (limit := REGRESSION_LIMITS.get(metric.name.strip())) is not None:
+        fields: dict[str, Any] = {
+            field: limit for field in ("limit", "max_ratio", "min_ratio") if getattr(metric, field) is not None
+        }
+        metric = replace(metric, **fields)
+    return not evaluate_target(metric, value, ratio)[1]
 
 
 def summarize(rounds: Iterable[Sequence[Metric]]) -> list[Summary]:
@@ -105,6 +118,7 @@ def summarize(rounds: Iterable[Sequence[Metric]]) -> list[Summary]:
                 ratio=ratio,
                 target=target,
                 meets_target=meets_target,
+                has_regressed=has_regressed(first, value, ratio),
             )
         )
     return summaries
@@ -131,7 +145,9 @@ def format_table(summaries: Sequence[Summary]) -> str:
                 *extremes,
                 baseline,
                 ratio,
-                summary.target if summary.meets_target else f"MISSED {summary.target}",
+                summary.target
+                if summary.meets_target
+                else f"{'REGRESSED' if summary.has_regressed else 'MISSED'} {summary.target}",
             )
         )
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]

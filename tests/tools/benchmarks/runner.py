@@ -25,7 +25,7 @@ DEFAULT_RUNS = 3
 
 
 def main(parts: dict[str, Part]) -> None:
-    """Run the parts, print the table and save the results. Exit with 1 if a target was missed or a part failed."""
+    """Run the parts, print the table and save the results. Exit with 1 after a regression or a failed part."""
     text = os.environ.get("RUNS", "").strip() or str(DEFAULT_RUNS)
     if not text.isdecimal() or not 1 <= (runs := int(text)) <= 99:
         raise SystemExit(f"RUNS must be an integer from 1 to 99, not {text!r}.")
@@ -41,12 +41,13 @@ def main(parts: dict[str, Part]) -> None:
     for name, reason in failures.items():
         print(f"FAILED  {name}: {reason}")
     missed_count = sum(not summary.meets_target for summary in summaries)
-    verdict = f"{missed_count} targets missed." if missed_count else "No target missed."
+    regressed_count = sum(summary.has_regressed for summary in summaries)
+    verdict = f"{missed_count} targets missed, {regressed_count} of them beyond their regression limit."
     path = save_results(summaries, machine, failures)
     print(f"{'Interrupted. ' * interrupted}{verdict} Medians of {runs}; written to {path}")
     if interrupted:
         raise SystemExit(128 + signal.SIGINT)
-    raise SystemExit(1 if failures or missed_count else 0)
+    raise SystemExit(1 if failures or regressed_count else 0)
 
 
 def run_parts(parts: dict[str, Part], runs: int, summaries: list[Summary], failures: dict[str, str]) -> bool:

@@ -1,0 +1,1 @@
+REGRESSION_LIMITS: dict[str, float] = {}
