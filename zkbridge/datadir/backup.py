@@ -282,7 +282,9 @@ def _has_undone_changes(backup: Path, database: Database) -> bool:
         if current != stored and not f"{path}/".startswith(f"{SYSTEM_PATH}/"):
             old, new = _read_stat(stored), _read_stat(current)
             # New children hide a rollback of the pzxid at once, but their count takes longer to catch up.
-            is_undone |= old.czxid == new.czxid and (has_gone_back(old, new) or 0 <= new.cversion < old.cversion)
+            is_undone |= old.czxid == new.czxid and (
+                has_gone_back(old, new) or 0 <= new.cversion < old.cversion or 0 <= new.aversion < old.aversion
+            )
 
     if not (snapshots := locate(backup).snapshots):
         raise SnapshotError("is missing", 0)
@@ -294,8 +296,19 @@ def _has_undone_changes(backup: Path, database: Database) -> bool:
 
 def _read_stat(stored: StoredZnode) -> Znode:
     """Return a Stat whose cversion counts only the creations of children, which spares counting the children."""
-    _, czxid, mzxid, ctime, mtime, version, counter, _, _, pzxid = STORED_FIELDS.unpack(stored[-STORED_FIELDS.size :])
-    return Znode(czxid=czxid, mzxid=mzxid, pzxid=pzxid, ctime=ctime, mtime=mtime, version=version, cversion=counter)
+    _, czxid, mzxid, ctime, mtime, version, counter, aversion, _, pzxid = STORED_FIELDS.unpack(
+        stored[-STORED_FIELDS.size :]
+    )
+    return Znode(
+        czxid=czxid,
+        mzxid=mzxid,
+        pzxid=pzxid,
+        ctime=ctime,
+        mtime=mtime,
+        version=version,
+        cversion=counter,
+        aversion=aversion,
+    )
 
 
 def _find_protected(older: list[Manifest], zxid: int, znode_count: int, undone: set[str]) -> tuple[str, ...]:
