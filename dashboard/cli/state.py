@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from dashboard.configuration import get_file, read_config_file
 from zkbridge.common.clusters import Cluster, ConfigError
+from zkbridge.launcher.connection_store import ConnectionStore
 from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.storage.ownership import ClusterDirectories, Directory, OwnerKind
 
@@ -64,7 +65,11 @@ def read_clusters(file: Path) -> tuple[Cluster, ...]:
 
 def list_unused(directories: ClusterDirectories, state_dir: Path) -> list[Directory]:
     """Return the unused directories, except those that the form's clusters continue at the next plain ``serve``."""
-    form = ClusterDirectories(str(get_history_root(state_dir)), read_clusters(get_form_file(state_dir)))
+    try:
+        clusters = ConnectionStore(get_form_file(state_dir).parent).clusters
+    except ConfigError:  # Any entry may be the form's.
+        return [directory for directory in directories.list_unused() if directory.owner.kind != "entry"]
+    form = ClusterDirectories(str(get_history_root(state_dir)), clusters)
     kept = {path for path, _ in form.list_all()} - {path for path, _ in form.list_unused()}
     return [directory for directory in directories.list_unused() if directory.path not in kept]
 

@@ -18,3 +18,5 @@ def test_clusters_of_the_form_are_not_unused_after_a_run_with_another_file(tmp_p
         state.prepare_run(state_dir, clusters, "entry", "file.toml", print)
     directories = ClusterDirectories(str(state.get_history_root(state_dir)), current)
     assert [path.name for path, _ in state.list_unused(directories, state_dir)] == ["removed"]
+    form_file.write_text("[clusters.form")
+    assert state.list_unused(directories, state_dir) == []
