@@ -90,7 +90,6 @@ class Applier:
 
     Attributes:
         last_zxid: That of the latest write, or 0.
-        has_unrecorded_acls: Whether the history may lack the ACL of a deleted znode.
         conflict_hint: What to do after a conflict.
         temporary_acls: The znodes that may have a temporary ACL entry (see `Operation.retain_access`). Each path maps
             to the write that created the znode, and to an upper bound for its czxid.
@@ -103,7 +102,6 @@ class Applier:
         context.temporary_acl_paths = self.temporary_acls.keys()
         self.conflict_hint = "Start another dry run to review the changes."
         self.last_zxid = 0
-        self.has_unrecorded_acls = False
         self._context = context
         self._report = report
         self._skips_conflicts = skips_conflicts
@@ -177,8 +175,6 @@ class Applier:
         """
 
         async def send(writes: Sequence[Write]) -> None:
-            # This comes first, so that it does not widen the race between the checks and the write.
-            await self.record_acls([write.op for write in writes], may_have_changed=False)
             if before_batch is not None and writes:
                 await before_batch(writes)
             await self.write(writes)
@@ -240,12 +236,6 @@ class Applier:
             # The transaction changed nothing, so its other writes are still to be done.
             writes = [write for index, write in enumerate(writes) if index != result.failed[0].index]
         return []
-
-    async def record_acls(self, ops: Sequence[Operation], *, may_have_changed: bool) -> None:
-        """Let the history record the ACLs of the znodes that ``ops`` are about to delete."""
-        client = self._context.client
-        if (paths := [op.path for op in ops if op.action == "delete"]) and not client.is_on_demand:
-            self.has_unrecorded_acls |= not await client.record_acls(paths, may_have_changed=may_have_changed)
 
     async def remove_temporary_acls(self, paths: Sequence[str]) -> None:
         """Give new znodes their final ACLs, even if the job was canceled or the user has lost the permission."""

@@ -97,6 +97,7 @@ class Deletion(SubtreeOperation):
                 parent = next((item for item in items if item.is_child_count_unknown), None)
                 if parent and number == MAX_PASSES - 1:  # Without children, it would be gone by now.
                     raise self._build_unlisted_error(parent, "the znodes")
+                await self._record_acls([item.path for item in items], may_have_changed=True)
                 batch: list[Operation] = []
                 batch_bytes = 0
                 for item in items:
@@ -119,7 +120,6 @@ class Deletion(SubtreeOperation):
 
     async def _delete_unconditionally(self, ops: Sequence[Operation]) -> bool:
         """Apply a batch, and return whether all of its znodes are gone."""
-        await self._applier.record_acls(ops, may_have_changed=True)
         self._context.raise_if_canceled()
         result = await self._context.client.apply(ops, atomic=True)
         if result.failed:

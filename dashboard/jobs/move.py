@@ -31,7 +31,7 @@ class Move(Transfer):
         source = LiveSource(context.client, path, acl=rules.acl)
         super().__init__(context, source, destination, rules, "Copied", topmost_parent=topmost_parent)
         self._report.counts["delete"] = 0
-        self._origin = Side(context.client, path, is_source=True)
+        self._origin = self._deleted_side = Side(context.client, path, is_source=True)
         # The current znode and its ancestors, as far as they have no skipped descendant yet.
         self._deletable_branch: list[Step] = []
         self._was_atomic = False
@@ -105,7 +105,6 @@ class Move(Transfer):
         writes += [build_delete(self._origin, step) async for step in self._deletes]
         if sum(estimate_size(write.op) for write in writes) > MAX_BATCH_BYTES:
             return False
-        await self._applier.record_acls([write.op for write in writes], may_have_changed=False)
         for _, error in await self._applier.send(writes, atomic=True):
             # Fall back to batches if a copied ACL forbids creating the children, or if jute.maxbuffer is too low.
             if error.code in ("acl-denied", "too-large"):

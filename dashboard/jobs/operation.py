@@ -59,6 +59,8 @@ class SubtreeOperation(ABC):
         self._writes = Steps(context.plan_storage, "writes")
         # Children precede their parents.
         self._deletes = Steps(context.plan_storage, "deletes")
+        self._deleted_side = self._target
+        self._has_unrecorded_acls = False
         self._summary = PlanSummary()
         self._planned_counts = dict.fromkeys(WRITE_STATUSES, 0)
         self._warnings = WriteWarningCheck()
@@ -129,13 +131,25 @@ class SubtreeOperation(ABC):
         self._context.partial_report = self._report
         if self._summary.obstacle is not None:
             raise JobFailedError(self._summary.obstacle)
-        self._context.message = "Checking for changes since the dry run"
         self._report.fields["zxid"] = await self._context.client.read_zxid(self._root)
+        # All at the start, because the history falls behind during a large deletion.
+        async for steps in self._deletes.iterate_pages():
+            self._context.message = "Recording ACLs for a later restore"
+            await self._record_acls([step.path for step in steps], may_have_changed=False)
+        self._context.message = "Checking for changes since the dry run"
         await self._apply()
         self._applier.raise_if_conflicts()
-        if self._applier.has_unrecorded_acls:
+        if self._has_unrecorded_acls:
             self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
         return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
+
+    async def _record_acls(self, paths: list[str], *, may_have_changed: bool) -> None:
+        """Let the history record the ACLs of a page of znodes that will be deleted. The paths are relative."""
+        self._context.raise_if_canceled()
+        client, root, _ = self._deleted_side
+        if paths and not client.is_on_demand:
+            paths = [join_path(root, path) for path in paths]
+            self._has_unrecorded_acls |= not await client.record_acls(paths, may_have_changed=may_have_changed)
 
     async def _count_root(self) -> SubtreeCount:
         """Count the subtree, as the total of the dry run's progress. Raise `JobFailedError` if it does not exist."""

@@ -35,6 +35,7 @@ MIN_AGE_SECONDS = 5.0
 # An ACL that is too large to record can have a megabyte, so each one slows the background reads down.
 FAILURE_PAUSE_SECONDS = 0.1
 
+# How long a deletion waits for the history, apart from the time for the reads.
 DELETION_TIMEOUT_SECONDS = 5.0
 RECONCILIATION_POLL_SECONDS = 0.1
 
@@ -83,12 +84,10 @@ class AclRecorder:
             return RecordedAcls(is_complete=True)
         with contextlib.suppress(CommandError, TimeoutError, ZooKeeperError):
             self._client.require_connection()
-            async with asyncio.timeout(DELETION_TIMEOUT_SECONDS):
+            async with asyncio.timeout(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):
                 if request.may_have_changed:
                     self._mirror.reread(request.paths)
                     await self._mirror.catch_up(*filter(self._tree.__contains__, request.paths))
-                else:  # Otherwise a large deletion overloads the mirror, and the history falls behind.
-                    await self._mirror.wait_until_applied()
                 while not self._recorder.is_current:  # noqa: ASYNC110
                     await asyncio.sleep(RECONCILIATION_POLL_SECONDS)
                 generation = self._tree.generation
