@@ -13,6 +13,7 @@ from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol import CLI_COMMAND, prefixes
+from zkbridge.protocol.status import EARLIER_LOSS_NOTE
 
 
 @options.command("zooscope accept --export lost.ndjson")
@@ -45,15 +46,20 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
         write_result(api.send("POST", "/ensemble/accept"), "Accepted the current state.")
         return
     me = api.get("/me")
-    _check_not_protected(znode.path, me["protected"])
     trailer = _export(znode, file)
     saved = f"Saved {format_count(trailer['znodes'], 'znode')} from before the loss to {file}"
+    location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
+    command = shlex.join([CLI_COMMAND, "cp", f"file:{file}", location])
+    # This follows the export, because a restart can discard the last known state.
+    if obstacle := _find_obstacle(znode.path, me["protected"], loss["evidence"]):
+        raise click.ClickException(
+            f"{saved}, but accepted nothing. {obstacle} Then accept with --no-export, and run: "
+            f"{command} --existing skip"
+        )
     write_result(
         api.send("POST", "/ensemble/accept") | {"export": trailer}, f"{saved}, and accepted the current state."
     )
-    location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
-    command = shlex.join([CLI_COMMAND, "cp", f"file:{file}", location])
-    note(f"To restore the missing znodes, and keep the existing ones as they are, run: {command} --existing skip")
+    note(f"To restore the missing znodes later, and keep the existing ones, run: {command} --existing skip")
     if me["read_only"] or "subtree.import" not in me["permissions"]:
         note("That needs the subtree.import permission, and a Zooscope that was started with --allow-changes.")
         return
@@ -61,7 +67,8 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
         _restore(api, znode, content, command)
 
 
-def _check_not_protected(path: str, protected: list[str]) -> None:
+def _find_obstacle(path: str, protected: list[str], evidence: str) -> str:
+    """Return what the user must do before accepting, or ""."""
     # An import into the root skips /zookeeper.
     blocking = [
         prefix
@@ -69,10 +76,11 @@ def _check_not_protected(path: str, protected: list[str]) -> None:
         if prefixes.covers(prefix, path) or (prefixes.covers(path, prefix) and prefix != "/zookeeper")
     ]
     if blocking:
-        raise click.ClickException(
-            f"{path} could not be restored, because the setting 'protected' covers {format_list(blocking)}. Nothing "
-            "was accepted. Lift that setting and restart Zooscope, or name a subtree without protected paths."
+        return (
+            f"{path} cannot be restored while the setting 'protected' covers {format_list(blocking)}. Lift it, and "
+            "restart Zooscope."
         )
+    return "First export the state from before the earlier loss too." if EARLIER_LOSS_NOTE in evidence else ""
 
 
 def _export(znode: Znode, file: Path) -> Json:
@@ -91,8 +99,7 @@ def _restore(api: Api, znode: Znode, content: BinaryIO, command: str) -> None:
     is_interactive = sys.stdin.isatty()
     request = {"path": znode.path, "existing": "skip", "parents": True}
     dry_run = jobs.run(api, "/import", request | {"dry_run": True}, content)
-    counts = dry_run["report"]["counts"]
-    if counts.get("different"):
+    if dry_run["report"]["counts"].get("different"):
         jobs.write_differences(dry_run, sys.stderr, only="different")
         note(
             "These znodes exist, but differ from the lost ones. A restarted application may have re-created them, and "
@@ -102,7 +109,8 @@ def _restore(api: Api, znode: Znode, content: BinaryIO, command: str) -> None:
             note(f"To overwrite them too, run: {command} --existing overwrite")
         elif click.confirm("Overwrite them?", default=False, err=True):
             request["existing"] = "overwrite"
-    if counts.get("no-acl"):
+            dry_run = jobs.run(api, "/import", request | {"dry_run": True}, content)
+    if dry_run["report"]["counts"].get("no-acl"):
         jobs.write_differences(dry_run, sys.stderr, jobs.PREVIEW_ROWS, only="no-acl")
         obstacle = dry_run["plan"]["obstacle"]
         note(f"{obstacle['message']} {obstacle['hint']}")

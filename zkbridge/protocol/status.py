@@ -40,6 +40,12 @@ ACCEPT_HINT = (
     f"'{CLI_COMMAND} accept --export lost.ndjson'."
 )
 
+EARLIER_LOSS_NOTE = (
+    "An earlier loss was not accepted either, and the last known state may lack what was lost then. Before you "
+    f"accept, find its time in the events, and also run '{CLI_COMMAND} cp / file:earlier.ndjson', with --at and a "
+    "time before it."
+)
+
 ELECTION_HINT = (
     "Check that the servers can reach each other's quorum and election ports (server.N=host:2888:3888 in zoo.cfg), "
     "that they have the same server.N lines, and that each myid is its own N."
@@ -106,7 +112,7 @@ class AclCoverage(Message, frozen=True):
     """An estimate of how many znodes have their ACL in the history. Ephemeral znodes are not counted."""
 
     recorded: int
-    """This includes the ACLs whose password digests the servers hide from Zooscope."""
+    """This excludes the ACLs whose password digests the servers hide from Zooscope."""
     total: int
 
 
@@ -170,7 +176,7 @@ class Status(Message, frozen=True):
     history: HistoryReach | None = None
     """Absent while the history is disabled, empty or unavailable."""
     acl_coverage: AclCoverage | None = None
-    """Absent while the history is not up to date."""
+    """Absent while the history is not up to date, or if too many ACLs are unavailable to count them."""
     is_recording_stopped: bool = False
     """Whether the change history is disabled, or cannot be written."""
     data_directory: DataDirectory | None = None

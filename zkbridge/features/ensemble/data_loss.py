@@ -22,7 +22,7 @@ from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.ensemble import SERVING_ROLES
 from zkbridge.protocol.events import Event
-from zkbridge.protocol.status import DATA_LOSS_CODES
+from zkbridge.protocol.status import DATA_LOSS_CODES, EARLIER_LOSS_NOTE
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -36,11 +36,6 @@ MAX_SCANNED_ZNODES = 5_000
 # ZooKeeperServer's defaults, for servers that do not report their settings.
 DEFAULT_TICK_MS = 3_000
 DEFAULT_MAX_SESSION_TIMEOUT_MS = 20 * DEFAULT_TICK_MS
-
-EARLIER_LOSS_NOTE = (
-    "An earlier loss was not accepted either, and the last known state may lack what was lost then. Before you "
-    "accept, find its time in the events, and also export the state from before it with --at."
-)
 
 
 class DataLoss(msgspec.Struct, frozen=True):

@@ -265,4 +265,6 @@ def test_second_loss_offers_the_state_before_it_unless_a_path_is_protected(
     with serving(cli.home, "--zookeeper", ensemble.hosts, ZOOSCOPE_PROTECTED="/first"):
         wait_for("both losses are reported", lambda: b"earlier loss" in cli.run("accept").stderr)
         assert b"'protected' covers /first" in cli.run(f"accept --export {file}").stderr
-        assert "Saved 1 znode" in cli.text(f"accept /second --export {file}")
+        assert '"path":"second"' in file.read_text()
+        assert b"accepted nothing" in cli.run(f"accept /second --export {file}.2").stderr
+        cli.text("accept --no-export")
