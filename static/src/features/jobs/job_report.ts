@@ -114,7 +114,7 @@ export class JobReport extends AppComponent {
     const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status] !== undefined);
     const listedCount = formatCount(report.differences.length);
     return html`<div class="report">
-      ${report.inherited_acls?.map((sentence) => html`<p class="report-acl">${escapeInvisible(sentence)}</p>`)}
+      ${report.inherited_acls?.map((sentence) => html`<p class="field-message report-acl">${escapeInvisible(sentence)}</p>`)}
       <div class="report-counts" role="group" aria-label="Filter by status">
         ${statuses.map((status) => this.renderCount(report, status))}
       </div>
