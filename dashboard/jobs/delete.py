@@ -23,7 +23,7 @@ class Deletion(SubtreeOperation):
 
     def __init__(self, context: JobContext, root: str, *, include_changes: bool = False) -> None:
         super().__init__(context, root, ("delete",))
-        self._include_changes = include_changes
+        self._deletes_changed = include_changes
         self._applier.conflict_hint += " If the subtree keeps changing, include later changes (--include-changes)."
 
     async def _plan(self) -> str:
@@ -33,7 +33,7 @@ class Deletion(SubtreeOperation):
         async for items, page in client.iterate_pages(self._root, data=False, acl=False, stat=True, leaves_first=True):
             self._check_listable(items)
             for item in items:
-                is_uncertain = item.unreadable and not self._include_changes
+                is_uncertain = item.unreadable and not self._deletes_changed
                 revision = await self._read_revision(item) if is_uncertain else item.revision
                 await self._plan_delete(self._target, Step("delete", item.path, revision))
             size_bytes += sum(entry.length for entry in page.entries)
@@ -44,7 +44,7 @@ class Deletion(SubtreeOperation):
             f"{format_znodes(self._report.counts['delete'])} ({size}, "
             f"{ephemeral_count:,} ephemeral) would be deleted, including {self._root}."
         )
-        if self._include_changes:
+        if self._deletes_changed:
             message += " Znodes that are created or changed after this dry run would be deleted too."
         return message
 
@@ -69,7 +69,7 @@ class Deletion(SubtreeOperation):
         return JobFailedError(ErrorInfo("acl-denied", message, hint))
 
     async def _apply(self) -> None:
-        if self._include_changes:
+        if self._deletes_changed:
             await self._delete_everything()
         else:
             await self._applier.check_all(self._target, self._deletes)
@@ -97,7 +97,7 @@ class Deletion(SubtreeOperation):
                 parent = next((item for item in items if item.is_child_count_unknown), None)
                 if parent and number == MAX_PASSES - 1:  # Without children, it would be gone by now.
                     raise self._build_unlisted_error(parent, "the znodes")
-                await self._record_acls([item.path for item in items], may_have_changed=True)
+                await self._record_acls([item.path for item in items], may_have_changed=False)
                 batch: list[Operation] = []
                 batch_bytes = 0
                 for item in items:

@@ -124,6 +124,8 @@ class Move(Transfer):
                 continue
             elif change := find_change(step.source, decision.znode.revision if decision else None):
                 self._applier.add_conflict(self._origin, step.path, change)
+            elif decision and decision.acl_origin == "unchanged" and decision.differs == ["acl"]:
+                continue  # The copy has the fallback ACL.
             elif decision and decision.action != "same":
                 self._applier.add_conflict(self._target, step.path, "changed")
             elif step.revision:  # The copy existed before the move.

@@ -15,12 +15,15 @@ from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, AclEntry
 MAX_LISTED_ACLS = 10
 MAX_QUOTED_CHARACTERS = 300
 
-Concern = Literal["open", "wider", "unchanged"]
+Concern = Literal["open", "wider", "widened", "unchanged"]
 
 _WARNINGS: dict[Concern, str] = {
     "open": "Any client will be able to read and modify {znodes}.",
-    "wider": "The recorded ACL of {znodes} grants more than that of the nearest existing ancestor.",
-    "unchanged": "The data of {znodes} is overwritten, but the current ACL stays, because the source's is unavailable.",
+    "wider": "The recorded ACL of {znodes} grants more than that of the nearest existing ancestor. Check that this is "
+    "still intended: {acl}.",
+    "widened": "Overwriting {znodes} sets an ACL that grants more than the current one: {acl}. To keep "
+    "existing ACLs, exclude ACLs (--no-acl).",
+    "unchanged": "The current ACL of {znodes} stays, and may be less strict than the source's, which is unavailable.",
 }
 
 OUTDATED_DIGEST_WARNING = (
@@ -56,6 +59,12 @@ def grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry]) -> bool:
     )
 
 
+def _format_acl(acl: Sequence[AclEntry]) -> str:
+    return abbreviate(
+        ", ".join(f"{ace.scheme}:{mask_digest(ace).id}:{ace.perms}" for ace in acl), MAX_QUOTED_CHARACTERS
+    )
+
+
 class _Tally:
     """Count znodes by a key, and remember the first path of each."""
 
@@ -78,20 +87,22 @@ class AclReview:
     def __init__(self) -> None:
         self._inherited = _Tally()
         self._concerns = _Tally()
+        self._first_acls: dict[Concern, str] = {}
         self._digests: set[str] = set()
 
-    def add_concern(self, concern: Concern, path: str) -> None:
+    def add_concern(self, concern: Concern, path: str, acl: Sequence[AclEntry] = ()) -> None:
         self._concerns.add(concern, path)
+        if concern not in self._first_acls:
+            self._first_acls[concern] = _format_acl(acl)
 
     def add_inherited(self, path: str, acl: Sequence[AclEntry]) -> None:
-        text = ", ".join(f"{ace.scheme}:{mask_digest(ace).id}:{ace.perms}" for ace in acl)
-        key = f"the ACL {abbreviate(text, MAX_QUOTED_CHARACTERS)}"
+        key = f"the ACL {_format_acl(acl)}"
         has_room = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
         self._inherited.add(key if has_room else "other ACLs", path)
 
     def add_recorded(self, path: str, acl: Sequence[AclEntry], parent: ParentAcl) -> None:
         if grants_more(acl, parent.surviving):
-            self.add_concern("wider", path)
+            self.add_concern("wider", path, acl)
         for ace in acl:
             has_room = len(self._digests) < MAX_CHECKED_DIGESTS and len(ace.id) <= MAX_QUOTED_CHARACTERS
             if ace.scheme == "digest" and has_room:
@@ -100,10 +111,11 @@ class AclReview:
     def list_inherited(self) -> list[str]:
         return [f"{self._inherited.format(key)} will inherit {key}." for key in self._inherited.counts]
 
-    async def list_warnings(self, client: BridgeClient, root: str) -> list[str]:
-        concerns = self._concerns
-        warnings = [text.format(znodes=concerns.format(key)) for key, text in _WARNINGS.items() if concerns.counts[key]]
-        # Without the permission, an import could test guesses of Zooscope's password.
-        if self._digests and await client.can_export(root) and await client.has_outdated_digest(self._digests):
+    async def list_warnings(self, client: BridgeClient) -> list[str]:
+        warnings = [
+            _WARNINGS[key].format(znodes=self._concerns.format(key), acl=acl) for key, acl in self._first_acls.items()
+        ]
+        # Without the permission for the whole tree, an import could test guesses of Zooscope's password.
+        if self._digests and await client.can_export("/") and await client.has_outdated_digest(self._digests):
             warnings.append(OUTDATED_DIGEST_WARNING)
         return warnings

@@ -60,6 +60,8 @@ class SubtreeOperation(ABC):
         # Children precede their parents.
         self._deletes = Steps(context.plan_storage, "deletes")
         self._deleted_side = self._target
+        # Whether znodes are deleted even if they have changed since the dry run.
+        self._deletes_changed = False
         self._has_unrecorded_acls = False
         self._summary = PlanSummary()
         self._planned_counts = dict.fromkeys(WRITE_STATUSES, 0)
@@ -135,7 +137,7 @@ class SubtreeOperation(ABC):
         # All at the start, because the history falls behind during a large deletion.
         async for steps in self._deletes.iterate_pages():
             self._context.message = "Recording ACLs for a later restore"
-            await self._record_acls([step.path for step in steps], may_have_changed=False)
+            await self._record_acls([step.path for step in steps], may_have_changed=self._deletes_changed)
         self._context.message = "Checking for changes since the dry run"
         await self._apply()
         self._applier.raise_if_conflicts()

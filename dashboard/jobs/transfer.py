@@ -28,7 +28,7 @@ from dashboard.jobs.context import (
     format_znodes,
     is_system_path,
 )
-from dashboard.jobs.new_acls import AclReview, ParentAcl
+from dashboard.jobs.new_acls import AclReview, ParentAcl, grants_more
 from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
@@ -103,7 +103,7 @@ class Decision(msgspec.Struct, frozen=True):
     """What to do with one znode, and how it differs from the existing one.
 
     The action "no-acl" means that the znode cannot be written because its ACL is not fully known. "different" means
-    that an existing znode differs, and that the user has chosen to keep it.
+    that an existing znode differs, and is kept as it is.
 
     Attributes:
         acl_origin: Where the ACL of ``znode`` comes from. "unchanged" is an existing znode's, instead of the source's.
@@ -154,6 +154,9 @@ class Planner:
         origin, acl = self._choose_acl(source, target, parent)
         decision = replace(self._compare(replace(source, acl=acl), target), acl_origin=origin, parent=parent)
         surviving = parent.surviving if target is None else target.acl or list(UNKNOWN_ACL)
+        is_comparable = origin == "unchanged" and not is_unknown_acl(source.acl)
+        if decision.action == "same" and is_comparable and not is_same_acl(source.acl or [], surviving):
+            decision = replace(decision, action="different", differs=["acl"])
         if target is not None and not decision.sets_acl:
             self._parents.append(ParentAcl(surviving, (target.czxid, target.aversion), surviving))
         else:
@@ -266,8 +269,8 @@ def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
 PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
 
 FALLBACK_ACL_HINT = (
-    "Choose a fallback ACL for them: inherit the parent's, which may be less strict than their own was, or open, which "
-    "lets any client read and modify them."
+    "Choose a fallback ACL: inherit the parent's, which may be less strict than the original, or open, which lets any "
+    "client read and modify the data."
 )
 
 NO_INHERITANCE_HINT = (
@@ -402,6 +405,14 @@ class Transfer(SubtreeOperation):
                 raise JobFailedError(ErrorInfo("no-znode", "The znode does not exist."))
             await self._finish_deletes()
         counters.finish()
+        if (
+            parent_operations
+            and self._stale_since is not None
+            and self._rules.acl
+            and self._rules.fallback_acl == "fail"
+        ):
+            # They were lost too, and the root of an empty ensemble is open.
+            self._report.counts["no-acl"] += len(parent_operations)
         if isinstance(self._source, HistorySource) and self._source.has_restricted_data:
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
         if isinstance(self._source, HistorySource) and self._source.is_archived:
@@ -410,7 +421,7 @@ class Transfer(SubtreeOperation):
             self._warnings.messages.append(EARLIER_DELETIONS_WARNING)
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
-        self._warnings.messages += await self._acls.list_warnings(self._context.client, self._root)
+        self._warnings.messages += await self._acls.list_warnings(self._context.client)
         if inherited := self._acls.list_inherited():
             self._report.fields["inherited_acls"] = inherited
         if largest_op := self._largest_op[1]:
@@ -438,7 +449,7 @@ class Transfer(SubtreeOperation):
             self._first_different_paths.append(abbreviate(join_path(self._root, znode.path), MAX_NAMED_PATH_CHARACTERS))
         mtimes = (znode.mtime_ms, decision.target.mtime_ms) if decision.target and self._stale_since else ()
         self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same", mtimes=mtimes)
-        if decision.action in ("create", "overwrite"):
+        if decision.action in ("create", "overwrite", "same"):
             self._review_acl(decision)
         self._first_decisions.setdefault(decision.action, decision)
         step = self._build_step(decision)
@@ -450,6 +461,9 @@ class Transfer(SubtreeOperation):
 
     def _review_acl(self, decision: Decision) -> None:
         path = join_path(self._root, decision.path)
+        acl = decision.znode.acl or []
+        if decision.sets_acl and decision.target and grants_more(acl, decision.target.acl or UNKNOWN_ACL):
+            self._acls.add_concern("widened", path, acl)
         if decision.acl_origin == "inherit":
             self._acls.add_inherited(path, decision.parent.acl)
             if decision.parent is self._parent:
@@ -457,7 +471,7 @@ class Transfer(SubtreeOperation):
         elif decision.acl_origin != "source":
             self._acls.add_concern(decision.acl_origin, path)
         elif decision.sets_acl and self._live_source is None:
-            self._acls.add_recorded(path, decision.znode.acl or [], decision.parent)
+            self._acls.add_recorded(path, acl, decision.parent)
 
     def _build_step(self, decision: Decision) -> Step:
         action = decision.action
@@ -673,8 +687,14 @@ class Transfer(SubtreeOperation):
         # where the user may be able to read them.
         if ancestor.acl and not await self._context.client.can_export(ancestor_path):
             acl = [mask_digest(ace) for ace in acl]
+        if missing and has_masked_digests(acl):
+            message = (
+                f"The parent {missing[0]} does not exist and would inherit the password digests of {ancestor_path}, "
+                "which requires the subtree.export permission there."
+            )
+            raise JobFailedError(ErrorInfo("not-permitted", message, "Create it first."))
         self._parent = ParentAcl(acl, (ancestor.czxid, ancestor.aversion), acl)
-        return [Operation("create", path, acl=ancestor.acl or []) for path in missing]
+        return [Operation("create", path, acl=acl) for path in missing]
 
     def _check_can_create_parent(self, path: str) -> None:
         """Raise `JobFailedError` unless the job is allowed to create this missing ancestor."""
@@ -723,7 +743,11 @@ class Transfer(SubtreeOperation):
 
     def _get_acl_error(self) -> ErrorInfo | None:
         if (first := self._first_decisions.get("no-acl")) is None:
-            return None
+            message = "The file lacks the ACLs of the missing parents."
+            hint = (
+                "Create them first, or choose the fallback ACL inherit, which may let any client read and modify them."
+            )
+            return ErrorInfo("bad-acl", message, hint) if self._report.counts["no-acl"] else None
         is_hidden = first.differs[-1] == "secret"
         code = "bad-acl" if is_hidden else "not-permitted"
         count = self._report.counts["no-acl"]

@@ -44,6 +44,7 @@ class SelfCheck:
         self._suspect_parents: set[str] = set()
         self._new_children: set[str] = set()
         self._requested: dict[str, None] = {}
+        self._requested_stats: set[str] = set()
         self._callbacks: list[Callable[[], None]] = []
 
     def request(self, paths: Iterable[str], callback: Callable[[], None]) -> None:
@@ -56,12 +57,13 @@ class SelfCheck:
 
     def request_stats(self, paths: Iterable[str]) -> None:
         """Read these znodes in the next batch. `request` may only list their children, which returns no Stat."""
-        self._new_children.update(paths)
+        self._requested_stats.update(paths)
         self.request((), lambda: None)
 
     def cancel(self) -> None:
         """Drop all requests and call their callbacks. Use this when there is no connection to ZooKeeper."""
         self._requested.clear()
+        self._requested_stats.clear()
         callbacks = self._callbacks
         self._callbacks = []
         for callback in callbacks:
@@ -89,18 +91,20 @@ class SelfCheck:
         # that are missing from the tree, because they may be unreadable too.
         paths += sorted(with_ancestors(self._requested) - self._requested.keys())
         large_paths: list[str] = []
+        step: list[str] = []
         if is_due:
             step = list(islice(self._scan, ZNODES_PER_STEP))
             if not step:
                 self._scan = self._iterate_paths()
-            for path in step:
-                (large_paths if self._is_large(path) else paths).append(path)
+        for path in (*step, *self._requested_stats.difference(step)):
+            (large_paths if self._is_large(path) else paths).append(path)
         # The listing tests read access, which exists does not before ZooKeeper 3.8.4.
         paths_to_list += large_paths
         batch = Batch(
             [], paths, paths_to_list, paths_to_stat=large_paths, is_self_check=True, callbacks=self._callbacks
         )
         self._requested = {}
+        self._requested_stats = set()
         self._callbacks = []
         return batch
 

@@ -7,14 +7,13 @@ digests. An ACL is stored in the existing row of the znode's creation or last AC
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
 
 from zkbridge.features.history.change_recorder import ChangeRecorder
 from zkbridge.features.history.messages import Position, ReadMissingAcls, ReadMissingAclsOf, RowAcl
-from zkbridge.features.history.rows import encode_acl_json
+from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, encode_acl_json
 from zkbridge.features.znodes.subtree_reader import ACL_READ_BATCH_SIZE
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -59,6 +58,11 @@ class AclRecorder:
         self._client = client
         self._report_coverage = report_coverage
         self._failed_paths: set[Path] = set()
+        self._has_uncounted_failures = False
+        # Hidden digests are retried once after a start, because the credentials may have changed.
+        self._is_first_pass = True
+        # After a timeout, deletions do not wait again until the history has caught up.
+        self._has_timed_out = False
 
     async def run(self) -> None:
         """Read the missing ACLs, oldest first, until canceled."""
@@ -78,11 +82,12 @@ class AclRecorder:
 
     async def record_now(self, request: RecordAcls) -> RecordedAcls:
         """Handle ``history.acls``."""
-        if self._recorder.is_stopped or self._mirror.on_demand:
+        self._has_timed_out &= not self._recorder.is_current
+        if self._has_timed_out or self._recorder.is_stopped or self._mirror.on_demand:
             return RecordedAcls(is_complete=False)
         if not request.paths:
             return RecordedAcls(is_complete=True)
-        with contextlib.suppress(CommandError, TimeoutError, ZooKeeperError):
+        try:
             self._client.require_connection()
             async with asyncio.timeout(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):
                 if request.may_have_changed:
@@ -92,25 +97,29 @@ class AclRecorder:
                     await asyncio.sleep(RECONCILIATION_POLL_SECONDS)
                 generation = self._tree.generation
                 rows = await self._recorder.read_missing_acls_of(ReadMissingAclsOf(request.paths))
+                results = await self._record(rows, generation)
                 is_readable = not any(path in self._tree.unreadable for path in request.paths)
-                return RecordedAcls(is_complete=not await self._record(rows, generation) and is_readable)
+                return RecordedAcls(is_complete=is_readable and all(map(_is_restorable, results)))
+        except (CommandError, TimeoutError, ZooKeeperError) as error:
+            self._has_timed_out = isinstance(error, TimeoutError)
         return RecordedAcls(is_complete=False)
 
     async def _record_page(self, start: Position, old_zxid: int) -> None:
         generation = self._tree.generation
-        page = await self._recorder.read_missing_acls(ReadMissingAcls(start))
+        page = await self._recorder.read_missing_acls(ReadMissingAcls(start, self._is_first_pass))
         due = [row for row in page.rows if row.zxid <= old_zxid]
         self._report(page.total)
         for offset in range(0, len(due), READS_PER_SECOND):
             rows = due[offset : offset + READS_PER_SECOND]
-            failure_count = await self._record(rows, generation)
+            failure_count = sum(not row.acl for row in await self._record(rows, generation))
             self._report(page.total - offset - len(rows))
             await asyncio.sleep(len(rows) / READS_PER_SECOND + failure_count * FAILURE_PAUSE_SECONDS)
+        self._is_first_pass &= not due or len(page.rows) < page.total
         if len(due) < page.total:
             self._recorder.note_missing_acl((due[-1].zxid, due[-1].number + 1) if due else start)
 
-    async def _record(self, rows: Sequence[RowAcl], generation: int) -> int:
-        """Read and store the ACLs of rows that were listed at a `Tree.generation`. Return how many stay unknown."""
+    async def _record(self, rows: Sequence[RowAcl], generation: int) -> list[RowAcl]:
+        """Read and store the ACLs of rows that were listed at a `Tree.generation`. Return those that were read."""
         rows = [
             row for row in rows if (znode := self._tree.get(row.path)) and not (znode.is_unreadable or znode.session)
         ]
@@ -129,18 +138,26 @@ class AclRecorder:
             raise CommandError("not-live", "The tree was reloaded while its ACLs were being read.")
         if filled := [row for row in results if row.acl]:
             await self._recorder.fill_acls(filled)
-        failed = [row.path for row in results if not row.acl]
+        failed = [row.path for row in results if not _is_restorable(row)]
         self._failed_paths.difference_update(row.path for row in filled)
         self._failed_paths.update(failed[: MAX_FAILED_PATHS - len(self._failed_paths)])
-        self._mirror.reread(failed)  # If the ACL has changed, this adds the row that the new one belongs to.
-        return len(failed)
+        self._has_uncounted_failures |= len(self._failed_paths) == MAX_FAILED_PATHS
+        # If the ACL has changed, this adds the row that the new one belongs to.
+        self._mirror.reread(row.path for row in results if not row.acl)
+        return results
 
     def _report(self, pending_count: int) -> None:
         tree = self._tree
         self._failed_paths = {path for path in self._failed_paths if path in tree and path not in tree.unreadable}
         total = len(tree) - sum(map(len, tree.owners.values()))
         missing_count = pending_count + len(tree.unreadable) + len(self._failed_paths)
-        self._report_coverage(AclCoverage(max(0, total - missing_count), total))
+        self._report_coverage(
+            None if self._has_uncounted_failures else AclCoverage(max(0, total - missing_count), total)
+        )
+
+
+def _is_restorable(row: RowAcl) -> bool:
+    return bool(row.acl) and HIDDEN_DIGEST_JSON not in row.acl
 
 
 def _fill(row: RowAcl, reply: Reply) -> RowAcl:

@@ -102,6 +102,17 @@ SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name
 FROM (FROM recorded ANTI JOIN archived USING (parent, name) UNION ALL FROM archived) ORDER BY path
 """
 
+# Without the transaction stream, an ACL change is dated when it was noticed, so it may have preceded $first.
+_FORGET_DOUBTFUL_ACLS = """
+UPDATE past_subtree SET acl = '' WHERE source = 'changes' AND path IN (
+    SELECT replace(path(parent, name), '/', chr(1)) FROM changes
+    WHERE zxid >= $zxid AND kind IN ('acl', 'deleted') AND sort_key(zxid, number) >= $first AND path_hash IN (
+        SELECT path_hash FROM changes WHERE zxid >= $zxid AND kind = 'acl' AND NOT is_exact
+            AND parent_hash IN (SELECT parent_hash FROM past_subtree)
+    ) GROUP BY parent, name HAVING arg_min(kind = 'acl' AND NOT is_exact AND since_ms = 0, sort_key(zxid, number))
+)
+"""
+
 # The archive's versions as the rows of their writes and deletions.
 _ARCHIVED_CHANGES = f"""(
     FROM (
@@ -372,6 +383,7 @@ class ChangeReader:
         existing = lifetimes.select_existing(max(moment.first[0], horizon_zxid))
         values |= {"first": to_key(moment.first), "last": to_key(moment.last), "horizon": horizon_zxid or -1}
         self._database.execute(_CREATE_PAST_SUBTREE.format(where=where, existing=existing), values)
+        self._database.execute(_FORGET_DOUBTFUL_ACLS, {"zxid": moment.first[0], "first": values["first"]})
         return moment
 
     def read_reach(self, request: ReadReach) -> Reach:
@@ -553,7 +565,7 @@ class ChangeReader:
 
     def read_missing_acls(self, request: ReadMissingAcls) -> MissingAcls:
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
-            return missing_acls.read_page(database, request.start)
+            return missing_acls.read_page(database, request)
 
     def read_missing_acls_of(self, request: ReadMissingAclsOf) -> MissingAclsOf:
         with translate_errors():

@@ -199,6 +199,8 @@ class ReadMissingAcls(msgspec.Struct, frozen=True, tag=True):
     """Read a page of the rows at or after ``start`` that lack the current ACL of an existing znode."""
 
     start: Position
+    # Whether to retry the password digests that a server has hidden.
+    include_hidden: bool = False
 
 
 class MissingAcls(msgspec.Struct, frozen=True, tag=True):
@@ -209,7 +211,7 @@ class MissingAcls(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadMissingAclsOf(msgspec.Struct, frozen=True, tag=True):
-    """Like `ReadMissingAcls`, for certain znodes. It does not wait for slow requests."""
+    """Like `ReadMissingAcls`, for certain znodes, including hidden digests. It does not wait for slow requests."""
 
     paths: list[Path]
 

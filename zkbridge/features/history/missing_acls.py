@@ -6,7 +6,7 @@ import duckdb
 
 from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import ACL_VERSION, query_int
-from zkbridge.features.history.messages import LAST_POSITION, MissingAcls, Position, RowAcl
+from zkbridge.features.history.messages import LAST_POSITION, MissingAcls, ReadMissingAcls, RowAcl
 from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON
 from zkbridge.features.history.tree_at import format_hashes
 from zkbridge.model.znode import parent_of
@@ -19,9 +19,9 @@ MAX_UNFILTERED_ROWS = 100_000
 
 _REPLACES_ACL = "kind IN ('created', 'acl', 'deleted')"
 
-# A digest that a server has hidden is not requested again.
+# A masked digest with a reported ACL version was hidden by a server.
 _LACKS_ACL = f"""kind <> 'deleted' AND znode_kind <> 'ephemeral'
-    AND (acl = '' OR (aversion = -1 AND contains(acl, '{HIDDEN_DIGEST_JSON}')))"""
+    AND (acl = '' OR (($include_hidden OR aversion = -1) AND contains(acl, '{HIDDEN_DIGEST_JSON}')))"""
 
 _COLUMNS = f"path(parent, name), zxid, number, {ACL_VERSION}"
 
@@ -43,14 +43,15 @@ GROUP BY parent, name HAVING arg_max({_LACKS_ACL}, sort_key(zxid, number))
 """
 
 
-def read_page(database: duckdb.DuckDBPyConnection, start: Position) -> MissingAcls:
+def read_page(database: duckdb.DuckDBPyConnection, request: ReadMissingAcls) -> MissingAcls:
+    start = request.start
     where = f"zxid >= {start[0]:d} AND (zxid > {start[0]:d} OR number >= {start[1]:d})"
     if query_int(database, f"SELECT count(*) FROM changes WHERE {where}") > MAX_UNFILTERED_ROWS:
         where += f" AND path_hash IN {lifetimes.select_existing(LAST_POSITION[0])}"
-    records = database.execute(_SELECT_PAGE.format(where=where)).fetchall()
+    records = database.execute(_SELECT_PAGE.format(where=where), {"include_hidden": request.include_hidden}).fetchall()
     return MissingAcls([RowAcl(*record[1:]) for record in records], records[0][0] if records else 0)
 
 
 def read_by_path(database: duckdb.DuckDBPyConnection, paths: list[Path]) -> list[RowAcl]:
     query = _SELECT_BY_PATH.format(parents=format_hashes(set(map(parent_of, paths))), paths=format_hashes(paths))
-    return [RowAcl(*record) for (record,) in database.execute(query).fetchall()]
+    return [RowAcl(*record) for (record,) in database.execute(query, {"include_hidden": True}).fetchall()]

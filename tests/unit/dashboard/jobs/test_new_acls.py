@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 from typing import Any
 
 import msgspec
@@ -9,9 +10,11 @@ import pytest
 
 from dashboard.jobs.compare import HistoryDiff
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
+from dashboard.jobs.sources import FileSource
 from dashboard.jobs.subtree import ZnodeItem
+from dashboard.jobs.transfer import Transfer, TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
-from tests.unit.dashboard.jobs.support import READ_ONLY, failure_code, make_context, make_copy, make_import
+from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, failure_code, make_context, make_copy, make_import
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import DiffPage, ZnodeDiff
 
@@ -59,6 +62,7 @@ async def test_inheritance_never_falls_back_to_open(acl: list[AclEntry], can_exp
     tree.add("/a")
     tree.allows_export = can_export
     assert await failure_code(make_copy(tree, "/p/copy", acl=False).run()) == code
+    assert await failure_code(make_copy(tree, "/p/missing/copy", topmost_parent="/").run()) == code
 
 
 @pytest.mark.parametrize("destination", ["/p", "/p/new"])
@@ -106,3 +110,26 @@ async def test_recovery_names_what_remains_different_with_both_times() -> None:
     assert outcome.report["differences"] == [
         {"path": "", "status": "different", "differs": ["data", "acl"], "mtimes": [5, 9]}
     ]
+
+
+async def test_overwrite_that_widens_an_acl_warns() -> None:
+    tree = make_tree(LOCAL)
+    tree.add("/a")
+    (warning,) = (await make_copy(tree, "/p", existing="overwrite").plan()).report["warnings"]
+    assert "world:anyone:cdrwa" in warning
+
+
+async def test_fallback_does_not_make_another_acl_identical() -> None:
+    tree = FakeTree("/p")
+    tree.add("/a", acl=HIDDEN)
+    outcome = await make_copy(tree, "/p", existing="overwrite", fallback_acl="inherit").run()
+    assert outcome.report["differences"] == [{"path": "", "status": "different", "differs": ["acl"]}]
+
+
+async def test_lost_parents_need_a_choice() -> None:
+    def recover(rules: TransferRules) -> PlannedJob:
+        source = FileSource(io.BytesIO(make_file({"": LOCAL})), acl=True)
+        return PlannedJob(FakeTree(), Transfer, source, "/lost/app", rules, "Imported", topmost_parent="/")
+
+    assert await failure_code(recover(TransferRules()).run()) == "bad-acl"
+    assert (await recover(TransferRules(fallback_acl="inherit")).run()).state == "done"

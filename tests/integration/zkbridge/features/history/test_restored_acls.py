@@ -26,7 +26,7 @@ def zk(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
     with ensemble.client() as client:
         client.add_auth("digest", "solr:secret")
         for path in ("/solr", "/solr/app", "/solr/app/config"):
-            client.create(path, path.encode(), SHARED)
+            client.create(path, path.encode() * 100, SHARED)
         yield client
         client.delete("/solr", recursive=True)
 
@@ -114,7 +114,7 @@ def test_hidden_digests_are_neither_restored_nor_inherited(
 ) -> None:
     with serve(cli, ensemble, "reader:other", ZOOSCOPE_LEARNER=learner):
         wait_for_acls(cli, "/", may_be_hidden=True)
-        cli.text("rm -r /app -y")
+        assert "could not record" in cli.text("rm -r /app -y")
         for option in ("", "--no-acl", "--fallback-acl inherit"):
             assert cli.json(f"restore /app {option} --dry-run", 2)["report"]["counts"]["no-acl"] == 2
         assert b"read and modify" in cli.run("restore /app --fallback-acl open -y").stderr

@@ -47,7 +47,7 @@ def test_unknown_and_masked_acls_of_existing_znodes_are_listed_oldest_first(stor
     assert list_missing(store) == expected
     assert list_missing(store, 2) == expected[1:]
     by_path = store.reader.read_missing_acls_of(messages.ReadMissingAclsOf([f"/{each.name}" for each in rows]))
-    assert set(by_path.rows) == set(expected)
+    assert set(by_path.rows) == {*expected, RowAcl("/hidden-by-the-server", 3, 0, 0)}
 
     # The learner's snapshot does not list /deleted, which may have been gone by then.
     store.reconciler.fill_metadata(messages.FillMetadata(7, NOW, {}))
@@ -75,3 +75,16 @@ async def test_acl_is_no_change_and_holds_only_for_its_version_and_for_unrestric
     assert (await read_acl(7), await read_acl(9)) == (ACL, list(UNKNOWN_ACL))
     store.writer.append([row(10, "acl", "/a", readable=False), row(11, "deleted", "/a")], NOW)
     assert await read_acl(7) == list(UNKNOWN_ACL)
+
+
+def test_acl_is_unknown_before_a_change_whose_time_is_uncertain(store: ChangeStore) -> None:
+    paths = ("/exact", "/noticed", "/recreated")
+    rows = [row(1, "created", path, number=number, acl=KNOWN) for number, path in enumerate(paths)]
+    rows += [row(3, "deleted", "/recreated"), row(4, "created", "/recreated")]
+    rows += [row(5, "acl", path, number=number, is_exact=path == "/exact") for number, path in enumerate(paths)]
+    store.writer.append(rows, NOW)
+    assert [znode.acl for znode in store.reader.read_subtree(messages.ReadSubtree("/", (2, 0))).znodes] == [
+        KNOWN,
+        "",
+        KNOWN,
+    ]
