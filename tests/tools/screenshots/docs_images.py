@@ -1,7 +1,6 @@
 """Regenerate the images in docs/images from the running product.
 
-Usage: ``python -m tests.tools.screenshots.docs_images [cluster] [failover] [messages]``. "cluster" generates the
-screenshots, "failover" the animation, and "messages" the message diagram. Without arguments, the script generates all.
+Arguments select groups, which docs/development/documentation.md lists. Without any, the script generates all.
 
 Where possible, elements are located by structure rather than by label, so that rewording the UI does not break the
 script.
@@ -15,6 +14,7 @@ import signal
 import sys
 import tempfile
 import time
+import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count, pairwise
@@ -31,8 +31,10 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
 from tests.integration.browser.player import wait_for_step
 from tests.integration.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
-from tests.support.cli import Command
+from tests.support.cli import Client, Command
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
+from tests.tools.screenshots.docs_output import update_pages
 
 IMAGES = ROOT / "docs/images"
 VIEWPORT: ViewportSize = {"width": 1440, "height": 810}
@@ -185,6 +187,35 @@ def capture_cluster(browser: Browser, directory: Path) -> None:
         page.tab.context.close()
 
 
+def capture_output(browser: Browser, directory: Path) -> None:
+    """Give the sample cluster a short past, and run the documentation's commands against it."""
+    work = directory / "work"
+    work.mkdir()
+    with (
+        RunningEnsemble(directory / "ensemble", 3) as ensemble,
+        SampleCluster(ensemble.hosts) as cluster,
+        serve(directory / "home", ensemble.hosts) as command,
+    ):
+        client = Client(command.home)
+        client.wait_until_recording()
+        cluster.stop_writing()
+        cluster.enqueue_jobs(5)
+        cluster.fail_over_kafka()
+        wait_for("Kafka has a problem", lambda: client.run("status --fail-on warning").returncode == 1)
+        cluster.put(CONFIG_PATH, CHECKOUT_CONFIG | {"timeout_ms": 5000})
+        for name in ("rate-limits", "search"):
+            cluster.delete(f"/config/production/{name}")
+        connection = tomllib.loads(next(command.home.rglob("connection.toml")).read_text())
+        stand_ins = {f"zk{number}:2181": address for number, address in enumerate(ensemble.hosts.split(","), 1)} | {
+            "http://localhost:8000": connection["url"].rstrip("/"),
+            "$TOKEN": connection["token"],
+            "/var/lib/zookeeper": str(ensemble.home("1") / "data"),
+            "/home/ann/.local/share/zooscope": str(command.home),
+            "/home/ann": str(work),
+        }
+        update_pages(client, work, stand_ins)
+
+
 @contextmanager
 def screencast(page: Page) -> Iterator[list[tuple[float, bytes]]]:
     """Collect PNG frames with their timestamps in seconds. This is several times faster than taking screenshots."""
@@ -252,7 +283,12 @@ def capture_messages(browser: Browser, directory: Path) -> None:
 
 
 def main() -> None:
-    groups = {"cluster": capture_cluster, "failover": capture_failover, "messages": capture_messages}
+    groups = {
+        "cluster": capture_cluster,
+        "failover": capture_failover,
+        "messages": capture_messages,
+        "output": capture_output,
+    }
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--disable-lcd-text"])
         for name in sys.argv[1:] or groups:

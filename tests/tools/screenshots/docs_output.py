@@ -1,0 +1,71 @@
+"""Run the commands in the documentation's ``console`` blocks, and replace their output."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pty
+import re
+import subprocess
+import sys
+import textwrap
+from collections.abc import Mapping
+from pathlib import Path
+
+from tests import ROOT
+from tests.support.cli import Client
+
+CONSOLE_BLOCK = re.compile(r"^(?P<indent> *)```console\n(?P<body>.*?)^ *```$", re.MULTILINE | re.DOTALL)
+MAX_LINES = 24
+EXIT_ERROR = 2
+
+
+def run_on_terminal(command: str, directory: Path, environment: Mapping[str, str]) -> str:
+    """Return what remains on the screen. Tables have headers only on a terminal."""
+    reader, writer = pty.openpty()
+    output = b""
+    with subprocess.Popen(
+        ["bash", "-c", command], cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=writer, stderr=writer
+    ) as process:
+        os.close(writer)
+        with contextlib.suppress(OSError):  # Linux reports the end of a terminal's output as an error.
+            while chunk := os.read(reader, 65_536):
+                output += chunk
+    os.close(reader)
+    if process.returncode >= EXIT_ERROR:
+        raise subprocess.CalledProcessError(process.returncode, command, output.decode())
+    text = re.sub(r"\x1b\[[0-9;]*m", "", output.decode()).rstrip()
+    lines = [line.rpartition("\r")[2].rstrip() for line in text.split("\r\n")] if text else []
+    return "".join(f"{line}\n" for line in (lines if len(lines) <= MAX_LINES else [*lines[: MAX_LINES - 1], "…"]))
+
+
+def update_pages(client: Client, directory: Path, stand_ins: Mapping[str, str]) -> None:
+    """Update all pages, in alphabetical order. Exit afterward if a command has failed.
+
+    Args:
+        stand_ins: Maps each address or directory that the pages show to the real one of this run.
+    """
+    environment = client.environment | {"TZ": "UTC", "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    failures = []
+
+    def run(command: str) -> str:
+        for shown, real in stand_ins.items():
+            command = command.replace(shown, real)
+        output = run_on_terminal(command, directory, environment)
+        for shown, real in stand_ins.items():
+            output = output.replace(real, shown)
+        return output
+
+    def update_block(block: re.Match[str]) -> str:
+        commands = re.findall(r"^ *\$ (.+)", block["body"], re.MULTILINE)
+        try:
+            body = "".join(f"$ {command}\n{run(command)}" for command in commands)
+        except subprocess.CalledProcessError as error:
+            failures.append(f"$ {error.cmd}\n{error.output}")
+            return block[0]
+        return textwrap.indent(f"```console\n{body}```", block["indent"])
+
+    for page in sorted(ROOT.glob("docs/**/*.md")):
+        page.write_text(CONSOLE_BLOCK.sub(update_block, page.read_text()))
+    if failures:
+        raise SystemExit("\n".join(failures))
