@@ -297,7 +297,7 @@ def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
         operator.open(znode_url(f"{ROOT_PATH}/lots"))
         # Wait for the bridge to catch up with the writes. The bridge refuses to count znodes while it is several
         # seconds behind, which can happen on a busy machine.
-        expect(operator.find(".inspector .znode-pane")).to_contain_text("20,000 children")
+        expect(operator.row("lots")).to_contain_text("20,000")
         choose_action(operator, "Delete recursively")
         expect(dialog(operator)).to_contain_text("20,001 znodes")
         dialog(operator).get_by_label("To confirm, type the path").fill(f"{ROOT_PATH}/lots")
@@ -381,7 +381,7 @@ def test_long_hostile_name_is_escaped_and_fits_every_dialog(operator: Page, demo
         operator.tab.wait_for_timeout(50)
         overflows_script = "(element) => element.scrollWidth > element.clientWidth"
         assert not dialog(operator).evaluate(overflows_script), f"the {item} dialog must fit a phone screen"
-        assert operator.find("#app img, #app script, dialog img").count() == 0
+        assert operator.find("#app img:not(.cm-widgetBuffer), #app script, dialog img").count() == 0
         operator.tab.keyboard.press("Escape")
         expect(dialog(operator)).to_have_count(0)
 

@@ -56,8 +56,9 @@ export class CodeViewer implements TextViewer {
       effects.push(this.language.reconfigure(languageSupport(SYNTAXES.find((name) => name === language) ?? "text")));
     if (wrapsLines !== previous.wrapsLines)
       effects.push(this.wrapping.reconfigure(wrapsLines ? EditorView.lineWrapping : []));
-    if (match || previous.match) effects.push(...this.markMatch(match, text));
     view.dispatch({ changes: findChangedLines(view.state.doc, text, view.viewport), effects });
+    // In the same transaction, CodeMirror would limit the scroll target to the length of the previous text.
+    if (match || previous.match) view.dispatch({ effects: this.markMatch(match, text) });
   }
 
   openSearch(): void {

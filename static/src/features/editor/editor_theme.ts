@@ -118,7 +118,8 @@ const baseTheme = EditorView.theme({
     backgroundColor: "var(--color-gold)",
     color: "var(--color-on-gold)",
   },
-  ".cm-search input, .cm-search button": { fontFamily: "inherit" },
+  ".cm-search input, .cm-search button": { fontFamily: "inherit", verticalAlign: "middle" },
+  ".cm-search button, .cm-search label": { textTransform: "capitalize" },
   ".cm-panel.cm-search [name=close]": { padding: "4px 8px", color: "inherit", fontSize: "20px" },
   // "all" would need multiple selections.
   ".cm-search [name=select]": { display: "none" },

@@ -125,7 +125,9 @@ export class DataTab extends AppComponent {
           loadedBytes: this.previewLength,
           totalBytes: this.dataLength,
         });
-    const warning = serverResult?.warning || (error && describeDecodingError(error));
+    const warning = error
+      ? describeDecodingError(error) + (serverResult ? " Showing an earlier value." : "")
+      : serverResult?.warning;
     const decoders = this.services.decoders.all;
     const getText = (): string => (typeof value === "string" ? value : toHex(value));
 

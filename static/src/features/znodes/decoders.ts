@@ -41,6 +41,8 @@ export interface DecodeInput {
   decoder: string;
 }
 
+const TRANSIENT_ERRORS = new Set(["not-live", "bridge-unavailable", "too-many", "unknown", "failed"]);
+
 /** Limits the request rate, because a busy znode can update 20 times per second. */
 const MIN_REQUEST_INTERVAL_MS = 400;
 
@@ -132,7 +134,9 @@ export class ServerDecoder implements ReactiveController {
             body: { data: { encoding: "base64", value: data }, path, as: decoder },
           });
     if (!isSameSource(input, this.latestInput)) return;
-    this.response = { input, decoded: outcome.ok ? parseDecodedData(outcome.value) : null, error: outcome.error };
+    // Falling back to the preview would lose the reader's place.
+    const fallback = TRANSIENT_ERRORS.has(outcome.error?.code ?? "") ? this.value : null;
+    this.response = { input, decoded: outcome.ok ? parseDecodedData(outcome.value) : fallback, error: outcome.error };
     this.host.requestUpdate();
   }
 }

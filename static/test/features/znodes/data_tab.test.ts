@@ -90,6 +90,18 @@ describe("DataTab", () => {
     expect(requests[0]).toMatchObject({ pathname: "/api/decode", body: { as: "auto", path: "/config/a" } });
   });
 
+  test.each([
+    ["not-live", true],
+    ["acl-denied", false],
+  ])("after the error %s, keeps the earlier value: %s", async (code, isKept) => {
+    tree.add("/config/a", {}, fakeGzip("gz"));
+    await advance();
+    decodeResponse = [503, { problem: { code, message: "No." } }];
+    tree.create("/config/a", {}, fakeGzip("new"));
+    await advance();
+    expect([codeText() === "{}", panelText().includes("earlier value")]).toEqual([isKept, isKept]);
+  });
+
   test("decodes JSON in the browser", async () => {
     tree.add("/config/a", {}, '{"a":1}');
     await advance();
