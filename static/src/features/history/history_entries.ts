@@ -55,8 +55,15 @@ function toLines(text: string, sign: DiffLine["sign"]): DiffLine[] {
  */
 function toText(base64: string): string {
   const { json, text, bytes } = detectContent(base64);
-  const result = json ?? text ?? formatHexDump(bytes);
+  const result = json ?? (text && splitOneLineXml(text)) ?? formatHexDump(bytes);
   return result === "" || result.endsWith("\n") ? result : `${result}\n`;
+}
+
+const MAX_UNSPLIT_XML_LENGTH = 200;
+
+/** Without line breaks, any change would mark the whole value. */
+function splitOneLineXml(text: string): string {
+  return text.length > MAX_UNSPLIT_XML_LENGTH && /^<.*\n?$/.test(text) ? text.replaceAll("><", ">\n<") : text;
 }
 
 function formatHexDump(bytes: Uint8Array): string {
