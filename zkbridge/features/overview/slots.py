@@ -18,10 +18,13 @@ from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, Member
 
 # Limits on the departed sessions that stay in a diagram. A managed client keeps its slot, because it can be restarted.
-MAX_LAB_TOMBSTONES = 24
+MAX_TOMBSTONES = 24
 # The former members of a busy lock or registry must not crowd out the current ones.
-MAX_TOMBSTONES = 3
+MAX_TRANSIENT_TOMBSTONES = 3
 TOMBSTONE_RETENTION_MS = 600_000
+
+# A process that restarts after a crash joins before its old session expires, by default at most this long before.
+_MAX_OVERLAP_MS = 40_000
 
 _MAX_GROUPS = 17
 
@@ -32,6 +35,7 @@ class Slot(msgspec.Struct):
     # The current or last membership, or None for a managed client that has not joined yet.
     member: Member | None = None
     departed_at: Ms | None = None
+    first_seen_at: Ms = 0
     previous_id: str = ""
 
     @property
@@ -62,9 +66,10 @@ class Slot(msgspec.Struct):
 class GroupSlots:
     """The slots of one group, by member ID."""
 
-    def __init__(self, path: Path, max_tombstones: int) -> None:
+    def __init__(self, path: Path, *, is_lab: bool) -> None:
         self.path = path
-        self._max_tombstones = max_tombstones
+        self._is_lab = is_lab
+        self._max_tombstones = MAX_TOMBSTONES
         self.slots: dict[str, Slot] = {}
 
     def list_in_order(self) -> list[tuple[str, Slot]]:
@@ -95,27 +100,35 @@ class GroupSlots:
             elif group is not None and group.is_queue:
                 # A persistent znode gets a slot only in a queue, where it blocks the members behind it.
                 present[member.path] = member
-        # A stable name identifies a member even while its old session lingers. Other names can be shared.
-        has_stable_names = group is not None and group.stable_names
-        ids_by_name = {
-            _get_name(member, group): member_id
-            for member_id, member in present.items()
-            if member_id == member.session and (has_stable_names or member_id not in self.slots)
-        }
         for member_id, member in present.items():
             slot = self.get_or_create(member_id)
             slot.member = member
+            slot.first_seen_at = slot.first_seen_at or now
             slot.departed_at = None
         for member_id, slot in list(self.slots.items()):
             if slot.is_persistent and member_id not in present:
                 self.dismiss(member_id)
             elif slot.is_present and member_id not in present:
                 slot.departed_at = now
-            if slot.member and member_id == slot.session and member_id not in present:
-                name = _get_name(slot.member, group)
-                if name and name in ids_by_name:
-                    self._rejoin(member_id, ids_by_name.pop(name))
+        if group is not None:
+            self._max_tombstones = MAX_TOMBSTONES if self._is_lab or group.stable_names else MAX_TRANSIENT_TOMBSTONES
+            self._merge_rejoined(group)
         self.remove_tombstones(now)
+
+    def _merge_rejoined(self, group: Group) -> None:
+        """Match former members to current ones by name. Unless names are stable, the timing must fit too."""
+        named = [
+            (stable_name(slot.member.label) if group.stable_names else slot.member.label, slot)
+            for member_id, slot in self.slots.items()
+            if slot.member and slot.member.label and member_id == slot.session
+        ]
+        present = {name: slot for name, slot in named if slot.is_present}
+        for name, old in named:
+            if old.departed_at is None or name not in present:
+                continue
+            joined_after = max(old.first_seen_at, old.departed_at - _MAX_OVERLAP_MS)
+            if group.stable_names or (present[name].first_seen_at > joined_after and not present[name].previous_id):
+                self._rejoin(old.session, present.pop(name).session)
 
     def _rejoin(self, old_id: str, new_id: str) -> None:
         """Put a member's new session in the place of its old one."""
@@ -141,10 +154,6 @@ class GroupSlots:
             slot.departed_at = shift(slot.departed_at, step_ms)
 
 
-def _get_name(member: Member, group: Group | None) -> str:
-    return stable_name(member.label) if group is not None and group.stable_names else member.label
-
-
 class SlotTracker:
     """Keep the slots of the main group and of any other groups that were viewed recently.
 
@@ -155,7 +164,6 @@ class SlotTracker:
         self._detector = detector
         self._names = names
         self._is_main_fixed = fixed_main_group is not None
-        self._max_tombstones = MAX_LAB_TOMBSTONES if self._is_main_fixed else MAX_TOMBSTONES
         self._main_path = fixed_main_group or ""
         # Least recently used first.
         self._groups: dict[Path, GroupSlots] = {}
@@ -165,7 +173,7 @@ class SlotTracker:
 
     @property
     def main(self) -> GroupSlots:
-        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path, self._max_tombstones))
+        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path, is_lab=self._is_main_fixed))
 
     def get_member_id(self, session: Hex) -> str:
         return self._names.get_managed(session).name or session
@@ -173,7 +181,7 @@ class SlotTracker:
     def get(self, group: Path, now: Ms) -> GroupSlots:
         group_slots = self._groups.pop(group, None)
         if group_slots is None:
-            group_slots = GroupSlots(group, self._max_tombstones)
+            group_slots = GroupSlots(group, is_lab=self._is_main_fixed)
             group_slots.update(self._detector.get(group), self.get_member_id, now)
         self._groups[group] = group_slots
         if len(self._groups) > _MAX_GROUPS:

@@ -17,6 +17,7 @@ from zkbridge.features.sessions.watches_query import WatchCommands
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.model.observations import Probe, SessionStatus, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.model.znode import parent_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Ensemble
@@ -56,6 +57,7 @@ class SessionsFeature:
         self.churn = self.topics.churn
         self.expiry_requested: Signal[[int, str, Ms]] = Signal()
         self.expiry_requested.connect(self.registry.note_expiry_request, Phase.LATE)
+        self.expiry_requested.connect(self._note_lock)
 
         inputs = context.inputs
         inputs.changes.connect(self._on_changes)
@@ -118,6 +120,13 @@ class SessionsFeature:
 
     async def _read_ended(self, query: ReadEndedSessions) -> EndedSessions:
         return self.ended.read(query)
+
+    def _note_lock(self, session: int, user: str, now_ms: Ms) -> None:
+        """List the expiry among a lock's events. `_on_groups` skips locks, because they change too often."""
+        parents = sorted({parent_of(path) for path in self._context.tree.owners.get(session, ())})
+        if path := next(filter(self._applications.detector.get, parents), None):
+            self.registry.track(session, now_ms)
+            self.registry.applications.setdefault(session, path)
 
     def _report_expiry(self, ended: EndedSession) -> None:
         self._context.event_observed.send(

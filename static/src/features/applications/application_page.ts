@@ -202,7 +202,7 @@ function renderProgress(progress: number): TemplateResult {
 const MAX_DIAGRAM_MEMBERS = 18;
 
 function hasDiagram({ status, diagram, playback, store }: ViewState, group: Group): boolean {
-  if (status?.data_directory || group.members.length > MAX_DIAGRAM_MEMBERS) return false;
+  if (status?.data_directory) return false;
   // The diagram would claim that there are no members.
   if (!listDrawnMembers(group).length && (group.members.length || group.state === "unknown")) return false;
   // Not every application's diagram is recorded.
@@ -221,6 +221,14 @@ function suggestRule({ path, kind, leader, members }: Group) {
 @customElement("zs-application-page")
 export class ApplicationPage extends AppComponent {
   private displayedPath = "";
+  private isTooLarge = false;
+
+  /** The diagram returns only well below its limit, so that it does not come and go with a busy lock's waiters. */
+  protected override willUpdate(): void {
+    const { groups, group: path } = this.view;
+    const limit = this.isTooLarge && path === this.displayedPath ? MAX_DIAGRAM_MEMBERS / 2 : MAX_DIAGRAM_MEMBERS;
+    this.isTooLarge = (groups?.groups[path]?.members.length ?? 0) > limit;
+  }
 
   /** Focuses the heading when an application opens. The link that opened it is gone. */
   protected override updated(): void {
@@ -238,7 +246,7 @@ export class ApplicationPage extends AppComponent {
     // Opening the empty path closes the application.
     const close = onPlainClick(() => view.dispatch({ type: "open-group", path: "" }));
     const tables = html`<zs-application-tables .group=${group}></zs-application-tables>`;
-    const showsDiagram = hasDiagram(view, group);
+    const showsDiagram = !this.isTooLarge && hasDiagram(view, group);
     // The tables are not recorded, so a notice replaces them during playback.
     return html`<div class="application-page">
       <header>

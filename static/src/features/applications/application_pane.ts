@@ -40,9 +40,9 @@ const MAX_LISTED_MEMBERS = 40;
 @customElement("zs-application-pane")
 export class ApplicationPane extends AppComponent {
   @property() path = "";
-  /** Omits what the application's page shows itself: the name, the status, the events and a table of members. */
+  /** Omits what the application's page shows itself: the name, the status and the events. */
   @property({ type: Boolean }) isOnPage = false;
-  /** Omits the members that the diagram shows. */
+  /** Omits the members that the diagram or a table shows. */
   @property({ type: Boolean }) isBesideDiagram = false;
 
   constructor() {
@@ -83,7 +83,7 @@ export class ApplicationPane extends AppComponent {
 
   private renderMembers(group: Group): unknown {
     // Tables are not recorded.
-    const hasMemberTable = this.isOnPage && group.has_member_table && !this.view.playback;
+    const hasMemberTable = this.isBesideDiagram && group.has_member_table && !this.view.playback;
     const drawn = this.isBesideDiagram ? listDrawnMembers(group) : [];
     const shownElsewhere = new Set<Member | null>(hasMemberTable ? group.members : drawn);
     const others = getMemberEntries(group).filter(({ member }) => !shownElsewhere.has(member));

@@ -43,13 +43,14 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
   const isRival = getRivalLeaders(diagram).includes(node);
   const znodeName = node.state === "starting" ? "" : nameOf(node.znode ?? "");
   const server = namesServer && node.state !== "dead" ? node.server : "";
-  const lines = getNodeStatusLines(node, diagram, view.now, getMemberNote(view, node));
+  const note = getMemberNote(view, node);
+  const lines = getNodeStatusLines(node, diagram, view.now, note);
   return html`<div class="node is-${state} ${isRival ? "rival" : ""}" data-slot=${node.slot}>
     ${renderWatches(node, diagram, columns, view.now)}
     <button
       class="diagram-button"
       tabindex=${isTabStop ? 0 : -1}
-      aria-label=${getNodeAriaLabel(node, diagram, view.ensemble, view.now)}
+      aria-label=${getNodeAriaLabel(node, diagram, view.ensemble, view.now, note)}
       aria-pressed=${id === selectedId}
       @click=${() => view.dispatch({ type: "select", selection })}
     >

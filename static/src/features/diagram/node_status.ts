@@ -99,8 +99,14 @@ function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine
 }
 
 /** Returns everything that the diagram shows about a node, for screen readers. */
-export function getNodeAriaLabel(node: Node, diagram: Diagram, ensemble: Ensemble | null, now: number): string {
-  const parts = [escapeInvisible(node.name), ...getNodeStatusLines(node, diagram, now).map(({ text }) => text)];
+export function getNodeAriaLabel(
+  node: Node,
+  diagram: Diagram,
+  ensemble: Ensemble | null,
+  now: number,
+  note = "",
+): string {
+  const parts = [escapeInvisible(node.name), ...getNodeStatusLines(node, diagram, now, note).map(({ text }) => text)];
   if (getRivalLeaders(diagram).includes(node)) parts.push("believes that it leads");
   if (node.znode) parts.push(`znode ${escapeInvisible(node.znode)}`);
   const watchedNames = getWatchedNodes(node, diagram).map(({ name }) => escapeInvisible(name));

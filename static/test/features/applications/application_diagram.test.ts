@@ -25,7 +25,10 @@ it("lists only the members that the diagram lacks", async () => {
 
 it("lists the members instead of drawing too many", async () => {
   const names = Array.from({ length: 30 }, (_, index) => `m${index}`);
-  expect(await show({ members: names.map((name) => member(name)) })).toEqual({ hasDiagram: false, listed: names });
+  expect(await show({ has_member_table: true, members: names.map((name) => member(name)) })).toEqual({
+    hasDiagram: false,
+    listed: names,
+  });
 });
 
 it("does not show another application's diagram during time travel", async () => {

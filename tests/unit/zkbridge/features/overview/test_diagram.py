@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
-from zkbridge.features.overview.slots import MAX_TOMBSTONES, TOMBSTONE_RETENTION_MS
+from zkbridge.features.overview.slots import MAX_TRANSIENT_TOMBSTONES, TOMBSTONE_RETENTION_MS
 from zkbridge.model.observations import ListedWatches, Member, Probe
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.topics import parse_topic
@@ -201,9 +201,19 @@ def test_member_is_not_mistaken_for_a_namesake_that_left() -> None:
     assert [(node.name, node.state) for node in nodes] == [("worker", "dead"), ("worker", "alive")]
 
 
+def test_member_that_restarted_before_its_session_expired_is_shown_once() -> None:
+    cluster = SimulatedCluster(lab=False)
+    old = cluster.create_sequential("/jobs", f"{7:032x}__lock__", b"worker", 7)
+    cluster.advance(LOCK_WAIT_MS).value("diagram?group=%2Fjobs")
+    cluster.advance(1_000).create_sequential("/jobs", f"{8:032x}__lock__", b"worker", 8)
+    cluster.advance(5_000).delete(old)
+    nodes = cluster.advance(1_000).value("diagram?group=%2Fjobs").nodes.values()
+    assert [(node.id, node.previous_id) for node in nodes] == [("0x8", "0x7")]
+
+
 def test_former_members_do_not_crowd_the_diagram() -> None:
     cluster = SimulatedCluster(lab=False)
     *others, _ = create_contenders(cluster, *range(7, 20))
     cluster.value("diagram?group=%2Flocks")
     cluster.delete(*others)
-    assert len(cluster.advance(1_000).value("diagram?group=%2Flocks").nodes) == MAX_TOMBSTONES + 1
+    assert len(cluster.advance(1_000).value("diagram?group=%2Flocks").nodes) == MAX_TRANSIENT_TOMBSTONES + 1

@@ -93,6 +93,16 @@ def test_expiry_by_a_user_is_reported_even_if_no_server_lists_sessions() -> None
     assert events[0].message.endswith("was expired by ann.")
 
 
+def test_expiry_of_a_lock_holder_is_among_the_events_of_the_lock() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.create_sequential("/jobs", f"{7:032x}__lock__", b"worker", A)
+    sessions = cluster.advance(5_000).features.sessions
+    sessions.expiry_requested.send(A, "ann", cluster.now)
+    end_session(cluster)
+    sessions.registry.confirm_expiry_request(A)
+    assert "ann" in [event.user for event in cluster.value("events?path=%2Fjobs").events]
+
+
 def test_resignation_is_not_presented_as_a_crash() -> None:
     cluster = start_cluster(PATRONI)
     cluster.delete(LEADER)
