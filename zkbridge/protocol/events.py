@@ -128,6 +128,8 @@ class Events(Message, frozen=True):
     has_more: bool = False
     complete_since: Ms | None = None
     """Earlier events of the requested kinds were not observed, or may have been removed. The topic omits it."""
+    has_gaps: bool = False
+    """Whether Zooscope was stopped or disconnected in the time range, or erased records. The topic omits it."""
 
 
 class ReadEvents(Request, frozen=True):

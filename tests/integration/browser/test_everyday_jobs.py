@@ -115,6 +115,7 @@ def find_by_time_and_path(viewer: Page) -> None:
     viewer.button("Last hour").click()
     viewer.tab.reload()
     expect(viewer.find("tr.is-data .path")).to_have_text([VALUE_PATH])
+    expect(viewer.find("[data-kind=znodes-changed] code")).to_have_text([VALUE_PATH])
     expect(viewer.find("[data-kind=session-expired]")).to_contain_text("of atlas was expired by local-admin")
     viewer.tab.get_by_label("Kind of event").select_option("application-leader-elected")
     expect(viewer.find(".events li").first).to_contain_text("boreas became the leader")

@@ -52,4 +52,8 @@ class EventsFeature:
         return self.log.build_feed(topic.parameters.get("path", ""), now_ms)
 
     async def _read(self, query: ReadEvents) -> Events:
-        return replace(self.log.read(query), complete_since=self.log.find_complete_since(query.kind))
+        return replace(
+            self.log.read(query),
+            complete_since=self.log.find_complete_since(query.kind),
+            has_gaps=self.log.has_gaps(query.since, query.until),
+        )

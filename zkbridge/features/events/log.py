@@ -53,6 +53,7 @@ _CATEGORIES: dict[EventKind, Category] = {
     "session-expired": Category.MEMBERS,
     **dict.fromkeys(BURST_KINDS, Category.ZNODES),
 }
+_GAP_ENDS: tuple[EventKind, ...] = ("zooscope-started", "zooscope-connected")
 
 
 def get_category(event: Event) -> Category:
@@ -114,13 +115,21 @@ class EventLog:
 
     def find_complete_since(self, kinds: Collection[EventKind]) -> Ms | None:
         """Return the time before which events of these kinds, or else of any kind, may be missing."""
-        starts = [
-            next(iter(events.values())).at
-            for category, events in self._events.items()
-            if len(events) >= _NEARLY_FULL_EVENTS
-            and (not kinds or category in {_CATEGORIES.get(kind, Category.ENSEMBLE) for kind in kinds})
-        ]
+        categories = {_CATEGORIES.get(kind, Category.ENSEMBLE) for kind in kinds} or set(Category)
+        if Category.LEADERS in categories or "session-expired" in kinds:  # See `get_category`.
+            categories |= {Category.LEADERS, Category.MEMBERS}
+        logs = (self._events[category] for category in categories)
+        starts = [next(iter(events.values())).at for events in logs if len(events) >= _NEARLY_FULL_EVENTS]
         return max(starts) if starts else min((event.at for event in self._list_all()), default=None)
+
+    def has_gaps(self, since: Ms | None, until: Ms | None) -> bool:
+        """Return whether Zooscope was stopped or disconnected in a time range, or has erased records since."""
+        return any(
+            event.kind == "records-erased"
+            or (event.kind in _GAP_ENDS and event.duration_ms and event.at - event.duration_ms <= (until or event.at))
+            for event in self._events[Category.ENSEMBLE].values()
+            if event.at >= (since or 0)
+        )
 
     def build_feed(self, path: Path, now_ms: Ms) -> Events:
         """Return the newest events, with only as many routine ones as leave the notable ones in the first rows.

@@ -96,7 +96,12 @@ export class ActivityEvents extends AppComponent {
     </section>`;
   }
 
-  private renderList({ events, has_more: hasMore, complete_since: completeSince = 0 }: Events): TemplateResult {
+  private renderList({
+    events,
+    has_more: hasMore,
+    complete_since: completeSince = 0,
+    has_gaps: hasGaps,
+  }: Events): TemplateResult {
     const { path = "", from = 0 } = this.filter;
     const listedSince = hasMore ? events.at(-1)!.at : from;
     const moreButton = html`<button class="text-link" @click=${() => (this.limit = MAX_EVENTS)}>Show more</button>`;
@@ -106,6 +111,7 @@ export class ActivityEvents extends AppComponent {
     return html`<p class="activity-note">
         ${hasMore ? html`Only the newest ${formatCount(events.length)} are listed. ${more}` : nothing}
         ${listedSince < completeSince ? `Events before ${formatExactTime(completeSince, this.view.now)} may be missing.` : nothing}
+        ${hasGaps ? "Zooscope’s records of this period have gaps." : nothing}
         ${hasWiderBurst ? "Changes under an ancestor may not concern this path." : nothing}
       </p>
       ${rows.length ? html`<div class="activity-rows" tabindex="0">${renderEvents(this, rows)}</div>` : html`<p class="events-note">No events match.</p>`}`;
@@ -194,7 +200,7 @@ export class ActivityChanges extends AppComponent {
 }
 
 function renderDescription(change: RecordedChange, now: number): unknown {
-  if (change.kind === "gap") return `since ${formatExactTime(change.from!, now)}`;
+  if (change.kind === "gap") return `from ${formatExactTime(change.from!, now)} to ${formatExactTime(change.at, now)}`;
   const { action, details } = describeChange(toChange(change, 0));
   return html`${action} <small>${details}</small>`;
 }

@@ -114,7 +114,11 @@ export class ActivityPage extends AppComponent {
     const text = this.edits[name]?.trim();
     if (text === undefined) return this.filter[name];
     if (!text || (name === "to" && text === "now")) return undefined;
-    const timeMs = parsePointInTime(text, this.services.clock.read().serverNow);
+    const now = this.services.clock.read().serverNow;
+    let timeMs = parsePointInTime(text, now);
+    // A time without a day is in the past, unless the range would then end before its start.
+    if (name === "to" && timeMs && timeMs < (this.readTime("from") ?? 0))
+      timeMs = parsePointInTime(`today ${text}`, now) ?? timeMs;
     // Times are listed to the second, so the range includes all of its last one.
     return timeMs && name === "to" ? timeMs + 999 : timeMs;
   }

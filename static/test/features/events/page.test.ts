@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { status } from "../../../gallery/builders/status";
 import { FakeApi } from "../../../gallery/fake_api";
 import { NOW } from "../../../gallery/samples";
+import { formatTimeOfDay } from "../../../src/format/times";
 import "../../../src/features/events/page";
 import { mount } from "../../support/mount";
 
@@ -73,4 +74,11 @@ it("shows the recorded lists during time travel", async () => {
   await page.setView({ playback: { playing: false, liveStatus: null } });
   expect(page.texts("zs-change-table, zs-event-feed")).toHaveLength(2);
   expect(page.texts("form, zs-activity-changes")).toEqual([]);
+});
+
+it("accepts an end later today", async () => {
+  const { page } = await mountPage(`/activity?from=${NOW - HOUR_MS}`);
+  await page.fill("To", formatTimeOfDay(NOW + 60_000));
+  await page.click("Apply");
+  expect(Number(page.services.query.getParam("to"))).toBeGreaterThan(NOW);
 });

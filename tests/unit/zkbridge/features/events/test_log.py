@@ -172,3 +172,10 @@ def test_flood_makes_only_its_own_category_incomplete() -> None:
         log.add(Event("member-left", START_MS + number, "tree"))
     assert log.find_complete_since([]) == log.find_complete_since(["member-joined"]) == START_MS + 10
     assert log.find_complete_since(["quorum-lost"]) == START_MS
+    assert log.find_complete_since(["application-leader-elected"]) == START_MS + 10, "lock holders count as members"
+
+
+def test_downtime_is_a_gap_only_in_the_ranges_that_it_overlaps() -> None:
+    log = EventLog(START_MS)
+    log.add(Event("zooscope-started", 200, "zooscope", duration_ms=100))
+    assert [log.has_gaps(since, since + 20) for since in (50, 150, 250)] == [False, True, False]
