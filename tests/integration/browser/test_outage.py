@@ -188,9 +188,11 @@ def check_reads(page: Page) -> None:
         assert not get(page, f"{api}/znodes?path=/app/hidden")["exists"]
         assert get(page, f"{api}/search?q={CANARY}&full_data=true")["hits"] == []
     diff = run_job(page, "/api/jobs/diff", {"left": "/app/config", "right": "/app/guarded"})
-    assert diff["report"]["differences"] == [{"path": "", "status": "differs", "differs": ["data"]}]
+    assert diff["report"]["differences"] == [{"path": "", "status": "differs", "differs": ["data", "acl"]}]
     assert "last known state" in diff["message"]
-    assert "was not compared" in diff["message"]
+    bare = page.request("POST", "/c/bare/api/jobs/diff", {"left": "/app/config", "right": "/app/guarded"}).value["job"]
+    url = f"/c/bare/api/jobs/{bare['id']}"
+    page.wait_until("unknown ACLs are reported", lambda: "was not compared" in get(page, url)["job"]["message"])
 
 
 def check_history(page: Page, earlier_ms: float) -> None:
