@@ -97,6 +97,11 @@ export function findChangedLines(doc: Text, text: string, viewport: { from: numb
     oldLines.pop();
     newLines.pop();
   }
+  const end = doc.line(oldLines.length).to;
+  // If lines were added or removed above the viewport, join as many at the top, so that the visible ones pair up.
+  const shift = findShift(oldLines, newLines, doc.lineAt(Math.floor((viewport.from + viewport.to) / 2)).number - 1);
+  const longer = shift > 0 ? newLines : oldLines;
+  longer.unshift(longer.splice(0, Math.abs(shift) + 1).join("\n"));
   const pairCount = Math.min(oldLines.length, newLines.length);
   const changes: { from: number; to: number; insert: string }[] = [];
   let to = -1;
@@ -112,8 +117,14 @@ export function findChangedLines(doc: Text, text: string, viewport: { from: numb
       changes.push({ from, to, insert });
     }
   }
-  return [
-    changes,
-    { from: to, to: doc.line(oldLines.length).to, insert: ["", ...newLines.slice(pairCount)].join("\n") },
-  ];
+  return [changes, { from: to, to: end, insert: ["", ...newLines.slice(pairCount)].join("\n") }];
+}
+
+/** Returns how far the three lines from `index` have moved, or 0 if they are gone. */
+function findShift(oldLines: string[], newLines: string[], index: number): number {
+  const anchor = oldLines.slice(index, index + 3);
+  for (let distance = 0; distance < Math.max(oldLines.length, newLines.length); distance += 1)
+    for (const shift of [distance, -distance])
+      if (anchor.every((line, offset) => line === newLines[index + shift + offset])) return shift;
+  return 0;
 }

@@ -20,3 +20,11 @@ it("moves a position with its line if lines are inserted above it", () => {
 it("keeps a visible position if every line changes", () => {
   expect(change("a\nb\nc\nd", "A\nB\nC\nD", { from: 4, to: 5 }).changes.mapPos(4)).toBe(4);
 });
+
+it.each(["new\nnew\na\nb", "a"])("keeps the visible lines if the end changes and the top becomes %j", (top) => {
+  const doc = Text.of(["a", "b", "visible", "d", "e", "end"]);
+  const text = `${top}\nvisible\nd\ne\nedited`;
+  const changes = ChangeSet.of(findChangedLines(doc, text, doc.line(3)), doc.length);
+  expect(changes.apply(doc).toString()).toBe(text);
+  expect(changes.mapPos(doc.line(3).from + 1)).toBe(text.indexOf("visible") + 1);
+});
