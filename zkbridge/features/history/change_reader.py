@@ -103,13 +103,15 @@ FROM (FROM recorded ANTI JOIN archived USING (parent, name) UNION ALL FROM archi
 """
 
 # Without the transaction stream, an ACL change is dated when it was noticed, so it may have preceded $first.
+# The exception is an ACL version that is 0 after a gap, which only a loss of data in that gap can cause.
 _FORGET_DOUBTFUL_ACLS = """
 UPDATE past_subtree SET acl = '' WHERE source = 'changes' AND path IN (
     SELECT replace(path(parent, name), '/', chr(1)) FROM changes
     WHERE zxid >= $zxid AND kind IN ('acl', 'deleted') AND sort_key(zxid, number) >= $first AND path_hash IN (
         SELECT path_hash FROM changes WHERE zxid >= $zxid AND kind = 'acl' AND NOT is_exact
             AND parent_hash IN (SELECT parent_hash FROM past_subtree)
-    ) GROUP BY parent, name HAVING arg_min(kind = 'acl' AND NOT is_exact AND since_ms = 0, sort_key(zxid, number))
+    ) GROUP BY parent, name
+    HAVING arg_min(kind = 'acl' AND NOT is_exact AND (since_ms = 0 OR aversion <> 0), sort_key(zxid, number))
 )
 """
 

@@ -71,10 +71,14 @@ async def test_acl_is_no_change_and_holds_only_for_its_version_and_for_unrestric
     assert [(change.kind, change.acl) for change in (await commands.read(ReadHistory("/a"))).changes] == [
         ("created", None)
     ]
+    assert await read_acl(6) == ACL
     reconcile(8, aversion=3)
-    assert (await read_acl(7), await read_acl(9)) == (ACL, list(UNKNOWN_ACL))
+    assert (await read_acl(7), await read_acl(9)) == (list(UNKNOWN_ACL), list(UNKNOWN_ACL))
+    (missing,) = list_missing(store)
+    store.writer.fill_acls([RowAcl("/a", missing.zxid, missing.number, missing.aversion, KNOWN)])
+    assert await read_acl(9) == ACL
     store.writer.append([row(10, "acl", "/a", readable=False), row(11, "deleted", "/a")], NOW)
-    assert await read_acl(7) == list(UNKNOWN_ACL)
+    assert await read_acl(9) == list(UNKNOWN_ACL)
 
 
 def test_acl_is_unknown_before_a_change_whose_time_is_uncertain(store: ChangeStore) -> None:
@@ -88,3 +92,14 @@ def test_acl_is_unknown_before_a_change_whose_time_is_uncertain(store: ChangeSto
         "",
         KNOWN,
     ]
+
+
+def test_acl_change_that_is_found_after_a_gap_may_be_older_unless_data_was_lost(store: ChangeStore) -> None:
+    paths = ("/lost", "/tightened")
+    rows = [row(1, "created", path, number=number, acl=KNOWN) for number, path in enumerate(paths)]
+    rows += [
+        row(5, "acl", path, number=number, is_exact=False, since_ms=1, aversion=number)
+        for number, path in enumerate(paths)
+    ]
+    store.writer.append(rows, NOW)
+    assert [znode.acl for znode in store.reader.read_subtree(messages.ReadSubtree("/", (2, 0))).znodes] == [KNOWN, ""]
