@@ -14,6 +14,7 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.support.cli import Client
+from zkbridge.protocol import CLI_COMMAND
 
 CONSOLE_BLOCK = re.compile(r"^(?P<indent> *)```console\n(?P<body>.*?)^ *```$", re.MULTILINE | re.DOTALL)
 MAX_LINES = 24
@@ -45,13 +46,17 @@ def update_pages(client: Client, directory: Path, stand_ins: Mapping[str, str]) 
     Args:
         stand_ins: Maps each address or directory that the pages show to the real one of this run.
     """
-    environment = client.environment | {"TZ": "UTC", "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    environment = client.environment | {
+        "TZ": "UTC",
+        "LOGNAME": "ann",
+        "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+    }
     failures = []
 
     def run(command: str) -> str:
         for shown, real in stand_ins.items():
             command = command.replace(shown, real)
-        output = run_on_terminal(command, directory, environment)
+        output = run_on_terminal(command, directory, environment).replace(CLI_COMMAND, "zooscope")
         for shown, real in stand_ins.items():
             output = output.replace(real, shown)
         return output
