@@ -58,7 +58,8 @@ def update_pages(client: Client, directory: Path, stand_ins: Mapping[str, str]) 
             command = command.replace(shown, real)
         output = run_on_terminal(command, directory, environment).replace(CLI_COMMAND, "zooscope")
         for shown, real in stand_ins.items():
-            output = output.replace(real, shown)
+            # Two spaces end a table's cell, which must keep its width.
+            output = output.replace(f"  {real}  ", f"  {shown.ljust(len(real))}  ").replace(real, shown)
         return output
 
     def update_block(block: re.Match[str]) -> str:
