@@ -99,6 +99,7 @@ nav:
       - development/front-end.md
       - development/glossary.md
       - development/testing.md
+      - development/benchmarks.md
       - development/soak-test.md
       - development/fault-test.md
       - development/documentation.md
