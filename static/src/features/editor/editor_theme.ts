@@ -97,6 +97,7 @@ const baseTheme = EditorView.theme({
   ".cm-panel.cm-search": { padding: "8px 32px 8px 12px", fontFamily: "var(--font-sans)", fontSize: "14px" },
   ".cm-panel.cm-search label": { fontSize: "14px", whiteSpace: "nowrap" },
   ".cm-textfield": {
+    maxWidth: "30vw",
     backgroundColor: "var(--color-surface)",
     color: "var(--color-text)",
     border: "1px solid var(--color-border)",

@@ -266,7 +266,7 @@ export class RuleDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { kind, severity = "warning", text = "", recursive = false } = this.draft;
-    const recursiveField = checkbox("Include the znodes under it", "", recursive, (value) =>
+    const recursiveField = checkbox("Descendants", "Include the znodes under it.", recursive, (value) =>
       this.edit({ recursive: value }),
     );
     const nameField = textField({
