@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import base64
 import io
+import logging
 import signal
 import sys
 import tempfile
@@ -23,21 +24,24 @@ from typing import Any
 from urllib.parse import quote
 
 from PIL import Image
-from playwright.sync_api import Browser, Locator, ViewportSize, sync_playwright
+from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, sync_playwright
 
 from tests import ROOT
 from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
 from tests.integration.browser.player import wait_for_step
-from tests.integration.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
-from tests.support.cli import Client, Command
+from tests.integration.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, PATRONI_PATH, SampleCluster
+from tests.support.cli import Client, Command, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
+from tests.support.receiver import Receiver
 from tests.tools.screenshots.docs_output import update_pages
 
 IMAGES = ROOT / "docs/images"
 VIEWPORT: ViewportSize = {"width": 1440, "height": 810}
+PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": VIEWPORT["height"]}
+GAP_PX = 24
 
 # These pauses affect only how the images look.
 SETTLE_MS = 1500
@@ -55,9 +59,12 @@ CENTER_COLUMN_BOX = """() => {
 }"""
 
 
+def new_context(browser: Browser, viewport: ViewportSize = VIEWPORT) -> BrowserContext:
+    return browser.new_context(viewport=viewport, color_scheme="light", locale="en-US", timezone_id="UTC")
+
+
 def sign_in(browser: Browser, link: str, base: str) -> Page:
-    context = browser.new_context(viewport=VIEWPORT, color_scheme="light", locale="en-US", timezone_id="UTC")
-    page = Page(context, base)
+    page = Page(new_context(browser), base)
     page.tab.goto(link)
     return page.open()
 
@@ -88,10 +95,9 @@ def open_action(page: Page, path: str, action: str) -> Locator:
 
 
 @contextmanager
-def serve(home: Path, hosts: str) -> Iterator[Command]:
-    command = Command(
-        home, "serve", "--zookeeper", hosts, "--name", "production", "--allow-changes", "--learner", "plain"
-    )
+def serve(home: Path, hosts: str, **environment: Any) -> Iterator[Command]:
+    options = ("--zookeeper", hosts, "--name", "production", "--allow-changes", "--learner", "plain")
+    command = Command(home, "serve", *options, **environment)
     try:
         command.wait_until_ready()
         yield command
@@ -124,6 +130,12 @@ def capture_overview(page: Page, cluster: SampleCluster) -> None:
     save(page, "time-travel.png")
     page.open("/servers")
     save(page, "servers.png")
+    page.open("/sessions")
+    page.find(".sessions-row").first.wait_for()
+    save(page, "sessions.png")
+    page.open("/usage")
+    page.tab.get_by_text("/jobs/pending").first.wait_for()
+    save(page, "usage.png")
 
 
 def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
@@ -172,19 +184,86 @@ def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
     page.find(".history-lines").nth(1).wait_for()
     save(page, "history.png")
 
+    page.open("/activity")
+    page.tab.get_by_label("Path").fill("/config")
+    page.button("Last hour").click()
+    page.find("tr.is-data .path", CONFIG_PATH).first.wait_for()
+    save(page, "activity.png")
+
+
+def capture_alerts(page: Page) -> None:
+    for url, name in ((znode_url(CONFIG_PATH), "checkout-config"), (f"/?group={PATRONI_PATH}", "orders-db-failover")):
+        page.open(url).button("Alert me…").click()
+        dialog = page.find("dialog[open]")
+        dialog.get_by_label("Name", exact=True).fill(name)
+        if name == "checkout-config":
+            save(page, "rule.png", dialog)
+        page.button("Save rule").click()
+        dialog.wait_for(state="detached")
+    page.open("/health")
+    page.find("section[aria-label=Rules]", "orders-db-failover").scroll_into_view_if_needed()
+    save(page, "receivers.png")
+
+
+def capture_operations(page: Page, ensemble: RunningEnsemble) -> None:
+    page.open("/sessions?tab=ended")
+    page.button("broker 1").first.click()
+    save(page, "ended-sessions.png")
+    dialog = page.find("dialog[open]")
+    page.button("Save…").click()
+    save(page, "recording.png", dialog)
+    page.open("/?group=/scheduler").find(".node.is-leader .diagram-button").click()
+    page.button("Expire session…").click()
+    save(page, "expire.png", dialog)
+    ensemble.allow_reconfig()
+    for label, name in (("Reconfigure…", "reconfigure.png"), ("Rolling restart", "rolling-restart.png")):
+        page.open("/servers").button(label).click()
+        save(page, name, dialog)
+
+
+def capture_outage(page: Page, ensemble: RunningEnsemble) -> None:
+    page.open("/servers")
+    logging.getLogger("kazoo").setLevel(logging.ERROR)  # The sample clients would log every attempt to reconnect.
+    for server in ("2", "3"):
+        ensemble.kill(server)
+    page.find(".status-banner[data-health=critical]").wait_for()
+    page.tab.wait_for_timeout(WARM_UP_MS / 3)
+    save(page, "outage.png")
+
+
+def capture_connect(browser: Browser, directory: Path) -> None:
+    """Fill in the form of a first start, and test the connection."""
+    with RunningEnsemble(directory / "ensemble", 1) as ensemble, serving(directory / "home") as command:
+        page = Page(new_context(browser), command.link("Admin").partition("/login/")[0])
+        page.tab.goto(command.link("Admin"))
+        page.tab.get_by_label("Name", exact=True).fill("Production")
+        page.tab.get_by_label("Connect string", exact=True).fill(ensemble.hosts)
+        page.button("Test connection").click()
+        page.find("output[data-state=ok]").wait_for()
+        page.find("p", str(directory)).evaluate("note => note.remove()")  # It names the temporary directory.
+        save(page, "connect.png", page.find("main"))
+        page.tab.context.close()
+
 
 def capture_cluster(browser: Browser, directory: Path) -> None:
     """Take screenshots of ``zooscope serve`` while it monitors three real servers that hold sample data."""
+    receiver = Receiver()
     with (
+        receiver.server,
         RunningEnsemble(directory / "ensemble", 3) as ensemble,
         SampleCluster(ensemble.hosts) as cluster,
-        serve(directory / "home", ensemble.hosts) as command,
+        serve(directory / "home", ensemble.hosts, ZOOSCOPE_WEBHOOK_URL=receiver.url) as command,
     ):
         link = command.link("Admin")
         page = sign_in(browser, link, "/".join(link.split("/")[:3]))
         capture_overview(page, cluster)
         capture_znodes(page, cluster, directory)
+        capture_alerts(page)
+        cluster.stop_writing()
+        capture_operations(page, ensemble)
+        capture_outage(page, ensemble)
         page.tab.context.close()
+        receiver.server.shutdown()
 
 
 def capture_output(browser: Browser, directory: Path) -> None:
@@ -282,10 +361,47 @@ def capture_messages(browser: Browser, directory: Path) -> None:
         page.tab.context.close()
 
 
+def capture_classroom(browser: Browser, page: Page, demo: Demo) -> None:
+    """Show the projector beside the phone of the student who has just taken over."""
+    page.open("/classroom")
+    phones = [Page(new_context(browser, PHONE_VIEWPORT), demo.base_url) for _ in range(5)]
+    for phone in phones:
+        phone.tab.goto(demo.viewer_link.replace("/invite/", "/phone/"))
+        phone.find("h1", "You lead" if phone is phones[0] else "in line").wait_for()
+    phones[0].button("Leave").first.click()
+    phones[1].find("h1", "You lead").wait_for()
+    page.tab.wait_for_timeout(SETTLE_MS)
+    left, right = (decode(shown.tab.screenshot()) for shown in (page, phones[1]))
+    image = Image.new("RGB", (left.width + GAP_PX + right.width, left.height), "gray")
+    image.paste(left)
+    image.paste(right, (left.width + GAP_PX, 0))
+    reduce_colors(image).save(IMAGES / "classroom.png", optimize=True)
+    for phone in phones:
+        phone.tab.context.close()
+
+
+def capture_faults(page: Page) -> None:
+    assert page.request("POST", "/api/links/cut", {"from": "atlas", "to": "ensemble"}).ok
+    assert page.request("POST", "/api/nodes/boreas/pause", {}).ok
+    page.open("/lab?tab=faults")
+    page.find(".fault-list li").nth(1).wait_for()
+    save(page, "faults.png")
+
+
+def capture_lab(browser: Browser, directory: Path) -> None:
+    with Demo(directory, node_count=3) as demo:
+        page = sign_in(browser, demo.operator_link, demo.base_url)
+        capture_classroom(browser, page, demo)
+        capture_faults(page)
+        page.tab.context.close()
+
+
 def main() -> None:
     groups = {
         "cluster": capture_cluster,
+        "connect": capture_connect,
         "failover": capture_failover,
+        "lab": capture_lab,
         "messages": capture_messages,
         "output": capture_output,
     }
