@@ -97,15 +97,15 @@ class AclReview:
 
     def add_inherited(self, path: str, acl: Sequence[AclEntry]) -> None:
         key = f"the ACL {_format_acl(acl)}"
-        has_room = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
-        self._inherited.add(key if has_room else "other ACLs", path)
+        has_capacity = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
+        self._inherited.add(key if has_capacity else "other ACLs", path)
 
     def add_recorded(self, path: str, acl: Sequence[AclEntry], parent: ParentAcl) -> None:
         if grants_more(acl, parent.surviving):
             self.add_concern("wider", path, acl)
         for ace in acl:
-            has_room = len(self._digests) < MAX_CHECKED_DIGESTS and len(ace.id) <= MAX_QUOTED_CHARACTERS
-            if ace.scheme == "digest" and has_room:
+            has_capacity = len(self._digests) < MAX_CHECKED_DIGESTS and len(ace.id) <= MAX_QUOTED_CHARACTERS
+            if ace.scheme == "digest" and has_capacity:
                 self._digests.add(ace.id)
 
     def list_inherited(self) -> list[str]:
