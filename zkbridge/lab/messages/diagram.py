@@ -158,7 +158,8 @@ def find_repeated_election(diagram: MessageDiagram) -> Ms | None:
     """If the final leader went through several elections, return a time just after it began the last one."""
     roles = next((lane.roles for lane in diagram.lanes if lane.roles and lane.roles[-1].role == "leader"), [])
     starts = [change.at for change in roles if change.role == "looking"]
-    return starts[-1] + 1 if len(starts) > 1 else None
+    # The diagram can begin after the first election.
+    return starts[-1] + 1 if len(starts) > 1 or (starts and roles[0].role in ("leader", "follower")) else None
 
 
 def list_activities(evidence: Evidence, now: Ms) -> list[ActivityPeriod]:

@@ -53,17 +53,25 @@ async def play(script: Script) -> None:
             lambda: driver.ensemble().leader not in ("", old_leader),
             2 * EXPIRY_TIMEOUT_SECONDS,
         )
-        new_leader = driver.ensemble().leader
         await b.catch_up()
-        await wait_for_messages(
+        election = await wait_for_messages(
             driver,
             f"server {old_leader} looks for a leader",
             cut_at,
-            (),
-            lambda diagram: any(lane.id == old_leader and lane.roles[-1].role == "looking" for lane in diagram.lanes),
+            ("elected",),
+            lambda diagram: (
+                diagram.notes
+                and any(lane.id == old_leader and lane.roles[-1].role == "looking" for lane in diagram.lanes)
+            ),
         )
+        # The picture marks the first winner, which can stall (ZOOKEEPER-4685).
+        winner = election.notes[0].lane
+        new_leader = next(
+            (lane.id for lane in election.lanes if lane.roles and lane.roles[-1].role == "leader"), winner
+        )
+        repeat = "" if new_leader == winner else f" It loses that majority, and server {new_leader} is elected."
         script.show(
-            f"The other servers receive nothing from it. They are still a majority, and elect server {new_leader}.",
+            f"The other servers receive nothing from it. They are still a majority, and elect server {winner}.{repeat}",
             await draw_messages(driver, cut_at, a, b, shows=(*WRITE, "cause", "elected")),
         )
         elected_at = driver.now

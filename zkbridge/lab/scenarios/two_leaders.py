@@ -119,23 +119,24 @@ async def _play_election(script: Script, before: Ensemble) -> None:
         picture = await draw_messages(driver, handshake.sent_at, client, shows=shows)
         if picture.messages and (repeated_at := find_repeated_election(picture.messages)):
             picture = await draw_messages(driver, repeated_at, client, shows=shows)
-        script.show(describe_new_epoch(before, elected.lane, after), picture)
+        script.show(describe_new_epoch(before, elected.lane, after, lagging), picture)
         script.define(
             "*DIFF* sends a follower the writes that it lacks, and *SNAP* the whole tree. *TRUNC* makes it drop writes."
         )
         script.check("Epoch", f"higher than {before.epoch}", after.epoch, (after.epoch or 0) > (before.epoch or 0))
 
 
-def describe_new_epoch(before: Ensemble, winner: str, after: Ensemble) -> str:
-    """Say who leads now. If the first ``winner`` has stalled, that can be a server that has caught up since."""
+def describe_new_epoch(before: Ensemble, winner: str, after: Ensemble, lagging: list[str]) -> str:
+    """Say who leads now. If the first ``winner`` has stalled, that can be one of the ``lagging`` servers."""
     if after.leader == winner and after.epoch == (before.epoch or 0) + 1:
         return (
             f"Server {winner} starts a new epoch, and brings each follower up to date. Server {before.leader} is "
             "restarted, and rejoins."
         )
+    has_write = "has received the write since" if after.leader in lagging else "has the write"
     return (
-        f"Server {winner} won, but stalled while a follower caught up, so the election was repeated. "
-        f"Server {before.leader} is restarted. Server {after.leader} has the write, and starts a new epoch."
+        f"Server {winner} won, but lost its majority, probably in a stall, so the election was repeated. "
+        f"Server {before.leader} is restarted. Server {after.leader} {has_write}, and starts a new epoch."
     )
 
 

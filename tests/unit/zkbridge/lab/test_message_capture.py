@@ -168,3 +168,4 @@ def test_only_a_leader_that_was_elected_more_than_once_has_a_repeated_election()
     assert find("down", "looking", "leader") is None
     assert find("looking", "follower", "looking", "follower") is None
     assert find("looking", "leader", "looking", "leader", "looking", "leader") == 4_001
+    assert find("follower", "looking", "leader") == 1_001

@@ -12,4 +12,5 @@ def test_slide_says_if_the_election_was_repeated(leader: str, epoch: int, is_rep
     cluster = SimulatedCluster()
     cluster.probe(epoch=5)
     after = replace(cluster.ensemble, leader=leader, epoch=epoch)
-    assert ("repeated" in describe_new_epoch(cluster.ensemble, "1", after)) == is_repeated
+    text = describe_new_epoch(cluster.ensemble, "1", after, lagging=["3"])
+    assert ("repeated" in text, "since" in text) == (is_repeated, leader == "3")
