@@ -50,7 +50,7 @@ def events(
     response = api.get("/events", **query)
     page = response["events"][:limit][::-1]
     if len(response["events"]) > limit or response.get("has_more"):
-        note(f"These are the latest {len(page):,} events. Use --limit or --until to see older ones.")
+        note("There are older events. Use --limit or --until to see them.")
     table = Table("TIME", "KIND", "EVENT")
     while True:
         if is_json():
@@ -90,8 +90,8 @@ def history(
         if is_json():
             _write_entries(changes, follow=follow)
         elif diff:
-            for change in changes:
-                table.write([_format_change(change)])
+            for change, line in zip(changes, table.format(map(_format_change, changes)), strict=True):
+                print(line, flush=True)
                 if change["diff"]:
                     write(change["diff"])
         else:
@@ -108,7 +108,7 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool) -> Iterato
             break
         changes = page + changes
     if len(changes) > limit:
-        note(f"These are the latest {limit:,} changes. Use --limit or --until to see older ones.")
+        note("There are older changes. Use --limit or --until to see them.")
     page = changes[-limit:]
     if all(change["kind"] == "gap" for change in page) and not follow:
         note("No matching change is recorded." + ("" if query["recursive"] else " For descendants, add --recursive."))

@@ -57,19 +57,23 @@ class Table:
     def __init__(self, *header: str, aligned: bool = False, file: TextIO | None = None) -> None:
         self._file = file or sys.stdout
         self._is_aligned = aligned or self._file.isatty()
-        self._pending_header = [header] if self._is_aligned else []
+        self._pending_header = [list(header)] if self._is_aligned else []
         self._widths = [0] * len(header)
 
     def write(self, rows: Iterable[Row]) -> None:
+        if lines := self.format(rows):
+            print("\n".join(lines), file=self._file, flush=True)
+
+    def format(self, rows: Iterable[Row]) -> list[str]:
+        """Return the text of each row. That of the table's first row begins with the header."""
         lines = [[escape_invisible("-" if cell in (None, "") else str(cell)) for cell in row] for row in rows]
         if not lines:
-            return
+            return []
+        header, self._pending_header = self._pending_header, []
         if self._is_aligned:
-            lines = [*map(list, self._pending_header), *lines]
-            self._pending_header = []
-            for index, column in enumerate(zip(*lines, strict=True)):
+            for index, column in enumerate(zip(*header, *lines, strict=True)):
                 self._widths[index] = min(max(self._widths[index], *map(_measure, column)), MAX_COLUMN_CHARS)
-        print("\n".join(map(self._format_line, lines)), file=self._file, flush=True)
+        return ["\n".join(map(self._format_line, [*header, lines[0]])), *map(self._format_line, lines[1:])]
 
     def _format_line(self, cells: list[str]) -> str:
         if not self._is_aligned:

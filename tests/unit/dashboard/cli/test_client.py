@@ -185,3 +185,7 @@ def test_role_labels_match_the_pages() -> None:
     assert "leading" in roles
     assert all(format_role({"role": role}) in label.split() for role, label in roles.items())
     assert format_role({"role": "down", "contact": "refused"}) == "unreachable"
+
+
+def test_rows_that_are_printed_separately_share_their_column_widths() -> None:
+    assert Table("A", "B", aligned=True).format([("x", 1), ("long", 2)]) == ["A     B\nx     1", "long  2"]
