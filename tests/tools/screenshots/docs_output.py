@@ -6,6 +6,7 @@ import contextlib
 import os
 import pty
 import re
+import signal
 import subprocess
 import sys
 import textwrap
@@ -18,7 +19,6 @@ from zkbridge.protocol import CLI_COMMAND
 
 CONSOLE_BLOCK = re.compile(r"^(?P<indent> *)```console\n(?P<body>.*?)^ *```$", re.MULTILINE | re.DOTALL)
 MAX_LINES = 24
-EXIT_ERROR = 2
 
 
 def run_on_terminal(command: str, directory: Path, environment: Mapping[str, str]) -> str:
@@ -26,14 +26,21 @@ def run_on_terminal(command: str, directory: Path, environment: Mapping[str, str
     reader, writer = pty.openpty()
     output = b""
     with subprocess.Popen(
-        ["bash", "-c", command], cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=writer, stderr=writer
+        ["bash", "-o", "pipefail", "-c", command],
+        cwd=directory,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=writer,
+        stderr=writer,
     ) as process:
         os.close(writer)
         with contextlib.suppress(OSError):  # Linux reports the end of a terminal's output as an error.
             while chunk := os.read(reader, 65_536):
                 output += chunk
     os.close(reader)
-    if process.returncode >= EXIT_ERROR:
+    # Exit code 1 can be a result, such as a difference. The reader of a pipe can stop early.
+    is_result = process.returncode in (1, 128 + signal.SIGPIPE) and output and b"Traceback" not in output
+    if process.returncode and not is_result:
         raise subprocess.CalledProcessError(process.returncode, command, output.decode())
     text = re.sub(r"\x1b\[[0-9;]*m", "", output.decode()).rstrip()
     lines = [line.rpartition("\r")[2].rstrip() for line in text.split("\r\n")] if text else []
