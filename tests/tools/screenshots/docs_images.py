@@ -12,12 +12,13 @@ import base64
 import io
 import logging
 import signal
+import subprocess
 import sys
 import tempfile
 import time
 import tomllib
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from itertools import count, pairwise
 from pathlib import Path
 from typing import Any
@@ -34,6 +35,7 @@ from tests.integration.browser.player import wait_for_step
 from tests.integration.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, PATRONI_PATH, SampleCluster
 from tests.support.cli import Client, Command, serving
 from tests.support.ensemble import RunningEnsemble
+from tests.support.lesson import MISTAKES, SOLUTION, with_check
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.tools.screenshots.docs_output import update_pages
@@ -233,7 +235,7 @@ def capture_outage(page: Page, ensemble: RunningEnsemble) -> None:
 
 def capture_connect(browser: Browser, directory: Path) -> None:
     """Fill in the form of a first start, and test the connection."""
-    with RunningEnsemble(directory / "ensemble", 1) as ensemble, serving(directory / "home") as command:
+    with RunningEnsemble(directory / "ensemble", 3) as ensemble, serving(directory / "home") as command:
         page = Page(new_context(browser), command.link("Admin").partition("/login/")[0])
         page.tab.goto(command.link("Admin"))
         page.tab.get_by_label("Name", exact=True).fill("Production")
@@ -354,6 +356,8 @@ def capture_messages(browser: Browser, directory: Path) -> None:
         page.open("/lab").button("Start: Isolated leader").click()
         for number in count(1):
             wait_for_step(page, number)
+            if page.find(".player[data-kind=question]").count():
+                save(page, "scenario.png")
             if page.find(".messages:has([data-tone=elected]):has([data-tone=discarded])").count():
                 break
             page.find(".player-next").click()
@@ -385,13 +389,28 @@ def capture_faults(page: Page) -> None:
     assert page.request("POST", "/api/nodes/boreas/pause", {}).ok
     page.open("/lab?tab=faults")
     page.find(".fault-list li").nth(1).wait_for()
+    page.find("button", "partitioned").first.click()
     save(page, "faults.png")
+
+
+def capture_tracing(page: Page) -> None:
+    """Trace three solutions of the lesson's exercise. The last one watches the wrong znode."""
+    address = page.open("/lab?tab=tracing").find(".clients-address").inner_text()
+    correct, wrong, _ = MISTAKES[1]
+    with ExitStack() as stack:
+        for student, code in (("ann", SOLUTION), ("bob", SOLUTION), ("eve", SOLUTION.replace(correct, wrong))):
+            command = [sys.executable, "-c", with_check(code), address, "/election-class", student]
+            stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
+            page.find(".clients-list > li", f"{student}-").first.wait_for()
+        page.find(".clients-list > li[data-verdict=wrong] summary").click()
+        save(page, "tracing.png")
 
 
 def capture_lab(browser: Browser, directory: Path) -> None:
     with Demo(directory, node_count=3) as demo:
         page = sign_in(browser, demo.operator_link, demo.base_url)
         capture_classroom(browser, page, demo)
+        capture_tracing(page)
         capture_faults(page)
         page.tab.context.close()
 
