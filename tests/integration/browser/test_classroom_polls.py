@@ -47,7 +47,8 @@ def test_poll_shows_votes_and_correct_answer(operator: Page, open_page: OpenPage
     for page, _ in phones:
         page.button("The newest").click()
     for page in (successor, last):
-        page.button("The next lowest number").click()
+        with page.tab.expect_response(lambda response: '"option":"b"' in (response.request.post_data or "")):
+            page.button("The next lowest number").click()
     expect(operator.find(".question-panel header")).to_contain_text("3 of 3 have answered.")
     last.tab.reload()
     expect(last.find('[aria-pressed="true"]')).to_contain_text("The next lowest number")

@@ -16,6 +16,8 @@ export class ClassParticipation implements Participation {
   answer = "";
   /** The URL with which students join. It is loaded only for the lecturer. */
   address = "";
+  /** Answers are sent one at a time, because a changed answer could otherwise overtake the one that it replaces. */
+  private lastAnswerRequest: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly api: ApiClient,
@@ -42,7 +44,10 @@ export class ClassParticipation implements Participation {
     const { question: previousQuestion, answer: previousAnswer } = this;
     this.setAnswer(question, option);
     this.onChange();
-    const outcome = await this.api.request("POST", "/api/phones/answer", { body: { question, option } });
+    const body = { question, option };
+    const request = this.lastAnswerRequest.then(() => this.api.request("POST", "/api/phones/answer", { body }));
+    this.lastAnswerRequest = request;
+    const outcome = await request;
     const isCurrentAnswer = this.question === question && this.answer === option;
     if (!outcome.ok && isCurrentAnswer) this.setAnswer(previousQuestion, previousAnswer);
     this.onChange();

@@ -35,6 +35,8 @@ export class PhoneSession {
   private lastFiredAt: number | undefined;
   /** True from the start of an automatic join until `REJOIN_WINDOW_MS` after its response. */
   private isJoinThrottled = false;
+  /** Answers are sent one at a time, because a changed answer could otherwise overtake the one that it replaces. */
+  private lastAnswerRequest: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: PhoneSessionOptions) {}
 
@@ -65,7 +67,9 @@ export class PhoneSession {
   async submitAnswer(question: string, option: string): Promise<void> {
     this.vote = { question, option };
     this.options.onChange();
-    const { ok, error } = await this.options.post("/api/phones/answer", { question, option });
+    const request = this.lastAnswerRequest.then(() => this.options.post("/api/phones/answer", { question, option }));
+    this.lastAnswerRequest = request;
+    const { ok, error } = await request;
     this.error = ok ? null : error;
     if (!ok && this.getAnswer(question) === option) this.vote.option = "";
     this.options.onChange();

@@ -19,6 +19,32 @@ function createApi(): ApiClient {
   return new ApiClient(vi.fn(), server.fetch);
 }
 
+function createSession(api = createApi()): PhoneSession {
+  return new PhoneSession({
+    post: (_path, body) => api.request("POST", "/api/phones/answer", { body: body! }),
+    onChange: vi.fn(),
+    onWatchFired: vi.fn(),
+    schedule: vi.fn(),
+  });
+}
+
+it.each([
+  ["dashboard", (api: ApiClient) => new ClassParticipation(api, vi.fn())],
+  ["phone", createSession],
+])("sends a changed answer from the %s only after the response to the first", async (_, createVoter) => {
+  const server = new FakeApi();
+  server.handlers.push(() => ({}));
+  const events: string[] = [];
+  const voter = createVoter(
+    new ApiClient(vi.fn(), (...request) => {
+      events.push("request");
+      return server.fetch(...request).finally(() => events.push("response"));
+    }),
+  );
+  await Promise.all([voter.submitAnswer(OPEN_QUESTION, "a"), voter.submitAnswer(OPEN_QUESTION, "b")]);
+  expect(events).toEqual(["request", "response", "request", "response"]);
+});
+
 describe("ClassParticipation", () => {
   it("reverts a rejected answer", async () => {
     const participation = new ClassParticipation(createApi(), vi.fn());
@@ -37,16 +63,6 @@ describe("ClassParticipation", () => {
 });
 
 describe("PhoneSession", () => {
-  function createSession(): PhoneSession {
-    const api = createApi();
-    return new PhoneSession({
-      post: (_path, body) => api.request("POST", "/api/phones/answer", { body: body! }),
-      onChange: vi.fn(),
-      onWatchFired: vi.fn(),
-      schedule: vi.fn(),
-    });
-  }
-
   it("clears a rejected answer", async () => {
     const session = createSession();
     await session.submitAnswer(CLOSED_QUESTION, "a");
