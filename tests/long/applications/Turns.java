@@ -20,9 +20,12 @@ public class Turns {
           }
       });
       threads.submit(() -> {
+        // Zooscope lists a lock only once a contender has lasted 3 seconds.
+        int holdMs = 3000;
         for (var mutex = new InterProcessMutex(client, "/turns/mutex"); ; mutex.release()) {
           mutex.acquire();
-          Thread.sleep(1000);
+          Thread.sleep(holdMs);
+          holdMs = 1000;
         }
       });
     }
