@@ -38,6 +38,7 @@ class BusyClients(ManagedService):
         self._hosts = parse_connect_string(hosts)
         self._workload = workload
         self._sessions: dict[int, tuple[Session, asyncio.Task[None]]] = {}
+        self._held_locks: dict[str, Operation] = {}
         self._pending_count = 0
         self._failures: list[str] = []
         self._stopping = threading.Event()
@@ -57,7 +58,10 @@ class BusyClients(ManagedService):
 
     @contextmanager
     def pause(self) -> Iterator[None]:
-        """Send no changes meanwhile, and do not make up for them. The sessions stay open."""
+        """Send no changes meanwhile, and do not make up for them. The sessions stay open.
+
+        The locks are released, because Zooscope keeps the terms of a lock for a day once it has been held for a minute.
+        """
         paused_at = time.monotonic()
         self._pausing.set()
         try:
@@ -73,6 +77,8 @@ class BusyClients(ManagedService):
         started_at = time.monotonic()
         while not self._stopping.is_set():
             if self._pausing.is_set():
+                for lock in list(self._held_locks.values()):
+                    await self._send(lock._replace(kind="delete"))
                 await asyncio.sleep(_PAUSE_POLL_SECONDS)
                 continue
             due_at = started_at + self.paused_seconds + self.change_count / self._workload.changes_per_second
@@ -90,6 +96,10 @@ class BusyClients(ManagedService):
             if error:
                 self._failures.append(f"{operation.kind} {operation.path}: {format_error_code(error)}")
 
+        if operation.is_lock and operation.kind == "create":
+            self._held_locks[operation.path] = operation
+        elif operation.is_lock and not self._held_locks.pop(operation.path, None):
+            return  # A pause has released it.
         if operation.kind == "close":
             await self._close(operation.session)
         else:

@@ -53,6 +53,10 @@ class Operation(NamedTuple):
     session: int = 1
     is_ephemeral: bool = False
 
+    @property
+    def is_lock(self) -> bool:
+        return "-lock-" in self.path
+
 
 class BusyWorkload:
     """An endless iterator of operations. The same arguments give the same operations.
@@ -77,7 +81,7 @@ class BusyWorkload:
             self._start(shape, changes_per_second * share / self._weights[-1]) for shape, share in shares.items()
         ]
         # Take the locks last, so that they are not held for the whole setup.
-        self.setup.sort(key=lambda operation: "-lock-" in operation.path)
+        self.setup.sort(key=lambda operation: operation.is_lock)
         self._owed = [0] * len(shares)
         self._step: deque[Operation] = deque()
 
