@@ -279,12 +279,10 @@ async def test_state_of_every_server_is_unknown_behind_a_load_balancer(start: En
 
 async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Path) -> None:
     class WithObserver(StockEnsemble):
-        former_member = ""  # It runs standalone from its next start.
-
-    def launch(self, server: str) -> None:
-        file = self.home(server) / "zoo.cfg"
-        file.write_text(re.sub(r"(server\.4=.*):participant", r"\1:observer", file.read_text()))
-        super().launch(server)
+        def launch(self, server: str) -> None:
+            file = self.home(server) / "zoo.cfg"
+            file.write_text(re.sub(r"(server\.4=.*):participant", r"\1:observer", file.read_text()))
+            super().launch(server)
 
     with WithObserver(tmp_path, 4) as ensemble:
         async with watch(ensemble.ports[3]) as view:
