@@ -165,6 +165,7 @@ async def test_stream_that_starts_before_the_history_opens_erases_nothing(tmp_pa
 async def test_restore_into_a_later_epoch_is_recorded_whichever_reconnects_first(tmp_path: Path, first: str) -> None:
     harness = Harness(tmp_path)
     await until(harness.is_complete)
+    await harness.wait_for_backfill()
     recorder = harness.recorder
     harness.is_streaming = True
     write = Transaction(2, 5.0, 7, (Write("data", "/a", 1, b"lost"),))
