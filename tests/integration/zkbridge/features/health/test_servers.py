@@ -207,10 +207,11 @@ def test_oversized_session_is_listed_during_the_outage_that_follows_its_end(make
         observer.wait_until_passed("ensemble-unavailable")
         with ensemble.client(timeout=20) as client:
             session = format_hex(client.client_id[0])
+            client.create("/big")  # Each top-level name would add lines to every `mntr` reply.
             for batch in range(24):
                 transaction = client.transaction()
                 for number in range(500):
-                    transaction.create(f"/{batch * 500 + number:0202}", ephemeral=True)
+                    transaction.create(f"/big/{batch * 500 + number:0198}", ephemeral=True)
                 transaction.commit()
             observer.wait_for_problem("session-close-size", "critical")
         wait_for("the ensemble is unavailable", lambda: observer.get_problem("ensemble-unavailable:ensemble"))
