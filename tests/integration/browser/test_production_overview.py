@@ -168,3 +168,10 @@ def test_overview_reports_application_server_and_quorum_failures(
     expect(page.find(".application-state")).to_have_text(STATES_WITHOUT_PROBLEMS)
     expect(page.find(".event-feed")).to_contain_text("302 znodes were created under /jobs")
     expect(page.find(".event-feed")).not_to_contain_text("became the controller")
+
+
+def test_settings_pages_have_the_same_navigation(page: Page) -> None:
+    links = page.open().find(".top-bar .nav a:visible")
+    paths = links.evaluate_all("links => links.map(link => link.pathname)")
+    page.tab.goto(f"{page.base_url}/users")
+    assert links.evaluate_all("links => links.map(link => link.pathname)") == paths != []
