@@ -138,6 +138,8 @@ class SettingsCache:
                 for command in ("configuration", "dirs"):
                     fields |= await self._admin.run_command(member.host, member.admin_port, command, dict[str, Any])
         settings = build_settings(fields, self._clock(), missing)
+        if serving_since and settings.at - serving_since < MAX_START_TIME_JITTER_MS:
+            interval_ms = MAX_START_TIME_JITTER_MS  # Another restart this soon would look like jitter.
         self._entries[member.id] = _CacheEntry(settings, settings.at + interval_ms, serving_since or 0)
         return settings
 

@@ -24,3 +24,16 @@ async def test_settings_are_queried_again_after_the_interval_or_a_restart() -> N
         assert restarted is not first
         now_ms += POLL_INTERVAL_MS
         assert await cache.get(member, 9_000) is not restarted
+
+
+async def test_settings_are_queried_again_after_a_restart_that_looks_like_jitter() -> None:
+    now_ms = 11_000.0
+    cache = SettingsCache(AdminServerClient(), lambda: now_ms, 10 * QUERY_TIMEOUT_SECONDS, None)
+    async with fake_server(four_letter_word_server(conf=b"tickTime=2000\n")) as port:
+        member = Member("1", "127.0.0.1", port)
+        first = await cache.get(member, 10_000)
+        now_ms += 5_000
+        restarted = await cache.get(member, 12_000)
+        assert restarted is not first
+        now_ms += 5_000
+        assert await cache.get(member, 12_000) is restarted
