@@ -127,7 +127,8 @@ def test_full_history_of_rc3_keeps_its_rare_changes_and_current_values(tmp_path:
         database.execute(
             f"""ATTACH '{source / CHANGES_FILE}' AS source;
             DELETE FROM sorted; DELETE FROM recent; DELETE FROM watermark;
-            INSERT INTO sorted FROM source.sorted UNION ALL FROM source.recent ORDER BY 1, 2, 3;
+            INSERT INTO sorted SELECT * EXCLUDE (aversion) FROM (FROM source.sorted UNION ALL FROM source.recent)
+                ORDER BY 1, 2, 3;
             INSERT INTO watermark FROM source.watermark; DETACH source; CHECKPOINT"""
         )
         assert database.execute("FROM format").fetchall() == [(1,)]

@@ -118,7 +118,7 @@ def test_invalid_setting_is_reported_in_one_line(run: Run) -> None:
         ({"ZOOSCOPE_PREVIEW_BYTES": "2"}, "ZOOSCOPE_PREVIEW_BYTES: must be an integer from 64"),
         ({"ZOOSCOPE_HOST": "192.0.2.1"}, "Cannot listen on '192.0.2.1'"),
         ({"ZOOKEEPER_HOME": "/nowhere"}, "ZOOKEEPER_HOME is '/nowhere'"),
-        ({"ZOOSCOPE_HOME": "/proc/nowhere"}, "Cannot use the data directory /proc/nowhere"),
+        ({"ZOOSCOPE_HOME": "/proc/nowhere"}, "Cannot use the home directory /proc/nowhere"),
     ]
     for demo, message in [(run("demo", **environment), message) for environment, message in cases]:
         assert demo.process.wait(TIMEOUT_SECONDS) == 2, message
