@@ -71,7 +71,7 @@ def read_mode(path: Path) -> int | None:
 
 
 def clock() -> float:
-    return time.time() * 1000
+    return time.monotonic() * 1000  # Virtual, so that the pauses between frames take no real time.
 
 
 @pytest_asyncio.fixture
