@@ -1,4 +1,4 @@
-"""Test the cases of ownership that tests/unit/dashboard/cli/test_identity_model.py does not generate."""
+"""Test the cases of ownership that tests/integration/dashboard/cli/test_identity_model.py does not generate."""
 
 from __future__ import annotations
 
