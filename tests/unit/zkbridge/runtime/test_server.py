@@ -113,7 +113,8 @@ async def test_server_sends_hello_snapshot_delta_and_heartbeats(harness: ServerH
         await hub.send('{"op":"unsubscribe","topic":"status"}')
         await receive(hub, "heartbeat")
         harness.put(a=3)
-        await receive(hub, "heartbeat")
+        for _ in range(2):  # The first one can be on its way already.
+            assert (await receive(hub, "heartbeat", "delta"))["type"] == "heartbeat"
 
 
 @pytest.mark.parametrize(
