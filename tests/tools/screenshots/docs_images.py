@@ -235,7 +235,7 @@ def capture_outage(page: Page, ensemble: RunningEnsemble) -> None:
 
 def capture_connect(browser: Browser, directory: Path) -> None:
     """Fill in the form of a first start, and then show what its options do."""
-    secret_path = "/config/production/payments"
+    redacted_path = "/config/production/payments"
     with (
         RunningEnsemble(directory / "ensemble", 3) as ensemble,
         SampleCluster(ensemble.hosts),
@@ -245,21 +245,21 @@ def capture_connect(browser: Browser, directory: Path) -> None:
         page.tab.goto(command.link("Admin"))
         page.tab.get_by_label("Name", exact=True).fill("Production")
         page.tab.get_by_label("Connect string", exact=True).fill(ensemble.hosts)
-        page.tab.get_by_label("Redacted paths").fill(secret_path)
+        page.tab.get_by_label("Redacted paths").fill(redacted_path)
         page.button("Test connection").click()
         page.find("output[data-state=ok]").wait_for()
         page.find("p", str(directory)).evaluate("note => note.remove()")  # It names the temporary directory.
         save(page, "connect.png", page.find("main"))
         page.button("Connect", exact=True).click()
         page.wait_until_live()
-        page.open(znode_url(secret_path))
+        page.open(znode_url(redacted_path))
         save(page, "redacted.png")
 
         with page.tab.expect_navigation():
             page.open("/health").find("a", "Add a receiver").first.click()
         page.tab.get_by_label("Name", exact=True).fill("oncall")
         page.tab.get_by_label("URL", exact=True).fill("slack://TokenA/TokenB/TokenC/#zookeeper")
-        save(page, "add-receiver.png", page.find("form", "Add receiver"))
+        save(page, "add-receiver.png")
 
         page.open().find(".clusters summary").click()
         page.find(".clusters a", "Manage clusters").click()
