@@ -65,7 +65,7 @@ help:
 	@echo "  make coverage           Measure the coverage of both tiers of the Python tests, including their subprocesses"
 	@echo "  make fuzz               Fuzz the REST API: SECONDS=600 SEED=7"
 	@echo "  make soak               Inject faults under write load: SECONDS=600 SEED=7 FOLLOW=1 (use the learner)"
-	@echo "  make bench              Run the benchmarks (about 20 minutes): RUNS=3 ONLY=viewers"
+	@echo "  make bench              Run the benchmarks (25 minutes per round, or more): RUNS=3 ONLY=viewers"
 	@echo
 	@echo "Maintain"
 	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"

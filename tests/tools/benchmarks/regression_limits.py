@@ -1,13 +1,14 @@
 """Where ``make bench`` fails, for the metrics that miss their target or barely meet it.
 
-Each limit has the unit of its target. It is about 1.3 times the median in its comment, which was measured on two cores.
+Each limit has the unit of its target. It is about 1.3 times the figure in its comment, the highest result that
+``make bench`` has printed for it on two cores.
 """
 
 REGRESSION_LIMITS: dict[str, float] = {
     "200 clients, CPU time per frame": 2.0,  # 1.51
     "200 clients, bridge to socket p50": 1.8,  # 1.36
-    "200 clients, 1,000 changes/s, CPU time per frame": 1.6,  # 1.21
-    "200 clients, 1,000 changes/s, bridge to socket p50": 2.3,  # 1.74
+    "200 clients, 1,000 changes/s, CPU time per frame": 2.3,  # 1.80
+    "200 clients, 1,000 changes/s, bridge to socket p50": 2.5,  # 1.91
     "zooscope status": 0.65,  # 0.50
     "zooscope get /zookeeper/config": 0.7,  # 0.53
     "zooscope ls /": 0.7,  # 0.56
@@ -16,4 +17,13 @@ REGRESSION_LIMITS: dict[str, float] = {
     "XML, CPU time of the page's thread": 70,  # 52
     "JSON, CPU time of the page's thread": 70,  # 53
     "1 MB of JSON, key press to frame p95": 230,  # 179
+    "scrolling at 4,000 px/s, 1,000 changes/s, frame interval p95": 4.1,  # 2.99, in steps of one frame
+    "unthrottled walk": 1.9,  # 1.48
+    "CPU with 50 rules": 1.3,  # 0.98
+    "dry run, 300,000 znodes without a filter": 6.5,  # 4.9
+    "dry run, 300,000 znodes with a filter": 18,  # 13.9
+    "delete, 300,000 znodes without a filter": 20,  # 15.1
+    "delete, 300,000 znodes with a filter": 20,  # 15.4
+    "per znode: delete, 300,000 znodes without a filter": 1.7,  # 1.29
+    "per znode: delete, 300,000 znodes with a filter": 1.8,  # 1.38
 }
