@@ -18,14 +18,10 @@ APPLICATION_COUNT = 100
 def simulate_applications(ensemble: RunningEnsemble) -> Iterator[None]:
     with contextlib.ExitStack() as cleanup:
         clients = {owner: cleanup.enter_context(ensemble.client(20.0)) for owner in (A, B, C)}
-        results = []
         for number in range(APPLICATION_COUNT):
             case = CASES[number % len(CASES)]
-            for path, (owner, data) in case.before.items():
+            # One at a time and parents first, or another session's makepath could create a parent before its turn.
+            for path, (owner, data) in sorted(case.before.items()):
                 client = clients[owner or A]
-                results.append(
-                    client.create_async(f"/application-{number:03}{path}", data, ephemeral=bool(owner), makepath=True)
-                )
-        for result in results:
-            result.get(timeout=120)
+                client.create(f"/application-{number:03}{path}", data, ephemeral=bool(owner), makepath=True)
         yield
