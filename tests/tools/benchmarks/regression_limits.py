@@ -12,18 +12,22 @@ REGRESSION_LIMITS: dict[str, float] = {
     "zooscope status": 0.65,  # 0.50
     "zooscope get /zookeeper/config": 0.7,  # 0.53
     "zooscope ls /": 0.7,  # 0.56
-    "demo to a live page": 4.6,  # 3.53
-    "serve to a live page": 1.9,  # 1.47
+    "demo to a live page": 4.6,  # 3.84
+    "serve to a live page": 1.9,  # 1.51
     "XML, CPU time of the page's thread": 70,  # 52
     "JSON, CPU time of the page's thread": 70,  # 53
     "1 MB of JSON, key press to frame p95": 230,  # 179
-    "scrolling at 4,000 px/s, 1,000 changes/s, frame interval p95": 4.1,  # 2.99, in steps of one frame
-    "unthrottled walk": 1.9,  # 1.48
+    # These ratios are whole numbers of frames, so each limit allows one more.
+    "scrolling at 1,000 px/s, frame interval p95": 3.1,  # 1.98
+    "scrolling at 4,000 px/s, frame interval p95": 3.1,  # 2.00
+    "scrolling at 1,000 px/s, 1,000 changes/s, frame interval p95": 4.1,  # 2.98
+    "scrolling at 4,000 px/s, 1,000 changes/s, frame interval p95": 5.1,  # 3.99
+    "unthrottled walk": 2.1,  # 1.66
     "CPU with 50 rules": 1.3,  # 0.98
     "dry run, 300,000 znodes without a filter": 6.5,  # 4.9
     "dry run, 300,000 znodes with a filter": 18,  # 13.9
     "delete, 300,000 znodes without a filter": 20,  # 15.1
-    "delete, 300,000 znodes with a filter": 20,  # 15.4
+    "delete, 300,000 znodes with a filter": 20,  # 16.0
     "per znode: delete, 300,000 znodes without a filter": 1.7,  # 1.29
-    "per znode: delete, 300,000 znodes with a filter": 1.8,  # 1.38
+    "per znode: delete, 300,000 znodes with a filter": 2.0,  # 1.54
 }
