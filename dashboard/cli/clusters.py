@@ -113,6 +113,7 @@ def build_connection_config(cluster: Cluster) -> ConnectionConfig:
         preview_bytes=cluster.preview_bytes,
         mirror_memory_mb=cluster.mirror_memory_mb,
         on_demand=cluster.on_demand,
+        has_standby=bool(cluster.election_path),
     )
 
 

@@ -38,8 +38,8 @@ from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadP
 if TYPE_CHECKING:  # Importing it loads models, which needs a configured Django.
     from dashboard.live.access import AuthorizedHub
 
-# How long reads are retried. This is long enough for a leader election.
-READ_RETRY_TIMEOUT_SECONDS = 20.0
+# How long reads are retried. This is long enough to give up on a silent server, to elect a leader, and to reload.
+READ_RETRY_TIMEOUT_SECONDS = 60.0
 
 GROUPS_TIMEOUT_SECONDS = 5.0
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -9,6 +11,7 @@ import msgspec
 from tests.support.polling import until
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
+from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
 from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE
@@ -39,8 +42,8 @@ class FakeSession(Session):
     async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
         return self.is_connected
 
-    def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
-        self.sent.append((request, callback))
+    def send_all(self, requests: Sequence[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
+        self.sent += requests
 
     def connect(self) -> None:
         self.generation += 1
@@ -122,6 +125,32 @@ class FakeSession(Session):
     def deliver(self, event: WatchEvent) -> None:
         assert self.listener is not None
         self.listener.event(event)
+
+
+class AnsweringSession(FakeSession):
+    """A connected session that answers at once. As before ZooKeeper 3.8.4, a Stat ignores ACLs.
+
+    Attributes:
+        downloaded: The paths whose values were requested.
+    """
+
+    def __init__(self, sizes: Mapping[str, int]) -> None:
+        super().__init__(is_connected=True)
+        self.states = build_states(sizes)
+        self.downloaded: list[str] = []
+
+    def send_all(self, requests: Sequence[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
+        for request, callback in requests:
+            self.downloaded += request.data if isinstance(request, MultiRead) else ()
+            is_missing = isinstance(request, ExistsRequest) and request.path not in self.states
+            callback(None if is_missing else self.build_reply(request), NO_NODE if is_missing else 0)
+
+
+def build_states(sizes: Mapping[str, int]) -> dict[str, Znode]:
+    """Return znodes with these data lengths, and their ancestors. They carry no data."""
+    paths = {"/", *with_ancestors(sizes)}
+    counts = Counter(parent_of(path) for path in paths - {"/"})
+    return {path: Znode(czxid=1, data_length=sizes.get(path, 0), num_children=counts[path]) for path in sorted(paths)}
 
 
 async def wait_for_requests(session: FakeSession) -> None:

@@ -239,6 +239,33 @@ def test_io_free_modules_do_not_import_io_libraries() -> None:
     assert not find_imports(IO_FREE, IO_MODULES)
 
 
+def find_bulk_reads(source: str) -> list[int]:
+    """Return the lines that build a MultiRead, or that build requests with replies of any size in a loop."""
+
+    def find_calls(node: ast.AST, *names: str) -> set[int]:
+        calls = (call for call in ast.walk(node) if isinstance(call, ast.Call))
+        return {call.lineno for call in calls if ast.unparse(call.func).rpartition(".")[2] in names}
+
+    tree = ast.parse(source)
+    lines = find_calls(tree, "MultiRead")
+    for node in ast.walk(tree):
+        if isinstance(node, ast.For | ast.While | ast.ListComp | ast.DictComp | ast.GeneratorExp):
+            lines |= find_calls(node, "GetDataRequest", "GetChildrenRequest", "GetAclRequest")
+    return sorted(lines)
+
+
+def test_one_module_sizes_every_bulk_read() -> None:
+    """A read that sizes itself can exhaust a server's heap. The lab reads only its own small znodes."""
+    assert find_bulk_reads("MultiRead(paths)\nGetDataRequest(a)\n[GetAclRequest(a) for a in paths]") == [1, 3]
+    senders = {module for module, _ in find_imports(["zkbridge", "dashboard"], ["zkbridge.zookeeper.requests"])}
+    found = {module for module in senders if find_bulk_reads(MODULES[module].read_text())}
+    assert {module for module in found if not is_within(module, ["zkbridge.lab"])} == {
+        "zkbridge.zookeeper.bulk_read",
+        "zkbridge.zookeeper.multi_read",  # It only splits requests further.
+        "zkbridge.zookeeper.session",  # It only asks whether the server supports the request.
+    }
+
+
 def find_assigned_functions(source: str) -> list[int]:
     """Return the lines that declare a public function attribute, or assign a function to another object."""
     nodes = list(ast.walk(ast.parse(source)))

@@ -87,17 +87,28 @@ class Doctor:
         """Return the results of all checks, including the security checks.
 
         Raises:
-            CommandError: The connection settings are wrong, or a check failed.
+            CommandError: The connection settings are wrong, a check failed, or a server was lost during a bulk read.
         """
         stopping = asyncio.Event()
         examination = asyncio.create_task(self._examine(scans))
-        examination.add_done_callback(lambda task: stopping.set())
+        budget = self._connection.read_budget
+        tasks = (examination, asyncio.create_task(budget.interrupted.wait()))
+        for task in tasks:
+            task.add_done_callback(lambda task: stopping.set())
         try:
             await self._services.run_until(stopping)
+            if budget.interrupted.is_set():
+                raise CommandError(
+                    "read-interrupted",
+                    f"{budget.interrupted_server} stopped answering while Zooscope was reading the tree. The read may "
+                    "have been the cause, so it was not repeated on another server.",
+                    "Look for an OutOfMemoryError in that server's log. If there is none, run the command again.",
+                )
             return examination.result()
         finally:
-            examination.cancel()
-            await asyncio.wait([examination])
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
 
     async def _examine(self, scans: Sequence[ScanName]) -> Health:
         connection_error = await self._wait_for_tree()

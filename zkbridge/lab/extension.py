@@ -40,6 +40,7 @@ from zkbridge.runtime.context import ClusterProfile, Context
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal, log_exceptions
+from zkbridge.zookeeper.connection import OnSilence
 from zkbridge.zookeeper.learner import Learner
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.timers import aligned_delay
@@ -226,6 +227,7 @@ class LabExtension:
                 connection.session.hosts,
                 services.clock,
                 timeout_seconds=SCENARIO_SESSION_TIMEOUT_SECONDS,
+                on_silence=OnSilence.RECONNECT,
                 credentials=config.credentials,
             ),
             members=connection.get_members,

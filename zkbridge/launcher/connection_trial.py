@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
@@ -13,6 +12,7 @@ from zkbridge.model.znode import join, unpack
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.prefixes import is_covered
 from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Subject
 from zkbridge.zookeeper.diagnosis import to_final_error
 from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.requests import GetAclRequest, GetChildrenRequest
@@ -64,13 +64,12 @@ def check_other_clusters(cluster: Cluster, others: Iterable[Cluster]) -> Iterato
 
 
 async def _check_paths(session: Session, paths: Sequence[str]) -> list[ErrorInfo]:
-    requests = (session.request(GetAclRequest(session.hosts.to_absolute(path))) for path in paths)
-    replies = await asyncio.gather(*requests, return_exceptions=True)
+    replies = await BulkReader(session, ReadBudget()).read(BulkRead(Subject.STAT, paths))
     hint = "Check the spelling, and leave out the chroot." if session.hosts.chroot else "Check the spelling."
     return [
         ErrorInfo("no-redacted-path", f"The redacted path {path} does not exist.", hint)
         for path, reply in zip(paths, replies, strict=True)
-        if isinstance(reply, ZooKeeperError) and reply.code == NO_NODE
+        if reply == NO_NODE
     ]
 
 
@@ -89,8 +88,8 @@ async def _check_access(session: Session, *, has_credentials: bool) -> ErrorInfo
         if error.code == NO_AUTH:
             return ErrorInfo("acl-denied", "The top-level znodes cannot be listed.", hint)
         raise
-    requests = (session.request(GetAclRequest(join(root, name))) for name in names)
-    replies = await asyncio.gather(*requests, return_exceptions=True)
-    if denied := sum(isinstance(reply, ZooKeeperError) and reply.code == NO_AUTH for reply in replies):
+    paths = [join("/", name) for name in names]
+    replies = await BulkReader(session, ReadBudget()).read(BulkRead(Subject.ACL, paths))
+    if denied := replies.count(NO_AUTH):
         return ErrorInfo("acl-denied", f"Zooscope cannot read {denied} of the {len(names)} top-level znodes.", hint)
     return None

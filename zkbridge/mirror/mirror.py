@@ -48,6 +48,7 @@ from zkbridge.mirror.stream_source import LAG_CHECKS_PER_SECOND, StreamLag, Stre
 from zkbridge.mirror.transactions import TreeUpdate
 from zkbridge.mirror.tree import Difference, FreshTree, Tree
 from zkbridge.mirror.unlisted import UnlistedNames
+from zkbridge.mirror.waits import Waits
 from zkbridge.mirror.walk import Walk
 from zkbridge.mirror.watch_source import MAX_EVENTS_PER_BATCH, WatchSource
 from zkbridge.model.clock_steps import shift
@@ -60,6 +61,7 @@ from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
+from zkbridge.zookeeper.bulk_read import ReadBudget
 from zkbridge.zookeeper.errors import (
     CONNECTION_LOSS,
     MARSHALLING_ERROR,
@@ -80,16 +82,15 @@ MIN_BATCH_INTERVAL_SECONDS = 0.02
 # A walk reads about this many znodes in the time it takes to handle one event.
 WALK_ZNODES_PER_EVENT = 8
 
-# If the tree lags behind the server by more than this, the status is "catching-up" rather than "live".
+# If the tree lags behind the server by more than this, the status is "catching-up" rather than "live". A slow link
+# adds the round trips of two batches, and the time that large transfers have recently occupied it.
 MAX_LIVE_LAG_MS: Ms = 500.0
+LIVE_LAG_ROUND_TRIPS = 6
 
 PROGRESS_INTERVAL_MS: Ms = 100.0
 
 # `Mirror.recheck` reads at most this many paths at a time, so that watch events can be handled between chunks.
 RECHECK_CHUNK_SIZE = 1_000
-
-# Limits concurrent reads of complete values, so that watch events do not queue behind many large replies.
-MAX_CONCURRENT_FETCHES = 8
 
 
 class TreeState(Enum):
@@ -134,6 +135,8 @@ class Mirror:
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
         on_demand: bool = False,
         requires_watch: bool = True,
+        budget: ReadBudget | None = None,
+        waits: Waits | None = None,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionStatus], None] = lambda status: None,
         on_protected: Callable[[Revocation], None] = lambda revocation: None,
@@ -154,7 +157,8 @@ class Mirror:
         self._requires_watch = requires_watch
         self._attempted_generation = 0  # The latest connection on which the watch was requested.
         self._watched_generation = 0  # The latest connection on which the tree may be read, because its watch is set.
-        self._reader = PipelinedReader(session, self._check_reply, preview_bytes, tree.get)
+        self._reader = PipelinedReader(session, budget or ReadBudget(), self._check_reply, preview_bytes, tree)
+        self._waits = waits or Waits()
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
         self._reconciler = Reconciler(hidden_parents)
 
@@ -233,8 +237,9 @@ class Mirror:
         return self._unlisted.may_read(acl)
 
     async def read(self, path: str) -> tuple[Znode, bytes] | None:
-        """Read one znode with its complete data from the server (see `PipelinedReader.read`)."""
-        return await self._reader.read(path)
+        """Read one znode with its complete data from the server (see `PipelinedReader.fetch`)."""
+        znode = (await self._reader.fetch([path]))[path]
+        return None if znode is None else (znode, znode.data)
 
     def get_complete(self, path: str) -> Znode | None:
         """Return a znode, with its complete value if that is available.
@@ -246,27 +251,21 @@ class Mirror:
         return self._tree.get(path) if packed is None else unpack(packed)
 
     async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
-        """Sync with the leader, then read znodes with their complete values.
-
-        This method raises the same exceptions as `Session.request`.
-        """
+        """Sync with the leader, then read znodes with their complete values (see `PipelinedReader.fetch`)."""
         await self.catch_up()
-        znodes: dict[str, Znode | None] = {}
-        for start in range(0, len(paths), MAX_CONCURRENT_FETCHES):
-            group = paths[start : start + MAX_CONCURRENT_FETCHES]
-            for path, result in zip(group, await asyncio.gather(*map(self.read, group)), strict=True):
-                znodes[path] = None if result is None else result[0]
-        return znodes
+        return await self._reader.fetch(paths)
 
     async def catch_up(self, *paths: str) -> None:
         """Wait until the tree has every write that was acknowledged to any client before this call.
 
-        ``paths`` are also checked for changes that trigger no event (see `check_requested`). This method raises the
-        same exceptions as `Session.request`.
+        ``paths`` are also checked for changes that trigger no event (see `check_requested`). There is no deadline.
+
+        Raises:
+            ZooKeeperError: The connection was lost.
         """
         # Before a server answers a sync, it sends the events for all transactions that it has applied.
         if not self._session.read_only:
-            await self._session.request(Sync(self._session.hosts.to_absolute("/")))
+            await self._session.request(Sync(self._session.hosts.to_absolute("/")), timeout_seconds=None)
         if paths:
             await self.check_requested(paths)
         await self.wait_until_applied()
@@ -290,6 +289,8 @@ class Mirror:
         Returns:
             Whether the mirror stayed live during the whole check.
         """
+        if self._session.is_silent:
+            return False
         generation = self._session.generation
         remaining = iter(paths)
         while chunk := list(islice(remaining, RECHECK_CHUNK_SIZE)):
@@ -404,7 +405,7 @@ class Mirror:
         if self._state is TreeState.LIVE:
             self._state = TreeState.STALE
         if self._watches.gap_since is None and not self._uses_stream:
-            self._watches.gap_since = self._session.last_received_at
+            self._watches.gap_since = min(self._session.last_received_at, self.current_as_of)
         self._cancel_work()
         self._schedule_flush()  # Transactions from the stream can still be applied without a connection.
         self._report_status()
@@ -430,6 +431,12 @@ class Mirror:
         if self._uses_stream and not is_continuous:
             self._on_stream_lost()
         self._schedule_flush()
+
+    def on_server_zxid(self, zxid: int) -> None:
+        """Disconnect if the servers' latest zxid, or 0, shows that too many events are queued for this connection."""
+        session = self._session
+        if session.traffic.watches and (wait := self._waits.check_backlog(session.estimate_backlog_bytes(zxid))):
+            session.leave_for(*wait)
 
     def on_clock_step(self, step_ms: Ms) -> None:
         self._last_progress_at = shift(self._last_progress_at, step_ms)
@@ -604,6 +611,10 @@ class Mirror:
     def _start_walk(self) -> None:
         """Start rereading the whole tree. If there is no watch yet, do nothing: `_start_reading` will do it."""
         if self._session.connected and self._watched_generation == self._session.generation:
+            # On-demand mode has its own delays between attempts, and needs the connection.
+            if self.on_demand is None and (wait := self._waits.begin_load()):
+                self._session.leave_for(*wait)
+                return
             self._prepare_walk()
             self._report_status()
             self._continue_walk(self._reread_dirty_paths)
@@ -722,7 +733,7 @@ class Mirror:
 
     def _start_batch(self, batch: Batch) -> None:
         self._batch = batch
-        self._reader.run_batch(batch, self._on_batch_read)
+        self._reader.run_batch(batch, self._on_batch_read, is_part_of_walk=self._walk is not None)
 
     def _on_batch_read(self, batch: Batch) -> None:
         self._source.after_read(partial(self._finish_batch, batch))
@@ -833,7 +844,8 @@ class Mirror:
                 )
             )
 
-    def _on_walk_progress(self) -> None:
+    def _on_walk_progress(self, size_bytes: int) -> None:
+        self._waits.add_loaded_bytes(size_bytes)
         self._enforce_memory_limit()
         now = self._clock()
         if now - self._last_progress_at >= PROGRESS_INTERVAL_MS:
@@ -845,7 +857,8 @@ class Mirror:
         walk = self._walk
         now = self._clock()
         current_as_of = self.current_as_of
-        is_behind = walk is not None or now - current_as_of > MAX_LIVE_LAG_MS
+        link_seconds = LIVE_LAG_ROUND_TRIPS * self._session.round_trip_seconds + self._session.recent_transfer_seconds
+        is_behind = walk is not None or now - current_as_of > MAX_LIVE_LAG_MS + 1000 * link_seconds
         status = build_session_status(
             self._session,
             self._status,

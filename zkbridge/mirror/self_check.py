@@ -12,16 +12,13 @@ from itertools import islice
 
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.tree import Difference, Tree
-from zkbridge.mirror.walk import ASSUMED_NAME_BYTES
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, join, parent_of
+from zkbridge.zookeeper.bulk_read import LARGE_VALUE_BYTES, is_listing_cheaper
 
 log = logging.getLogger(__name__)
 
 ZNODES_PER_STEP = 64
-
-# Comparing a Stat takes a request of its own, which does not pay for a smaller value.
-LARGE_VALUE_BYTES = 1_000
 
 
 class SelfCheck:
@@ -90,19 +87,16 @@ class SelfCheck:
         # Also read all ancestors, because an unreadable ancestor hides the names of its children. Include the ancestors
         # that are missing from the tree, because they may be unreadable too.
         paths += sorted(with_ancestors(self._requested) - self._requested.keys())
-        large_paths: list[str] = []
         step: list[str] = []
         if is_due:
             step = list(islice(self._scan, ZNODES_PER_STEP))
             if not step:
                 self._scan = self._iterate_paths()
-        for path in (*step, *self._requested_stats.difference(step)):
-            (large_paths if self._is_large(path) else paths).append(path)
-        # The listing tests read access, which exists does not before ZooKeeper 3.8.4.
-        paths_to_list += large_paths
-        batch = Batch(
-            [], paths, paths_to_list, paths_to_stat=large_paths, is_self_check=True, callbacks=self._callbacks
-        )
+        compared = [*step, *self._requested_stats.difference(step)]
+        # A batch reads only the Stat of a large value. The listing tests read access, which a Stat does not before
+        # ZooKeeper 3.8.4.
+        paths_to_list += filter(self._is_large, compared)
+        batch = Batch([], paths + compared, paths_to_list, is_self_check=True, callbacks=self._callbacks)
         self._requested = {}
         self._requested_stats = set()
         self._callbacks = []
@@ -114,12 +108,8 @@ class SelfCheck:
         return is_large and self._is_listing_cheaper(path)
 
     def _is_listing_cheaper(self, path: str) -> bool:
-        """Return whether listing the children transfers fewer bytes than reading the data.
-
-        Either request tests read access, because both require the same permission.
-        """
         znode = self._tree.get(path)
-        return znode is not None and ASSUMED_NAME_BYTES * znode.num_children < znode.data_length
+        return znode is not None and is_listing_cheaper(znode)
 
     def take_new_children(self) -> list[str]:
         """Remove and return the children that were discovered in listings but have not been read."""
@@ -167,7 +157,7 @@ class SelfCheck:
 
     def record_results(self, batch: Batch, differences: Sequence[Difference]) -> None:
         """Update the counters after a batch. ``differences`` are the changes that the batch made to the tree."""
-        self.checked += len({*batch.paths, *batch.paths_to_stat})
+        self.checked += len(batch.paths)
         stale_paths = [difference.path for difference in differences if self._is_mismatch(difference)]
         if stale_paths:
             self.mismatches += len(stale_paths)

@@ -52,7 +52,7 @@ class SessionStatus(msgspec.Struct, frozen=True):
             - 'connecting': The tree has not been read completely yet.
             - 'live': The mirrored tree is up to date.
             - 'catching-up': The session is connected, but the mirrored tree is behind.
-            - 'stale': The session is disconnected.
+            - 'stale': The session is disconnected, or its server has stopped answering.
             - 'read-only': The session is connected to a server in read-only mode.
             - 'on-demand': The session is connected, but the tree is not mirrored.
             - 'data-directory': The tree was read from files rather than from a server.

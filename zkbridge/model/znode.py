@@ -69,6 +69,11 @@ class Znode(msgspec.Struct, frozen=True, gc=False):
         """The id of the owning session, or 0 if the znode is not ephemeral."""
         return self.owner if self.kind == "ephemeral" else 0
 
+    def has_value_of(self, earlier: Znode) -> bool:
+        """Return whether this Stat shows that an earlier value is still current, and still has the same ACL."""
+        is_same = (self.czxid, self.mzxid, self.aversion) == (earlier.czxid, earlier.mzxid, earlier.aversion)
+        return is_same and not earlier.is_unreadable
+
 
 class RecordedState(msgspec.Struct, frozen=True):
     """The last value and ACL in a znode's history, with the Stat fields that identify them. None means unknown."""

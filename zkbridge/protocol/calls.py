@@ -35,6 +35,8 @@ ParamsT = TypeVar("ParamsT", bound=Request)
 ResultT = TypeVar("ResultT", bound=Message)
 
 DEFAULT_TIMEOUT_SECONDS = 10.0
+# For commands that may transfer a large value, or wait behind one. They fail sooner if the link makes no progress.
+TRANSFER_TIMEOUT_SECONDS = 30.0
 
 # The permission to view a cluster. It is a prerequisite for every other permission. An API token has this permission
 # whenever its user does.
@@ -88,25 +90,65 @@ def _declare(
 
 
 # Znodes
-ZNODE_CREATE = _declare("znode.create", editing.CreateZnode, editing.WriteResult, "znode.create", mutates=True)
-ZNODE_SET = _declare("znode.set", editing.SetData, editing.WriteResult, "znode.set", mutates=True)
-ZNODE_DELETE = _declare("znode.delete", editing.DeleteZnode, editing.WriteResult, "znode.delete", mutates=True)
-ZNODE_ACL = _declare("znode.acl", editing.SetAcl, editing.WriteResult, "znode.acl", mutates=True)
-ZNODE_READ = _declare("znode.read", editing.ReadZnode, editing.ZnodeContents)
-IDENTITY_USE = _declare("identity.use", editing.UseIdentity, editing.IdentityReadResult, "identity.use")
+ZNODE_CREATE = _declare(
+    "znode.create",
+    editing.CreateZnode,
+    editing.WriteResult,
+    "znode.create",
+    mutates=True,
+    timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
+)
+ZNODE_SET = _declare(
+    "znode.set",
+    editing.SetData,
+    editing.WriteResult,
+    "znode.set",
+    mutates=True,
+    timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
+)
+ZNODE_DELETE = _declare(
+    "znode.delete",
+    editing.DeleteZnode,
+    editing.WriteResult,
+    "znode.delete",
+    mutates=True,
+    timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
+)
+ZNODE_ACL = _declare(
+    "znode.acl",
+    editing.SetAcl,
+    editing.WriteResult,
+    "znode.acl",
+    mutates=True,
+    timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
+)
+ZNODE_READ = _declare("znode.read", editing.ReadZnode, editing.ZnodeContents, timeout_seconds=TRANSFER_TIMEOUT_SECONDS)
+IDENTITY_USE = _declare(
+    "identity.use",
+    editing.UseIdentity,
+    editing.IdentityReadResult,
+    "identity.use",
+    timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
+)
 SEARCH_READ = _declare("search.read", search.ReadSearch, search.SearchResults, timeout_seconds=35)
 
 # The steps of subtree jobs. The web process checks the job's permission before the first step.
 SUBTREE_COUNT = _declare("subtree.count", editing.CountSubtree, editing.SubtreeCount, timeout_seconds=60)
 SUBTREE_PAGE = _declare("subtree.page", editing.ReadSubtreePage, editing.SubtreePage, timeout_seconds=60)
-SUBTREE_REVISIONS = _declare("subtree.revisions", editing.ReadRevisions, editing.Revisions)
-SUBTREE_CHECK = _declare("subtree.check", editing.ApplyBatch, editing.BatchResult)
+SUBTREE_REVISIONS = _declare(
+    "subtree.revisions", editing.ReadRevisions, editing.Revisions, timeout_seconds=TRANSFER_TIMEOUT_SECONDS
+)
+SUBTREE_CHECK = _declare(
+    "subtree.check", editing.ApplyBatch, editing.BatchResult, timeout_seconds=TRANSFER_TIMEOUT_SECONDS
+)
 SUBTREE_DIGESTS = _declare("subtree.digests", editing.CheckDigests, editing.CheckedDigests)
-SUBTREE_APPLY = _declare("subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True)
+SUBTREE_APPLY = _declare(
+    "subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True, timeout_seconds=TRANSFER_TIMEOUT_SECONDS
+)
 
 # History
 EVENTS_READ = _declare("events.read", events.ReadEvents, events.Events)
-HISTORY_READ = _declare("history.read", history.ReadHistory, history.History)
+HISTORY_READ = _declare("history.read", history.ReadHistory, history.History, timeout_seconds=TRANSFER_TIMEOUT_SECONDS)
 HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.PastSubtreePage, timeout_seconds=60)
 HISTORY_DIFF = _declare("history.diff", history.ReadDiff, history.DiffPage, timeout_seconds=60)
 HISTORY_ACLS = _declare("history.acls", history.RecordAcls, history.RecordedAcls, timeout_seconds=35)
@@ -128,7 +170,9 @@ SESSION_PREVIEW = _declare("session.preview", sessions.PreviewExpiry, sessions.E
 SESSION_EXPIRE = _declare(
     "session.expire", sessions.ExpireSession, sessions.ExpiredSession, "session.expire", mutates=True
 )
-WATCHES_READ = _declare("watches.read", sessions.ReadWatches, sessions.Watches, "watches.read")
+WATCHES_READ = _declare(
+    "watches.read", sessions.ReadWatches, sessions.Watches, "watches.read", timeout_seconds=TRANSFER_TIMEOUT_SECONDS
+)
 
 # Ensemble
 ENSEMBLE_PREVIEW = _declare("ensemble.preview", ensemble.Reconfigure, ensemble.ReconfigPreview, "ensemble.reconfig")

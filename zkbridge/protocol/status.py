@@ -127,9 +127,9 @@ class Status(Message, frozen=True):
     """The state.
 
     ``connecting``: the tree has not been loaded yet.
-    ``live``: all data is less than a second old.
+    ``live``: all data is less than a second old, plus the round trips and up to 10 s of transfers on a slow link.
     ``catching-up``: connected, but the data is older.
-    ``stale``: disconnected.
+    ``stale``: disconnected, or the server has stopped answering.
     ``read-only``: connected to a server without a quorum.
     ``no-quorum``: the ensemble has no leader.
     ``on-demand``: connected, and znodes are read only while someone looks at them.

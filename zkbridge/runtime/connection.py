@@ -12,6 +12,7 @@ import msgspec
 
 from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.mirror.mirror import Mirror
+from zkbridge.mirror.waits import Waits
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import with_admin_port
@@ -26,14 +27,16 @@ from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
 from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.bulk_read import ReadBudget
 from zkbridge.zookeeper.command_client import CommandClient
+from zkbridge.zookeeper.connection import OnSilence
 from zkbridge.zookeeper.discovery import Discovery
 from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.server_metrics import MetricsReader
-from zkbridge.zookeeper.session import Session
+from zkbridge.zookeeper.session import SESSION_TIMEOUT_SECONDS, SHORT_SESSION_TIMEOUT_SECONDS, Session
 from zkbridge.zookeeper.timers import aligned_delay
 from zkbridge.zookeeper.tls import TlsContext
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
@@ -56,6 +59,7 @@ class ConnectionConfig:
         requires_watch: Whether the tree must be kept up to date, rather than read once.
         mirror_memory_mb: How much memory the tree may use, or 0 for a share of the available memory.
         on_demand: Whether to read znodes on demand even if the tree could be mirrored.
+        has_standby: Whether another bridge may be waiting for the session to expire.
     """
 
     hosts: ConnectString
@@ -67,6 +71,7 @@ class ConnectionConfig:
     requires_watch: bool = True
     mirror_memory_mb: int = 0
     on_demand: bool = False
+    has_standby: bool = False
 
 
 class Connection:
@@ -101,9 +106,17 @@ class Connection:
         self._logged_error: ErrorInfo | None = None
         self._logged_state = ""
 
+        is_lab = context.profile.is_managed
         self.session = self.session_class(
-            config.hosts, clock, tls=config.tls, credentials=config.credentials, hidden=context.hidden
+            config.hosts,
+            clock,
+            timeout_seconds=SHORT_SESSION_TIMEOUT_SECONDS if is_lab or config.has_standby else SESSION_TIMEOUT_SECONDS,
+            on_silence=OnSilence.RECONNECT if is_lab else OnSilence.WAIT,
+            tls=config.tls,
+            credentials=config.credentials,
+            hidden=context.hidden,
         )
+        self.read_budget = ReadBudget()
         may_read = self._create_read_check()
         self.learner = self._create_learner(may_read)
         self.mirror = self.mirror_class(
@@ -118,6 +131,8 @@ class Connection:
             may_read=may_read,
             on_demand=config.on_demand,
             requires_watch=config.requires_watch,
+            budget=self.read_budget,
+            waits=Waits(limits_reloads=not is_lab),
             on_changes=self._on_changes,
             on_session=self._on_session,
             on_protected=self._on_revocation,
@@ -136,7 +151,7 @@ class Connection:
         self._probes = ServerProbes(
             self.get_members,
             self.read_monotonic_clock,
-            needs_fast_probes=lambda: not self.mirror.is_live and self.mirror.status.state != "on-demand",
+            needs_fast_probes=lambda: not (self.mirror.status.is_connected or self.session.is_leaving),
             tls=config.tls,
             session=self.session,
             confirm=self._discovery.confirm if self.verifies_servers else None,
@@ -154,6 +169,7 @@ class Connection:
             lambda: [(member.host, member.port) for member in self._probes.responding_modes],
             config.tls,
             self.user_wrote.send,
+            budget=self.read_budget,
         )
 
     async def run(self) -> None:
@@ -279,6 +295,7 @@ class Connection:
         probes = tuple(probe.shift(self._context.clock_steps_ms) for probe in probes)
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
+        self.mirror.on_server_zxid(max((probe.zxid or 0 for probe in probes), default=0))
         if counts := [probe.znodes for probe in probes if probe.znodes]:
             is_all_mirrored = not (self._context.chroot or self._context.hidden.hidden)
             self.mirror.policy.on_server_znode_count(max(counts), is_all_mirrored=is_all_mirrored)

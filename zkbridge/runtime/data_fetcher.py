@@ -45,7 +45,7 @@ class DataFetcher:
             if result is not None:
                 znode, data = result
                 self._on_data(path, znode.mzxid, data)
-        except (ZooKeeperError, TimeoutError) as error:
+        except ZooKeeperError as error:
             logger.info("Cannot read a znode's data: %s", error)
         finally:
             self.in_flight.discard(path)

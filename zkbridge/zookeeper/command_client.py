@@ -1,16 +1,16 @@
 """Send users' requests over the bridge's session. Reads may be retried, but a write is sent at most once.
 
 The timeouts in this module add up to less than the time that the web process waits for a command. The web process
-therefore always learns whether a write was sent.
+therefore learns whether a write was sent, unless a slow link extends them too far (see `Session.deadline`).
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from functools import partial
-from typing import Any
+from typing import Any, Protocol
 
 from zkbridge.model.observations import format_address
 from zkbridge.model.transaction_size import expanded_auth_bytes
@@ -18,20 +18,27 @@ from zkbridge.model.znode import QUOTA_ROOT
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.status import ACCEPT_HINT, DATA_LOSS_CODES, READABLE_STATES, Status
-from zkbridge.zookeeper.errors import CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT
+from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Share
+from zkbridge.zookeeper.errors import (
+    CONNECTION_LOSS,
+    OPERATION_TIMEOUT,
+    REPLY_TOO_LARGE,
+    REQUEST_TIMEOUT,
+    UNIMPLEMENTED,
+    format_error_code,
+)
 from zkbridge.zookeeper.limits import accepts_request_size
 from zkbridge.zookeeper.requests import (
     DEFAULT_MAX_REQUEST_BYTES,
     REQUEST_HEADER_BYTES,
     CreateRequest,
     Multi,
-    MultiRead,
     SetAclRequest,
     SetDataRequest,
     WhoAmI,
     ZooKeeperRequest,
 )
-from zkbridge.zookeeper.session import Session, ZooKeeperError
+from zkbridge.zookeeper.session import DEADLINE_ROUND_TRIPS, Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
 READ_TIMEOUT_SECONDS = 2.5
@@ -68,6 +75,14 @@ class Reply:
         self.zxid = zxid
 
 
+class Pacer(Protocol):
+    """Limit the rate of reads."""
+
+    async def wait(self, read_count: int) -> None: ...
+
+    def count_bytes(self, size_bytes: int) -> None: ...
+
+
 class CommandClient:
     """Run reads and writes with timeouts, and translate failures into `CommandError`.
 
@@ -76,6 +91,9 @@ class CommandClient:
         servers: Returns the addresses of additional servers that the connect string may not list.
         tls: The TLS settings for connecting to any of the servers.
         on_write: Called with the user and the zxid after each write on behalf of a user.
+
+    Attributes:
+        bulk: Reads many znodes, and raises `CommandError` on failure.
     """
 
     def __init__(
@@ -86,7 +104,10 @@ class CommandClient:
         servers: Callable[[], Iterable[Address]] = tuple,
         tls: TlsContext | None = None,
         on_write: Callable[[str, int], None] = lambda user, zxid: None,
-        wait_for_budget: Callable[[int], Awaitable[None]] | None = None,
+        *,
+        budget: ReadBudget | None = None,
+        share: Share = Share.COMMON,
+        pacer: Pacer | None = None,
     ) -> None:
         self.session = session
         self.clock = clock
@@ -101,10 +122,11 @@ class CommandClient:
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
         self._auth_entry_generation: int | None = None
-        self._wait_for_budget = wait_for_budget
+        self._pacer = pacer
+        self.bulk: BulkReader = _CommandBulkReader(self, budget or ReadBudget(), share, pacer)
 
-    def paced_by(self, wait_for_budget: Callable[[int], Awaitable[None]]) -> CommandClient:
-        """Return a client that awaits this function, with the number of znodes, before it reads."""
+    def paced_by(self, pacer: Pacer, share: Share = Share.COMMON) -> CommandClient:
+        """Return a client that waits for ``pacer`` before it reads."""
         return CommandClient(
             session=self.session,
             get_status=self._get_status,
@@ -112,12 +134,14 @@ class CommandClient:
             servers=self._servers,
             tls=self._tls,
             on_write=self._on_write,
-            wait_for_budget=wait_for_budget,
+            budget=self.bulk.budget,
+            share=share,
+            pacer=pacer,
         )
 
     def with_session(self, session: Session) -> CommandClient:
         """Return a client that reads through ``session``, which must be connected to the same ensemble."""
-        return CommandClient(session, self._get_status, self.clock)
+        return CommandClient(session, self._get_status, self.clock, budget=self.bulk.budget)
 
     def require_connection(self, *, reading: bool = False) -> None:
         """Raise `CommandError` unless the ensemble accepts writes. If ``reading`` is true, require only reads."""
@@ -148,18 +172,16 @@ class CommandClient:
     async def read(
         self, *requests: ZooKeeperRequest, timeout_seconds: float = READ_TIMEOUT_SECONDS
     ) -> list[Reply | ZooKeeperError]:
-        """Send the requests together, and return a reply or an error for each, in order.
+        """Send a few requests together, and return a reply or an error for each, in order.
 
         Raises:
             CommandError: If there is no connection, the connection is lost, or the requests time out.
         """
-        if self._wait_for_budget is not None:
-            await self._wait_for_budget(
-                sum(len(read.data) + len(read.children) if isinstance(read, MultiRead) else 1 for read in requests)
-            )
+        if self._pacer is not None:
+            await self._pacer.wait(len(requests))
         self.require_connection(reading=True)
         try:
-            async with asyncio.timeout(timeout_seconds):
+            async with self.session.deadline(timeout_seconds):
                 replies = await self._send_all(requests)
         except TimeoutError:
             raise CommandError(
@@ -168,11 +190,7 @@ class CommandClient:
                 "Try again when Zooscope has reconnected.",
             ) from None
         if any(isinstance(reply, ZooKeeperError) and reply.code in UNKNOWN_OUTCOME_ERRORS for reply in replies):
-            raise CommandError(
-                "not-live",
-                f"The connection to {self.session.server} was lost: nothing was done.",
-                "Try again when Zooscope has reconnected.",
-            )
+            raise explain_failed_read(self.session.server, CONNECTION_LOSS)
         return replies
 
     async def write(self, request: ZooKeeperRequest) -> Reply:
@@ -187,7 +205,7 @@ class CommandClient:
         self.require_connection()
         server = self.session.server
         try:
-            async with asyncio.timeout(WRITE_TIMEOUT_SECONDS):
+            async with self.session.deadline(WRITE_TIMEOUT_SECONDS):
                 reply = await self._send(request)
         except TimeoutError:
             raise CommandError(
@@ -246,8 +264,9 @@ class CommandClient:
         self.require_connection()
         # Try the default limit first, so that the cached result also covers later, larger requests.
         for size in dict.fromkeys((max(length, DEFAULT_MAX_REQUEST_BYTES), length)):
+            timeout_seconds = SIZE_PROBE_TIMEOUT_SECONDS + DEADLINE_ROUND_TRIPS * self.session.round_trip_seconds
             results = await asyncio.gather(
-                *(accepts_request_size(*server, size, SIZE_PROBE_TIMEOUT_SECONDS, self._tls) for server in servers)
+                *(accepts_request_size(*server, size, timeout_seconds, self._tls) for server in servers)
             )
             is_rejected = False in results
             is_confirmed = True in results  # A result is None if the server did not answer.
@@ -265,7 +284,7 @@ class CommandClient:
     async def _send_all(self, requests: Sequence[ZooKeeperRequest]) -> list[Reply | ZooKeeperError]:
         if not requests:
             return []
-        # Replies are stored by index, because a MultiRead that is retried in parts completes after later requests.
+        # Replies are stored by index, because a read that is retried completes after later requests.
         replies: dict[int, Reply | ZooKeeperError] = {}
         finished: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
@@ -274,10 +293,7 @@ class CommandClient:
             if len(replies) == len(requests) and not finished.done():
                 finished.set_result(None)
 
-        pairs = [(request, partial(on_reply, index)) for index, request in enumerate(requests)]
-        if head_count := len(pairs) // 4:  # The server works on these while the rest are being encoded.
-            self.session.send_all(pairs[:head_count])
-        self.session.send_all(pairs[head_count:])
+        self.session.send_all([(request, partial(on_reply, index)) for index, request in enumerate(requests)])
         await finished
         return [replies[index] for index in range(len(requests))]
 
@@ -294,6 +310,39 @@ class CommandClient:
 
         self.session.send(request, on_reply)
         return future
+
+
+class _CommandBulkReader(BulkReader):
+    def __init__(self, client: CommandClient, budget: ReadBudget, share: Share, pacer: Pacer | None) -> None:
+        super().__init__(client.session, budget, share)
+        self._client = client
+        self._pacer = pacer
+
+    async def read(self, read: BulkRead) -> list[Any]:
+        if not read.paths:
+            return []
+        if self._pacer is not None:
+            await self._pacer.wait(len(read.paths))
+        self._client.require_connection(reading=True)
+        try:
+            return await super().read(read)
+        except ZooKeeperError as error:
+            raise explain_failed_read(self.session.server, error.code) from None
+        finally:
+            if self._pacer is not None:
+                self._pacer.count_bytes(read.received_bytes)
+
+
+def explain_failed_read(server: str, code: int) -> CommandError:
+    hint = "Try again when Zooscope has reconnected."
+    if code in UNKNOWN_OUTCOME_ERRORS:
+        return CommandError("not-live", f"The connection to {server} was lost: nothing was done.", hint)
+    if code == UNIMPLEMENTED:
+        return CommandError(
+            "not-live", f"{server} is older than Zooscope assumed, and has closed the connection.", hint
+        )
+    message = f"A read from {server} failed with {format_error_code(code)}."
+    return CommandError("too-large" if code == REPLY_TOO_LARGE else "failed", message, "Check the server's log.")
 
 
 def _operations(request: ZooKeeperRequest) -> Sequence[ZooKeeperRequest]:

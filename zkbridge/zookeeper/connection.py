@@ -10,6 +10,7 @@ import asyncio
 import struct
 from collections import deque
 from collections.abc import Callable, Sequence
+from enum import Enum, auto
 from functools import partial
 from typing import Any
 
@@ -20,10 +21,27 @@ from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.capabilities import OLDEST_MIRRORED_VERSION, OPCODE_SINCE, Capabilities, to_oldest_form
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, REPLY_TOO_LARGE, UNIMPLEMENTED
+from zkbridge.zookeeper.event_backlog import EventBacklog
 from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, MalformedReplyError, ZooKeeperRequest, read_string
 
 # A larger reply is discarded as it arrives. For comparison, a reply that lists a million children takes 40 MB.
 MAX_FRAME_BYTES = 256 * 1024 * 1024
+
+# A server that owes a reply counts as silent after this long, plus the round trips that a lost packet takes.
+SILENCE_SECONDS = 2.0
+SILENCE_ROUND_TRIPS = 4
+
+# A tunnel or a proxy accepts an upload at once, which hides its progress. It gets the time that it takes at this rate.
+MIN_UPLOAD_BYTES_PER_SECOND = 100_000
+# Events that arrive at this rate may fill the link, and so explain a late reply.
+MIN_BACKLOG_BYTES_PER_SECOND = 20_000
+
+ROUND_TRIP_SAMPLES = 8
+# Anything longer is a queue or a slow server, and must not excuse further delays.
+MAX_ROUND_TRIP_SECONDS = 1.0
+MAX_SAMPLED_REPLY_BYTES = 16_000
+
+RECENT_TRANSFER_SECONDS = 10.0
 
 # Receives the reply to one request: (value, 0) on success, or (None, negative error code) on failure.
 ReplyCallback = Callable[[Any, int], None]
@@ -38,6 +56,23 @@ _AUTH_XID = -4
 _PING_OPCODE = 11
 _PING = _LENGTH.pack(_REQUEST_HEADER.size) + _REQUEST_HEADER.pack(_PING_XID, _PING_OPCODE)
 _EVENT_KINDS: dict[int, WatchEventKind] = {1: "created", 2: "deleted", 3: "data", 4: "children"}
+
+
+class OnSilence(Enum):
+    """What to do when the server stops answering."""
+
+    WAIT = auto()  # For two thirds of the session timeout, as ZooKeeper's client does. A new connection costs a reload.
+    RECONNECT = auto()  # After a third of the timeout, so that the lab shows the effects of a fault at once.
+
+
+class _Pending(msgspec.Struct):
+    """A request that awaits its reply. ``sent_at`` is on the event loop's clock."""
+
+    xid: int
+    request: ZooKeeperRequest
+    callback: ReplyCallback
+    sent_at: float
+    size_bytes: int
 
 
 class GrantedSession(msgspec.Struct, frozen=True):
@@ -55,6 +90,7 @@ class Traffic(msgspec.Struct):
     watches: int = 0  # The number of watches set on the current connection.
     requests: int = 0  # The number of requests sent, including pings.
     received_bytes: int = 0
+    transfer_seconds: float = 0.0  # How long large requests and replies have occupied the link.
 
 
 class ConnectionLostError(Exception):
@@ -71,6 +107,7 @@ class WireConnection(asyncio.Protocol):
             sent. Set this from `detect_capabilities` to use requests that are newer than ZooKeeper 3.4.
         is_authenticated: Whether the server has accepted digest or SASL credentials.
         has_rejected_3_6_request: Whether the server has turned out to be older than ZooKeeper 3.6.
+        is_silent: Whether the server has stopped answering, as of the last `check_liveness`.
         zxid: The highest zxid in any reply header.
         close_reason: Resolves to a description once the connection is closed.
         transport_error: The exception that closed the transport, if any.
@@ -82,6 +119,8 @@ class WireConnection(asyncio.Protocol):
         self.capabilities = Capabilities()
         self.is_authenticated = False
         self.has_rejected_3_6_request = False
+        self.is_silent = False
+        self.backlog = EventBacklog()
         self.zxid = 0
         self.last_received_at: Ms = clock()
         self.close_reason: asyncio.Future[str] = asyncio.get_running_loop().create_future()
@@ -93,8 +132,12 @@ class WireConnection(asyncio.Protocol):
         self._handshake: asyncio.Future[GrantedSession] = asyncio.get_running_loop().create_future()
         self._buffer = bytearray()
         self._bytes_to_discard = 0
-        # The requests that await a reply. Each is (xid, request, callback, time sent on the event loop's clock).
-        self._pending: deque[tuple[int, ZooKeeperRequest, ReplyCallback, float]] = deque()
+        self._pending: deque[_Pending] = deque()
+        self._last_reply_at = 0.0
+        self._round_trips: deque[float] = deque(maxlen=ROUND_TRIP_SAMPLES)
+        # The time and the length of each interval between liveness checks that ended during a transfer.
+        self._recent_transfers: deque[tuple[float, float]] = deque()
+        self._bytes_since_check = 0
         self._last_latency_seconds = 0.0
         self._xid = 0
         self._pending_pings = 0
@@ -108,10 +151,22 @@ class WireConnection(asyncio.Protocol):
 
         This is an upper bound on the delay of all messages from the server, including watch events.
         """
-        if not self._pending:
-            return self._last_latency_seconds
-        _, _, _, oldest_sent_at = self._pending[0]
-        return max(self._last_latency_seconds, asyncio.get_running_loop().time() - oldest_sent_at)
+        return max(self._last_latency_seconds, self.waiting_seconds)
+
+    @property
+    def waiting_seconds(self) -> float:
+        """The age of the oldest pending request, or 0."""
+        return asyncio.get_running_loop().time() - self._pending[0].sent_at if self._pending else 0.0
+
+    @property
+    def round_trip_seconds(self) -> float:
+        """The lowest recent latency of a request that waited for no other. A TCP handshake would end at a tunnel."""
+        return min(min(self._round_trips, default=0.0), MAX_ROUND_TRIP_SECONDS)
+
+    @property
+    def recent_transfer_seconds(self) -> float:
+        """How much of the last `RECENT_TRANSFER_SECONDS` was spent on large requests and replies."""
+        return sum(seconds for _, seconds in self._recent_transfers)
 
     @property
     def local_ip(self) -> str:
@@ -129,9 +184,10 @@ class WireConnection(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         self.last_received_at = self._clock()
         self._seconds_since_receive = 0.0
+        self.is_silent = False
+        self._bytes_since_check += len(data)
         self._traffic.received_bytes += len(data)
         if self._bytes_to_discard:
-            self._seconds_since_reply = 0.0
             data, self._bytes_to_discard = data[self._bytes_to_discard :], max(0, self._bytes_to_discard - len(data))
         if self._buffer:
             self._buffer += data
@@ -145,11 +201,10 @@ class WireConnection(asyncio.Protocol):
             if length > MAX_FRAME_BYTES and self._pending:
                 if end - offset < 8:
                     break
-                if _LENGTH.unpack_from(buffer, offset + 4)[0] == self._pending[0][0]:
+                if _LENGTH.unpack_from(buffer, offset + 4)[0] == self._pending[0].xid:
                     offset += 4 + length
                     self._bytes_to_discard = max(0, offset - end)
-                    _, _, callback, _ = self._pending.popleft()
-                    callback(None, REPLY_TOO_LARGE)
+                    self._pending.popleft().callback(None, REPLY_TOO_LARGE)
                     continue
             if not 0 <= length <= MAX_FRAME_BYTES:
                 self._abort_on_protocol_error(f"a frame of {length} bytes")
@@ -202,15 +257,17 @@ class WireConnection(asyncio.Protocol):
                 self._xid = self._xid % 0x7FFFFFFF + 1
                 xid = self._xid
             body = request.serialize()
-            self._pending.append((xid, request, callback, now))
+            self._pending.append(_Pending(xid, request, callback, now, len(body)))
             frames += (_LENGTH.pack(len(body) + _REQUEST_HEADER.size), _REQUEST_HEADER.pack(xid, request.type), body)
         self._transmit(b"".join(frames), len(requests))
 
-    def check_liveness(self, elapsed_seconds: float, session_timeout_seconds: float) -> None:
+    def check_liveness(
+        self, elapsed_seconds: float, session_timeout_seconds: float, on_silence: OnSilence = OnSilence.WAIT
+    ) -> None:
         """Send a ping or abort the connection if necessary. Call this several times a second.
 
-        While a reply is pending, the connection is aborted if the server sends nothing for a third of the session
-        timeout. It is also aborted if the server sends watch events but no reply for two thirds of the timeout.
+        Apart from silence, the connection is aborted if the server sends a few watch events but no reply for two
+        thirds of the session timeout. It then probably receives nothing.
 
         Args:
             elapsed_seconds: The time since the last call. The caller caps this value, so that a pause of this process
@@ -221,18 +278,42 @@ class WireConnection(asyncio.Protocol):
         self._seconds_since_receive += elapsed_seconds
         self._seconds_since_send += elapsed_seconds
         self._seconds_since_reply += elapsed_seconds
-        is_silent = self._seconds_since_receive >= session_timeout_seconds / 3
-        is_reply_overdue = self._seconds_since_reply >= session_timeout_seconds * 2 / 3
-        session_needs_ping = self._seconds_since_send >= session_timeout_seconds / 3
-        server_needs_check = not self._pending_pings and self._seconds_since_receive >= session_timeout_seconds / 6
-        if (self._pending or self._pending_pings) and is_silent:
+        silence_seconds = max_silence_seconds = session_timeout_seconds / 3
+        if on_silence is OnSilence.WAIT:
+            silence_seconds, max_silence_seconds = min(SILENCE_SECONDS, silence_seconds), 2 * silence_seconds
+        upload_seconds = self._upload_seconds
+        quiet_seconds = self._seconds_since_receive - upload_seconds if self._pending or self._pending_pings else 0.0
+        self.is_silent = quiet_seconds >= silence_seconds + SILENCE_ROUND_TRIPS * self.round_trip_seconds
+        self._track_progress(elapsed_seconds)
+        session_needs_ping = self._seconds_since_send >= silence_seconds
+        server_needs_check = not self._pending_pings and self._seconds_since_receive >= silence_seconds / 2
+        if quiet_seconds >= max_silence_seconds:
             self.abort(f"no data received for {self._seconds_since_receive:.1f} s")
-        elif self._pending and not self._buffer and is_reply_overdue:
+        elif self._pending and self._seconds_since_reply - upload_seconds >= session_timeout_seconds * 2 / 3:
             self.abort(f"a request timed out after {self._seconds_since_reply:.1f} s")
         elif session_needs_ping or server_needs_check:
             self._restart_silence_timer_if_idle()
             self._pending_pings += 1
             self._transmit(_PING)
+
+    @property
+    def _upload_seconds(self) -> int:
+        """How long the server may still have been receiving the oldest pending request."""
+        return self._pending[0].size_bytes // MIN_UPLOAD_BYTES_PER_SECOND if self._pending else 0
+
+    def _track_progress(self, elapsed_seconds: float) -> None:
+        has_partial_reply = len(self._buffer) >= 8 and _LENGTH.unpack_from(self._buffer, 4)[0] != _EVENT_XID
+        is_downloading = has_partial_reply or self._bytes_to_discard > 0
+        now = asyncio.get_running_loop().time()
+        is_uploading = min(self.waiting_seconds, now - self._last_reply_at) < self._upload_seconds
+        if (is_downloading or is_uploading) and not self.is_silent:
+            self._traffic.transfer_seconds += elapsed_seconds
+            self._recent_transfers.append((now, elapsed_seconds))
+        while self._recent_transfers and now - self._recent_transfers[0][0] > RECENT_TRANSFER_SECONDS:
+            self._recent_transfers.popleft()
+        if is_downloading or self._bytes_since_check > MIN_BACKLOG_BYTES_PER_SECOND * elapsed_seconds:
+            self._seconds_since_reply = 0.0
+        self._bytes_since_check = 0
 
     def abort(self, reason: str) -> None:
         """Drop the connection immediately. The session stays alive in the ensemble until it times out."""
@@ -252,23 +333,30 @@ class WireConnection(asyncio.Protocol):
             return partial(self._handshake.set_result, granted)
         xid, zxid, error = _REPLY_HEADER.unpack_from(frame, 0)
         if xid == _EVENT_XID:
+            self.backlog.add_event(len(frame))
             return self._parse_event(frame, zxid)
+        self.backlog.add_reply(zxid)
         self.zxid = max(self.zxid, zxid)
         if xid == _PING_XID:
             self._pending_pings = 0
             return _do_nothing
         if not self._pending:
             raise MalformedReplyError("an unsolicited reply")
-        expected, request, callback, sent_at = self._pending[0]
-        if xid != expected:
-            raise MalformedReplyError(f"a reply to request {xid} instead of {expected}")
+        pending = self._pending[0]
+        request = pending.request
+        if xid != pending.xid:
+            raise MalformedReplyError(f"a reply to request {xid} instead of {pending.xid}")
         if error == UNIMPLEMENTED and OPCODE_SINCE.get(request.type) == OLDEST_MIRRORED_VERSION:
             self.has_rejected_3_6_request = True
         value = None if error else request.deserialize(frame, _REPLY_HEADER.size)
         self._pending.popleft()
         self._seconds_since_reply = 0.0
-        self._last_latency_seconds = asyncio.get_running_loop().time() - sent_at
-        return partial(callback, value, error)
+        now = asyncio.get_running_loop().time()
+        self._last_latency_seconds = now - pending.sent_at
+        if pending.sent_at >= self._last_reply_at and len(frame) <= MAX_SAMPLED_REPLY_BYTES:
+            self._round_trips.append(self._last_latency_seconds)
+        self._last_reply_at = now
+        return partial(pending.callback, value, error)
 
     def _parse_event(self, frame: bytes, zxid: int) -> Callable[[], object]:
         event_type, _ = _EVENT_HEADER.unpack_from(frame, _REPLY_HEADER.size)
@@ -305,8 +393,8 @@ class WireConnection(asyncio.Protocol):
             self._handshake.exception()
         pending = self._pending
         self._pending = deque()
-        for _, _, callback, _ in pending:
-            callback(None, CONNECTION_LOSS)
+        for unanswered in pending:
+            unanswered.callback(None, CONNECTION_LOSS)
 
 
 def _report_unsupported(callback: ReplyCallback, value: Any, error: int) -> None:

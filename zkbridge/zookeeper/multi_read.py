@@ -5,11 +5,12 @@ Since 3.8.8 and 3.9.7, a server rejects a MultiRead with BADARGUMENTS if it has 
 either limit, so a rejected request is split and sent again. Servers before 3.6 have no MultiRead at all.
 
 With ``zookeeper.throttled_op_wait_time``, an overloaded server rejects requests that have waited for that long. Such a
-read is sent again.
+read is sent again after a growing delay.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -34,8 +35,9 @@ from zkbridge.zookeeper.requests import (
 # The default of zookeeper.multiRead.maxOps.
 MAX_OPERATIONS = 1_000
 
-# Retries need no delay, because the server has already held each attempt for throttled_op_wait_time.
-MAX_THROTTLED_ATTEMPTS = 100
+MAX_THROTTLED_ATTEMPTS = 30
+MIN_THROTTLED_DELAY_SECONDS = 0.05
+MAX_THROTTLED_DELAY_SECONDS = 1.0
 
 _READS = (
     AddWatch,
@@ -109,7 +111,9 @@ def send_with_retries(send_all: Callable[[Requests], None], requests: Requests, 
 
     def on_reply(request: ZooKeeperRequest, callback: ReplyCallback, value: Any, error: int) -> None:
         if error == THROTTLED_OP and attempt < MAX_THROTTLED_ATTEMPTS and isinstance(request, _READS):
-            send_with_retries(send_all, [(request, callback)], attempt + 1)
+            delay_seconds = min(MIN_THROTTLED_DELAY_SECONDS * 2 ** (attempt - 1), MAX_THROTTLED_DELAY_SECONDS)
+            resend = partial(send_with_retries, send_all, [(request, callback)], attempt + 1)
+            asyncio.get_running_loop().call_later(delay_seconds, resend)
         else:
             callback(value, error)
 
@@ -141,6 +145,11 @@ def _to_plain_reads(request: MultiRead, callback: ReplyCallback) -> Requests:
     reads += map(GetChildrenRequest, request.children)
     if not reads:  # The callback must still run in order.
         return [(ExistsRequest("/"), lambda stat, error: callback(None, error) if error else callback([], 0))]
+    return combine_reads(reads, callback)
+
+
+def combine_reads(reads: Sequence[ZooKeeperRequest], callback: ReplyCallback) -> Requests:
+    """Pair separate reads with callbacks that together call ``callback`` once, as a MultiRead would."""
     reply = _CombinedReply(len(reads), callback)
     return [(read, partial(_on_plain_reply, partial(reply.add, index))) for index, read in enumerate(reads)]
 

@@ -8,10 +8,8 @@ import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 
 from zkbridge.model.observations import Member, WatchEvent
-from zkbridge.protocol.base import Path
-from zkbridge.zookeeper.connection import MAX_FRAME_BYTES
-from zkbridge.zookeeper.requests import ExistsRequest, MultiRead, MultiReadResult, Sync, ZooKeeperRequest
-from zkbridge.zookeeper.scan_reads import ScanError, request_all
+from zkbridge.zookeeper.bulk_read import ReadBudget
+from zkbridge.zookeeper.scan_reads import ScanError, ScanReader
 from zkbridge.zookeeper.session import Session
 
 CATCH_UP_TIMEOUT_SECONDS = 30.0
@@ -21,34 +19,18 @@ _ZXID_COUNTER_MASK = 0xFFFFFFFF
 
 
 class Replicas:
-    """Send the same read to every reachable server.
-
-    Paths are relative to the chroot. Methods that query all servers return a mapping from server IDs to replies.
-    All methods raise `ScanError` if a connection is lost.
+    """The sessions on all reachable servers.
 
     Attributes:
+        readers: A reader for each of them, by server ID.
         unavailable: The reason why each unavailable server cannot be queried, by server ID.
     """
 
-    def __init__(self, sessions: Mapping[str, Session], unavailable: Mapping[str, str]) -> None:
+    def __init__(self, sessions: Mapping[str, Session], unavailable: Mapping[str, str], budget: ReadBudget) -> None:
         self._sessions = sessions
+        self.readers = {server: ScanReader(session, budget) for server, session in sessions.items()}
         self.servers = list(sessions)
         self.unavailable = unavailable
-
-    async def read(self, paths: Sequence[Path]) -> dict[str, list[MultiReadResult]]:
-        """Read the znodes on every server. Each result is either the complete data and Stat, or an error code."""
-        return await self._request(MultiRead(self._to_absolute(paths), preview=MAX_FRAME_BYTES))
-
-    async def list_children(self, paths: Sequence[Path]) -> dict[str, list[MultiReadResult]]:
-        """List the znodes' children on every server. Each result is either a list of names or an error code."""
-        return await self._request(MultiRead(children=self._to_absolute(paths)))
-
-    async def stat(self, server: str, paths: Sequence[Path]) -> list[MultiReadResult]:
-        """Call ``exists`` for each path on one server. Each result is either a serialized Stat or an error code.
-
-        Before ZooKeeper 3.8.4, ``exists`` does not check ACLs.
-        """
-        return await request_all(self._sessions[server], [ExistsRequest(path) for path in self._to_absolute(paths)])
 
     async def synchronize(self) -> None:
         """Wait until every server has applied the latest transaction seen in any earlier reply.
@@ -65,7 +47,7 @@ class Replicas:
         target_zxid = max((zxid for zxid in zxids if zxid & _ZXID_COUNTER_MASK), default=0)
         deadline = time.monotonic() + CATCH_UP_TIMEOUT_SECONDS
         while True:
-            await self._request(Sync(*self._to_absolute(["/"])))
+            await asyncio.gather(*(reader.sync() for reader in self.readers.values()))
             lagging = [server for server, session in self._sessions.items() if session.zxid < target_zxid]
             if not lagging:
                 return
@@ -73,17 +55,13 @@ class Replicas:
                 raise ScanError(f"Server {lagging[0]} did not catch up within {CATCH_UP_TIMEOUT_SECONDS:g} s.")
             await asyncio.sleep(CATCH_UP_RETRY_SECONDS)
 
-    def _to_absolute(self, paths: Sequence[Path]) -> list[Path]:
-        return list(map(self._sessions[self.servers[0]].hosts.to_absolute, paths))
-
-    async def _request(self, request: ZooKeeperRequest) -> dict[str, list[MultiReadResult]]:
-        replies = await asyncio.gather(*(request_all(session, [request]) for session in self._sessions.values()))
-        return {server: reply for server, (reply,) in zip(self._sessions, replies, strict=True)}
-
 
 @contextlib.asynccontextmanager
 async def connect_replicas(
-    members: Sequence[Member], create_session: Callable[[Member], Session], on_session_closed: Callable[[], None]
+    members: Sequence[Member],
+    create_session: Callable[[Member], Session],
+    on_session_closed: Callable[[], None],
+    budget: ReadBudget,
 ) -> AsyncIterator[Replicas]:
     """Open a session on each server, and close them all on exit.
 
@@ -100,7 +78,7 @@ async def connect_replicas(
             member.id: reason for member in members if (reason := _explain_unavailable(member, sessions.get(member)))
         }
         usable = {member.id: session for member, session in sessions.items() if member.id not in unavailable}
-        yield Replicas(usable, unavailable)
+        yield Replicas(usable, unavailable, budget)
     finally:
         try:
             await asyncio.gather(*(_close(session, on_session_closed) for session in sessions.values()))

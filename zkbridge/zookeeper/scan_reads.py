@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Sequence
-from functools import partial
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from zkbridge.protocol.base import CommandError
-from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, format_error_code
-from zkbridge.zookeeper.requests import ZooKeeperRequest
-from zkbridge.zookeeper.session import Session
+from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget
+from zkbridge.zookeeper.errors import CONNECTION_LOSS
+from zkbridge.zookeeper.requests import Sync
+from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 # Both limits apply per server. For comparison, the bridge's initial load of the tree is over ten times as fast.
 MAX_READS_PER_SECOND = 10_000
@@ -40,47 +40,43 @@ class Throttle:
         self._reads_per_second = reads_per_second
         self._turn = asyncio.Lock()
 
-    async def wait(self, read_count: int, size_bytes: int = 0) -> None:
+    async def wait(self, read_count: int) -> None:
         """Wait until a batch of this size may be sent."""
         async with self._turn:
             due_at = None
             while due_at != self._next_batch_at:  # `add_bytes` can postpone it.
                 due_at = self._next_batch_at
                 await self._sleep(max(0.0, due_at - self._monotonic()))
-            duration_seconds = max(read_count / self._reads_per_second, size_bytes / MAX_BYTES_PER_SECOND)
-            self._next_batch_at = self._monotonic() + duration_seconds
+            self._next_batch_at = self._monotonic() + read_count / self._reads_per_second
 
     def add_bytes(self, size_bytes: int) -> None:
         """Delay the next batch, because an earlier one has returned this much."""
         self._next_batch_at += size_bytes / MAX_BYTES_PER_SECOND
 
 
-async def request_all(session: Session, requests: Sequence[ZooKeeperRequest]) -> list[Any]:
-    """Send the requests together, and return one result per request.
+class ScanReader(BulkReader):
+    """Read from one server at a limited rate. All methods raise `ScanError` on failure."""
 
-    Each result is either the value of the reply or one of the error codes `NO_NODE` and `NO_AUTH`. No timeout is
-    needed, because the session drops its connection when a reply is overdue.
+    def __init__(self, session: Session, budget: ReadBudget, throttle: Throttle | None = None) -> None:
+        super().__init__(session, budget)
+        self._throttle = throttle or Throttle()
 
-    Raises:
-        ScanError: A request failed with any other error.
-    """
-    replies: dict[int, tuple[Any, int]] = {}
-    finished = asyncio.Event()
+    async def read(self, read: BulkRead) -> list[Any]:
+        await self._throttle.wait(len(read.paths))
+        try:
+            results = await super().read(read)
+        except ZooKeeperError as error:
+            raise self._explain(error) from None
+        self._throttle.add_bytes(read.received_bytes)
+        return results
 
-    def on_reply(index: int, value: Any, error: int) -> None:
-        replies[index] = (value, error)
-        if len(replies) == len(requests):
-            finished.set()
+    async def sync(self) -> None:
+        try:
+            await self.session.request(Sync(self.session.hosts.to_absolute("/")), timeout_seconds=None)
+        except ZooKeeperError as error:
+            raise self._explain(error) from None
 
-    if requests:
-        session.send_all([(request, partial(on_reply, index)) for index, request in enumerate(requests)])
-        await finished.wait()
-    results = []
-    for index in range(len(requests)):
-        value, error = replies[index]
-        if error == CONNECTION_LOSS:
-            raise ScanError(f"The connection to {session.server} was lost.")
-        if error not in (0, NO_NODE, NO_AUTH):
-            raise ScanError(f"{session.server} rejected a read: {format_error_code(error)}.")
-        results.append(error or value)
-    return results
+    def _explain(self, error: ZooKeeperError) -> ScanError:
+        if error.code == CONNECTION_LOSS:
+            return ScanError(f"The connection to {self.session.server} was lost.")
+        return ScanError(f"{self.session.server} rejected a read: {error}.")

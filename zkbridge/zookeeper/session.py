@@ -16,7 +16,8 @@ import logging
 import random
 import socket
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import Any, Protocol
 
@@ -31,7 +32,14 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
 from zkbridge.zookeeper.capability_probe import ClickHouseKeeperError, detect_capabilities
-from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, ReplyCallback, Traffic, WireConnection
+from zkbridge.zookeeper.connection import (
+    ConnectionLostError,
+    GrantedSession,
+    OnSilence,
+    ReplyCallback,
+    Traffic,
+    WireConnection,
+)
 from zkbridge.zookeeper.diagnosis import Attempt, DataLossFilter, DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.filter import SessionFilter
@@ -45,6 +53,17 @@ from zkbridge.zookeeper.tls import TlsContext
 log = logging.getLogger(__name__)
 
 LIVENESS_INTERVAL_SECONDS = 0.2
+
+# Long enough to keep the connection through a server's garbage collection, or an upload over a slow link.
+SESSION_TIMEOUT_SECONDS = 15.0
+# For the lab, and for a bridge whose standby must take over within the 10 s that a `changed` alert lasts.
+SHORT_SESSION_TIMEOUT_SECONDS = 6.0
+
+# Each deadline is extended by this many round trips.
+DEADLINE_ROUND_TRIPS = 8
+
+# A reply that takes less time does not wait behind a long queue.
+MIN_BACKLOG_SECONDS = 1.0
 
 # The timeout for each step of a connection attempt, such as the TCP handshake or opening the session.
 CONNECT_TIMEOUT_SECONDS = 2.0
@@ -107,7 +126,6 @@ class Session:
             tree never reverts to an older state.
         server: The host:port of the current or most recent server.
         timeout_ms: The negotiated session timeout.
-        round_trip_seconds: The time that it took to connect. This is an upper bound on the network round-trip time.
         pings_enabled: Clear this event to imitate a suspended client. The session then expires after its timeout.
         error: The current connection error, if any. The listener is responsible for clearing it with `set_error`.
         failed_round_started_at: The start time of the last round in which every connection attempt failed. It is reset
@@ -119,7 +137,8 @@ class Session:
         hosts: ConnectString,
         clock: Callable[[], Ms],
         *,
-        timeout_seconds: float = 6.0,
+        timeout_seconds: float = SESSION_TIMEOUT_SECONDS,
+        on_silence: OnSilence = OnSilence.WAIT,
         credentials: ClusterCredentials | DigestCredentials | None = None,
         tls: TlsContext | None = None,
         hidden: PathFilter = NO_FILTER,
@@ -134,13 +153,14 @@ class Session:
         self.id = 0
         self.timeout_ms = int(timeout_seconds * 1000)
         self.read_only = False
-        self.round_trip_seconds = 0.0
         self.traffic = Traffic()
         self.pings_enabled = asyncio.Event()
         self.pings_enabled.set()
         self.error: ErrorInfo | None = None
         self.failed_round_started_at: Ms = 0
         self._clock = clock
+        self._on_silence = on_silence
+        self._absence_seconds = 0.0
         self._liveness_interval_seconds = liveness_interval_seconds
         self._requested_timeout_ms = self.timeout_ms
         self._credentials = credentials
@@ -152,13 +172,30 @@ class Session:
         self._diagnoses = DiagnosisMemory()
         self._data_loss_filter = DataLossFilter()
         self._retry_delay_seconds = 0.0
-        self._has_drop_error = False
         self._was_stable = False
         self._is_closing = False
 
     @property
     def connected(self) -> bool:
         return self._connection is not None and not self._connection.close_reason.done()
+
+    @property
+    def is_silent(self) -> bool:
+        """Whether the connection is still open, but the server has stopped answering."""
+        return self._connection is not None and self.connected and self._connection.is_silent
+
+    @property
+    def is_leaving(self) -> bool:
+        """Whether Zooscope has given up the connection of its own accord, with `close` or `leave_for`."""
+        return self._is_closing or self._absence_seconds > 0
+
+    @property
+    def round_trip_seconds(self) -> float:
+        return self._connection.round_trip_seconds if self._connection is not None else 0.0
+
+    @property
+    def recent_transfer_seconds(self) -> float:
+        return self._connection.recent_transfer_seconds if self._connection is not None else 0.0
 
     @property
     def uses_tls(self) -> bool:
@@ -177,6 +214,36 @@ class Session:
     def latency_seconds(self) -> float:
         """An upper bound on the delay of the server's messages (see `WireConnection.latency_seconds`)."""
         return self._connection.latency_seconds if self._connection is not None else 0.0
+
+    def estimate_backlog_bytes(self, server_zxid: int) -> float:
+        """Return the size of the watch events that the server still has to send (see `EventBacklog`)."""
+        if self._connection is None or self._connection.waiting_seconds < MIN_BACKLOG_SECONDS:
+            return 0.0
+        return self._connection.backlog.estimate_bytes(server_zxid)
+
+    @asynccontextmanager
+    async def deadline(self, seconds: float) -> AsyncIterator[None]:
+        """Work like `asyncio.timeout`, but count neither round trips nor the time that transfers occupy the link."""
+        loop = asyncio.get_running_loop()
+        seconds += DEADLINE_ROUND_TRIPS * self.round_trip_seconds
+        timer: asyncio.TimerHandle
+
+        def check(counted_seconds: float) -> None:
+            nonlocal timer
+            transfer_seconds = self.traffic.transfer_seconds
+            if transfer_seconds > counted_seconds:
+                # Transfers are counted at each liveness check, so an extension must outlast the next one.
+                delay_seconds = max(transfer_seconds - counted_seconds, 2 * self._liveness_interval_seconds)
+                timer = loop.call_later(delay_seconds, check, transfer_seconds)
+            else:
+                timeout.reschedule(loop.time())
+
+        async with asyncio.timeout(None) as timeout:
+            timer = loop.call_later(seconds, check, self.traffic.transfer_seconds)
+            try:
+                yield
+            finally:
+                timer.cancel()
 
     def infer_own_acl(self, perms: str) -> list[AclEntry]:
         """Return an ACL that matches this session, without whoAmI. It is wrong for an anonymous session behind NAT."""
@@ -207,7 +274,7 @@ class Session:
         for _, callback in requests:
             callback(None, CONNECTION_LOSS)
 
-    async def request(self, request: ZooKeeperRequest, timeout_seconds: float = 5.0) -> Any:
+    async def request(self, request: ZooKeeperRequest, timeout_seconds: float | None = 5.0) -> Any:
         """Send a request and return the reply's value.
 
         Watch events that arrive after the reply may be handled before the caller resumes. Use `send` if order matters.
@@ -227,7 +294,9 @@ class Session:
                 reply.set_result(value)
 
         self.send(request, callback)
-        async with asyncio.timeout(timeout_seconds):
+        if timeout_seconds is None:  # The connection is dropped if it makes no progress.
+            return await reply
+        async with self.deadline(timeout_seconds):
             return await reply
 
     async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
@@ -239,6 +308,8 @@ class Session:
                 addresses = [(str(socket_address[0]), port) for *_, socket_address in address_infos]
                 if not self.connected or self._last_address not in addresses:
                     return False
+                if self._connection is not None and self._connection.waiting_seconds and self.recent_transfer_seconds:
+                    return not self.is_silent  # Another request would only wait behind the transfer.
                 await self.request(ExistsRequest(self.hosts.to_absolute("/")), timeout_seconds)
         except ZooKeeperError as error:
             return error.code != CONNECTION_LOSS
@@ -246,14 +317,17 @@ class Session:
             return False
         return True
 
-    def drop_connection(self, reason: str, error: ErrorInfo | None = None, retry_delay_seconds: float = 0.0) -> None:
+    def drop_connection(self, reason: str, retry_delay_seconds: float = 0.0) -> None:
         """Abort the connection, and try another server after ``retry_delay_seconds``."""
         self._retry_delay_seconds = retry_delay_seconds
-        if error is not None:
-            self._has_drop_error = True
-            self.set_error(error)
         if self._connection is not None:
             self._connection.abort(reason)
+
+    def leave_for(self, seconds: float, reason: ErrorInfo) -> None:
+        """Abort the connection, and try no server for this long. The session may expire meanwhile."""
+        self._absence_seconds = seconds
+        self.drop_connection("Zooscope left to protect the servers")
+        self.set_error(reason)
 
     def set_error(self, error: ErrorInfo | None) -> None:
         error = self._diagnoses.update(error)
@@ -277,6 +351,9 @@ class Session:
                 delay_seconds = max(backoff.fail(), self._retry_delay_seconds)
                 self._retry_delay_seconds = 0.0
                 await _sleep_with_jitter(delay_seconds)
+                if self._absence_seconds:
+                    await asyncio.sleep(self._absence_seconds)
+                    self._absence_seconds = 0.0
         finally:
             if self._connection is not None:
                 self._connection.abort("the bridge is shutting down")
@@ -360,9 +437,7 @@ class Session:
             tls_options = {"ssl": self._tls.context, "server_hostname": host}
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                started_at = loop.time()
                 await loop.create_connection(lambda: connection, address, port, **tls_options)
-                self.round_trip_seconds = loop.time() - started_at
         except (OSError, TimeoutError) as error:
             if tls_options and not isinstance(error, ConnectionRefusedError):
                 return NoSessionGranted(host, address, port, error)
@@ -453,7 +528,6 @@ class Session:
     async def _serve(self, connection: WireConnection, granted: GrantedSession) -> None:
         loop = asyncio.get_running_loop()
         self._connection = connection
-        self._has_drop_error = False
         self.failed_round_started_at = 0
         self._data_loss_filter.clear()
         self._splitter = MultiReadSplitter(
@@ -472,7 +546,9 @@ class Session:
             now = loop.time()
             if self.pings_enabled.is_set():
                 connection.check_liveness(
-                    min(now - last_tick_at, 2 * self._liveness_interval_seconds), self.timeout_ms / 1000
+                    min(now - last_tick_at, 2 * self._liveness_interval_seconds),
+                    self.timeout_ms / 1000,
+                    self._on_silence,
                 )
             last_tick_at = now
             if self.read_only and now - last_write_check_at > CONNECT_TIMEOUT_SECONDS:
@@ -486,7 +562,7 @@ class Session:
             self._discard_session()
         if not self._is_closing:
             log.info("Lost the connection to %s: %s", self.server, reason)
-        if not self._is_closing and not self._has_drop_error:
+        if not self.is_leaving:
             if self._was_stable:
                 self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
@@ -537,7 +613,12 @@ def build_session_status(
         znodes_read: The number of znodes read so far in the current load of the tree.
     """
     state = previous.state
-    if on_demand is not None and session.connected:
+    error = session.error
+    if session.is_silent:
+        state = "connecting" if state == "connecting" else "stale"
+        hint = "It may only have paused. Zooscope waits a few seconds before it tries another server."
+        error = error or ErrorInfo("no-answer", f"{session.server} has stopped answering.", hint)
+    elif on_demand is not None and session.connected:
         state = "read-only" if session.read_only else "on-demand"
     elif is_live and session.read_only:
         state = "read-only"
@@ -559,7 +640,7 @@ def build_session_status(
         session=session.id,
         timeout_ms=session.timeout_ms,
         znodes_read=znodes_read,
-        error=session.error,
+        error=error,
         uses_transaction_stream=uses_transaction_stream,
         on_demand=on_demand,
     )

@@ -114,19 +114,17 @@ export function actionUrl(method: ActionMethod, id: string): string {
 }
 
 /**
- * The web server waits up to 10 s for the bridge. This timeout must be longer, so that the web server can report its
+ * The web server waits up to 30 s for the bridge. This timeout must be longer, so that the web server can report its
  * own timeout first.
  */
-const DEFAULT_TIMEOUT_MS = 15_000;
+const DEFAULT_TIMEOUT_MS = 35_000;
 
 const FILE_TIMEOUT_MS = 600_000;
 
-/** Longer timeouts for the actions that wait for a server to start or for an election. */
-export const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
+/** Longer timeouts for the actions that wait for a server to start. */
+const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
   "server.add": 55_000,
   "server.wipe": 55_000,
-  "server.remove": 30_000,
-  "ensemble.reconfig": 25_000,
 };
 
 const UNKNOWN_OUTCOME: ErrorInfo = {

@@ -27,21 +27,18 @@ from zkbridge.protocol.problems import Scan, ScanName, ScanRequest
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.replicas import connect_replicas
-from zkbridge.zookeeper.requests import GetAclRequest, GetDataRequest
-from zkbridge.zookeeper.scan_reads import Throttle, request_all
+from zkbridge.zookeeper.scan_reads import ScanReader
 from zkbridge.zookeeper.session import Session
 
-# Batches are small because the mirror shares this session, so the mirror's reads may be queued behind a whole batch.
+# A batch is held in memory, and an ACL can have a megabyte.
 ACL_BATCH_SIZE = 200
 
 
 # After a scan ends, the same scan cannot be started again for this long.
 COOLDOWN_SECONDS = 10
-
-# The comparison fails if a server is unresponsive for a third of this timeout.
-REPLICA_SESSION_TIMEOUT_SECONDS = 30.0
 
 SCAN_TITLES: dict[ScanName, str] = {"acls": "ACL scan", "replicas": "replica comparison"}
 
@@ -63,7 +60,6 @@ def create_scanners(context: Context, connection: Connection, monitor: ScanMonit
         return Session(
             ConnectString((address,), context.chroot),
             connection.clock,
-            timeout_seconds=REPLICA_SESSION_TIMEOUT_SECONDS,
             credentials=config.credentials if is_trusted else None,
             tls=config.tls,
             hidden=context.hidden,
@@ -71,14 +67,16 @@ def create_scanners(context: Context, connection: Connection, monitor: ScanMonit
 
     async def run_acl_scan(on_progress: Callable[[int], None]) -> None:
         await connection.mirror.wait_until_applied()
-        summary = await scan_acls(connection.session, context.tree, Throttle(), on_progress)
+        summary = await scan_acls(ScanReader(connection.session, connection.read_budget), context.tree, on_progress)
         monitor.set_acls(summary)
 
     async def run_comparison(on_progress: Callable[[int], None]) -> None:
         started_at_ms = connection.clock()
         members = connection.get_members()
-        async with connect_replicas(members, create_session, connection.report_probe_session) as replicas:
-            comparison = await ReplicaScan(replicas, context.tree, context.chroot, Throttle(), on_progress).run()
+        async with connect_replicas(
+            members, create_session, connection.report_probe_session, connection.read_budget
+        ) as replicas:
+            comparison = await ReplicaScan(replicas, context.chroot, on_progress).run()
         monitor.set_comparison(comparison, started_at_ms)
 
     return {"acls": run_acl_scan, "replicas": run_comparison}
@@ -169,9 +167,7 @@ class ScanCommands:
         self._on_change()
 
 
-async def scan_acls(
-    session: Session, tree: TreeReader, throttle: Throttle, on_progress: Callable[[int], None]
-) -> AclSummary:
+async def scan_acls(reader: ScanReader, tree: TreeReader, on_progress: Callable[[int], None]) -> AclSummary:
     """Read the ACL of every mirrored znode, and pass the size of each batch to ``on_progress``.
 
     Each znode requires a separate request, because ZooKeeper's MultiRead operation cannot read ACLs.
@@ -179,12 +175,11 @@ async def scan_acls(
     Raises:
         ScanError: The connection was lost.
     """
-    summary = AclSummary(session.hosts.chroot)
-    hosts = session.hosts
+    hosts = reader.session.hosts
+    summary = AclSummary(hosts.chroot)
     remaining = _iterate_paths(tree)
     while paths := list(islice(remaining, ACL_BATCH_SIZE)):
-        await throttle.wait(len(paths))
-        results = await request_all(session, [GetAclRequest(hosts.to_absolute(path)) for path in paths])
+        results = await reader.read(BulkRead(Subject.ACL, paths))
         for path, result in zip(paths, results, strict=True):
             # With only the admin permission, the ACL is readable but the children are not.
             if result == NO_AUTH or path in tree.unreadable:
@@ -195,8 +190,7 @@ async def scan_acls(
             permissions = get_public_permissions(acl)
             summary.add_permissions(path, permissions)
             if "r" in permissions and length_of(stat) and (store := find_credential_store(path, hosts.chroot, tree)):
-                await throttle.wait(1, length_of(stat))
-                (packed,) = await request_all(session, [GetDataRequest(hosts.to_absolute(path))])
+                (packed,) = await reader.read(BulkRead(Subject.VALUE, [path], [length_of(stat)]))
                 if packed != NO_NODE:
                     summary.add_readable_credentials(path, store, None if packed == NO_AUTH else unpack(packed).data)
         on_progress(len(paths))

@@ -17,13 +17,14 @@ from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, encode_acl_json
 from zkbridge.features.znodes.subtree_reader import ACL_READ_BATCH_SIZE
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import unpack
+from zkbridge.model.znode import PackedZnode, unpack
 from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.history import RecordAcls, RecordedAcls
 from zkbridge.protocol.status import AclCoverage
-from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.errors import NO_NODE
-from zkbridge.zookeeper.requests import GetAclRequest
 from zkbridge.zookeeper.session import ZooKeeperError
 
 READS_PER_SECOND = 200
@@ -89,7 +90,7 @@ class AclRecorder:
             return RecordedAcls(is_complete=True)
         try:
             self._client.require_connection()
-            async with asyncio.timeout(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):
+            async with self._client.session.deadline(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):
                 if request.may_have_changed:
                     self._mirror.reread(request.paths)
                     await self._mirror.catch_up(*filter(self._tree.__contains__, request.paths))
@@ -123,15 +124,14 @@ class AclRecorder:
         rows = [
             row for row in rows if (znode := self._tree.get(row.path)) and not (znode.is_unreadable or znode.session)
         ]
-        to_absolute = self._client.session.hosts.to_absolute
         results: list[RowAcl] = []
         for offset in range(0, len(rows), ACL_READ_BATCH_SIZE):
             batch = rows[offset : offset + ACL_READ_BATCH_SIZE]
-            replies = await self._client.read(*(GetAclRequest(to_absolute(row.path)) for row in batch))
+            replies = await self._client.bulk.read(BulkRead(Subject.ACL, [row.path for row in batch]))
             results += [
-                _fill(row, reply) if isinstance(reply, Reply) else row
+                row if isinstance(reply, int) else _fill(row, *reply)
                 for row, reply in zip(batch, replies, strict=True)
-                if isinstance(reply, Reply) or reply.code != NO_NODE
+                if reply != NO_NODE
             ]
         # After a data loss, another znode can have the same czxid.
         if generation != self._tree.generation or not self._recorder.is_current:
@@ -160,9 +160,8 @@ def _is_restorable(row: RowAcl) -> bool:
     return bool(row.acl) and HIDDEN_DIGEST_JSON not in row.acl
 
 
-def _fill(row: RowAcl, reply: Reply) -> RowAcl:
+def _fill(row: RowAcl, acl: list[AclEntry], packed: PackedZnode) -> RowAcl:
     """Add the ACL from a reply, unless it belongs to a later znode or to another ACL version."""
-    acl, packed = reply.value
     znode = unpack(packed)
     if znode.czxid > row.zxid or row.aversion not in (-1, znode.aversion):
         return row

@@ -53,8 +53,7 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
     """Return the rows with their values filled in. If a value cannot be recovered, its row records the reason.
 
     Raises:
-        ZooKeeperError: The connection was lost.
-        TimeoutError: The server did not respond.
+        ZooKeeperError: The connection was lost. If some values had arrived by then, their rows are returned instead.
     """
     finished: list[Row] = []
     remaining: list[tuple[str, Row]] = []
@@ -71,5 +70,5 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
         remaining.append((path, row))
     if remaining:
         znodes = await source.fetch_complete(list(dict.fromkeys(path for path, _ in remaining)))
-        finished += [with_value(row, znodes[path], hidden) for path, row in remaining]
+        finished += [with_value(row, znodes[path], hidden) for path, row in remaining if path in znodes]
     return finished

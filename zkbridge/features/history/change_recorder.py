@@ -756,7 +756,7 @@ class ChangeRecorder:
             try:
                 while await self._backfill_page():
                     pass
-            except (ZooKeeperError, TimeoutError):
+            except ZooKeeperError:
                 self._backfill_due.set()
             await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
 

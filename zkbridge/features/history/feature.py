@@ -153,7 +153,7 @@ class HistoryFeature:
             return services.clock() if directory is None else directory.at
 
         history = VisibleHistory(self.change_recorder, tree)
-        access = ValueAccess(history, hidden, partial(self._recheck_acls, connection))
+        access = ValueAccess(history, hidden, partial(self._recheck_acls, connection), connection.session.deadline)
         for commands in (
             HistoryCommands(history, access),
             PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),

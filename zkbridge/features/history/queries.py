@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 
 import msgspec
@@ -82,16 +83,21 @@ class ValueAccess:
     """
 
     def __init__(
-        self, history: VisibleHistory, hidden: PathFilter, recheck: Callable[[Collection[Path]], Awaitable[bool]]
+        self,
+        history: VisibleHistory,
+        hidden: PathFilter,
+        recheck: Callable[[Collection[Path]], Awaitable[bool]],
+        deadline: Callable[[float], AbstractAsyncContextManager[object]] = asyncio.timeout,
     ) -> None:
         self.hidden = hidden
         self._history = history
         self._recheck = recheck
+        self._deadline = deadline
 
     async def check(self, request: ReadValues, writes: Sequence[Location], timeout_seconds: float) -> CheckedValues:
         """Check the values of ``writes``. The servers are asked first, because no watch reports an ACL change."""
         try:
-            async with asyncio.timeout(timeout_seconds):
+            async with self._deadline(timeout_seconds):
                 is_live = not writes or await self._recheck({path for path, _ in writes})
         except TimeoutError:
             is_live = False

@@ -68,7 +68,7 @@ class SenderElection:
 
     @property
     def _is_current(self) -> bool:
-        return self._mirror.is_live and not self._session.read_only
+        return self._mirror.is_live and not (self._session.read_only or self._session.is_silent)
 
     def update(self, now_ms: Ms) -> bool:
         """Derive `role` from the tree, and return whether it has changed."""

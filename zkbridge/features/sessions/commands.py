@@ -143,7 +143,7 @@ class SessionExpiryCommands:
 
     async def _sync_mirror(self) -> None:
         try:
-            async with asyncio.timeout(READ_TIMEOUT_SECONDS):
+            async with self._client.session.deadline(READ_TIMEOUT_SECONDS):
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
             message = "The ensemble is not responding, so the session was not expired."

@@ -66,7 +66,7 @@ class WatchCommands:
         parents = sorted(with_ancestors(map(parent_of, wanted)), key=len)
         checked = parents[:MAX_CHECKED_PARENTS]
         listable: set[Path] = set()
-        for path, result in zip(checked, await reader.read_data(checked, 0), strict=True):
+        for path, result in zip(checked, await reader.client.bulk.read_without_data(checked), strict=True):
             if isinstance(result, bytes) and (path == "/" or parent_of(path) in listable):
                 listable.add(path)
         notes = [INCOMPLETE_NOTE] if len(checked) < len(parents) else []

@@ -207,7 +207,7 @@ class ApplicationTableCommand:
                 if result := await self._read_znode(path):
                     znode, data = result
                     fetched[path] = znode.mzxid, data
-        except (ZooKeeperError, TimeoutError) as error:
+        except ZooKeeperError as error:
             logger.info("Cannot read a znode's data: %s", error)
         return fetched
 

@@ -355,7 +355,7 @@ class ZnodeCommands:
         if self._allow_changes and generation not in self._skips_acls_by_generation:
             try:
                 # Even read-only users can trigger the probe. The lock keeps concurrent reads from each sending one.
-                async with asyncio.timeout(READ_TIMEOUT_SECONDS), self._skip_acl_lock:
+                async with self._client.session.deadline(READ_TIMEOUT_SECONDS), self._skip_acl_lock:
                     if generation not in self._skips_acls_by_generation:
                         await self._client.write(probe)
             except ZooKeeperError as error:

@@ -34,6 +34,7 @@ from zkbridge.protocol.znodes import Change, Changes, Znode
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase
+from zkbridge.zookeeper.bulk_read import Share
 
 MAX_TRACKED_PATHS = 50_000
 
@@ -136,7 +137,7 @@ class ZnodesFeature:
             lambda: self._context.topics.read("status", Status, services.clock()).stale_since,
             read_recorded,
         )
-        viewer_reader = Reader(connection, VIEWER_READS_PER_SECOND)
+        viewer_reader = Reader(connection, VIEWER_READS_PER_SECOND, Share.RESERVED)
         self.job_reader = Reader(connection, JOB_READS_PER_SECOND)
         search = WalkingSearch(self.job_reader, connection.config.preview_bytes)
         dispatcher.register_on_demand(calls.SEARCH_READ, search.read)

@@ -31,10 +31,11 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.auth import DigestCredentials
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Identities, may_be_super
-from zkbridge.zookeeper.requests import GetAclRequest, MultiRead, WhoAmI
-from zkbridge.zookeeper.session import Session, ZooKeeperError
+from zkbridge.zookeeper.requests import WhoAmI
+from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.temporary_session import connect_temporarily
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -60,21 +61,21 @@ class ImpersonationCommand:
         bridge_view = await ZnodeCommands(self._client, self._hidden).read(ReadZnode(path=request.path))
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
             identity_view = await ZnodeCommands(client, self._hidden).read(ReadZnode(path=request.path))
-            path = client.session.hosts.to_absolute(request.path)
             child_count = identity_view.stat.children if identity_view.stat and not identity_view.unreadable else 0
             skipped_count = child_count if child_count > MANY_CHILDREN else 0
-            whoami, *listings = await client.read(WhoAmI(), *([] if skipped_count else [MultiRead(children=[path])]))
-            names = [] if skipped_count else listings[0].value[0] if isinstance(listings[0], Reply) else None
-            names = sorted(names) if isinstance(names, list) else None
+            (whoami,) = await client.read(WhoAmI())
+            listing = BulkRead(Subject.CHILDREN, [request.path], [child_count])
+            (result,) = [[]] if skipped_count else await client.bulk.read(listing)
+            names = sorted(result) if isinstance(result, list) else None
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
-            acls = await client.read(*(GetAclRequest(join(path, name)) for name in listed_names))
+            acls = await client.bulk.read(BulkRead(Subject.ACL, [join(request.path, name) for name in listed_names]))
         identities = whoami.value if isinstance(whoami, Reply) else None
         digest = make_digest_acl_credential(request.user, request.password)
 
-        def is_unreadable(acl: Reply | ZooKeeperError) -> bool:
-            if isinstance(acl, ZooKeeperError):
+        def is_unreadable(acl: tuple[list[AclEntry], bytes] | int) -> bool:
+            if isinstance(acl, int):
                 return True
-            entries, _ = acl.value
+            entries, _ = acl
             certain, possible = granted_permissions(entries, digest, identities)
             return "r" not in certain + possible
 

@@ -123,7 +123,7 @@ class PublishedTopics:
             previewed = [path for path in paths - opened if path in self._context.tree]
             succeeded = False
             with contextlib.suppress(TimeoutError):  # The check can time out while the tree is being reloaded.
-                async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
+                async with self._services.connection.session.deadline(ACL_CHECK_TIMEOUT_SECONDS):
                     succeeded = await mirror.check_requested(opened) and await mirror.recheck(previewed)
             succeeded = succeeded or self._last_known.is_in_use
             self._acl_recheck.finish_check(paths, succeeded=succeeded)

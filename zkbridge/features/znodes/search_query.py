@@ -16,13 +16,12 @@ from zkbridge.protocol.search import ReadSearch, SearchResult, SearchResults
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.protocol.znodes import ReportedZnodeKind
 from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.zookeeper.bulk_read import WHOLE_VALUE_BYTES, BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.requests import MultiRead
 
 SCAN_STEP_ZNODES = 1_000
-READ_BATCH_BYTES = 400_000  # The limit on paths plus data in one read. A larger znode is read on its own.
+MATCH_BATCH_BYTES = 400_000  # The paths and data that are in memory and matched together.
 READ_DEADLINE_SECONDS = 20.0  # After this deadline, a znode is read only if its cached data matches the query.
-FULL_DATA_BYTES = 1 << 30  # A read limit that is larger than the data of any znode.
 
 
 def compile_queries(request: ReadSearch) -> tuple[Query, Query]:
@@ -38,7 +37,7 @@ class SearchCommand:
 
     The mirror holds only a *preview* of each znode's data: the first ``preview_bytes`` bytes.
 
-    Matching data is reread from the ensemble, because no watch event reports that a znode has become unreadable.
+    Matches are checked with the ensemble, because no watch event reports that a znode has become unreadable.
     During an outage, a request with ``allow_stale`` searches the last known values instead.
     """
 
@@ -75,14 +74,13 @@ class SearchCommand:
         truncated_paths = await self._find_truncated()
         by_data: list[SearchResult] = []
         paths_to_read = preview_matches | truncated_paths if request.full_data else preview_matches
-        read_bytes = FULL_DATA_BYTES if request.full_data else self._preview_bytes
         for paths in self._split_into_batches(paths_to_read, full_data=request.full_data):
             is_past_deadline = paths[0] not in preview_matches and asyncio.get_running_loop().time() > deadline
             if is_past_deadline or len(by_data) >= max_matches:
                 break
             incomplete_paths: Collection[str] = ()
             if stale_since is None:
-                data = await self._read_data(paths, read_bytes)
+                data = await (self._read_values(paths) if request.full_data else self._check_previews(paths))
             else:
                 data, incomplete_paths = await self._read_last_known(paths, full_data=request.full_data)
             by_data += await self._match(data_query, paths, data)
@@ -136,7 +134,7 @@ class SearchCommand:
             if znode is None:
                 continue
             size_bytes = len(path) + (znode.data_length if full_data else self._preview_bytes)
-            if batch and batch_bytes + size_bytes > READ_BATCH_BYTES:
+            if batch and batch_bytes + size_bytes > MATCH_BATCH_BYTES:
                 yield batch
                 batch = []
                 batch_bytes = 0
@@ -145,13 +143,25 @@ class SearchCommand:
         if batch:
             yield batch
 
-    async def _read_data(self, paths: Sequence[str], preview_bytes: int) -> list[bytes]:
+    async def _read_values(self, paths: Sequence[str], preview_bytes: int = WHOLE_VALUE_BYTES) -> list[bytes]:
         """Read the data of ``paths`` from the ensemble. The result for an unreadable znode is empty."""
-        absolute = self._client.session.hosts.to_absolute
-        (reply,) = await self._client.read(MultiRead([absolute(path) for path in paths], preview=preview_bytes))
-        if isinstance(reply, Exception):
-            raise CommandError("failed", "Could not read the data from the ensemble.", "Try again in a few seconds.")
-        return [unpack(result).data if isinstance(result, bytes) else b"" for result in reply.value]
+        lengths = [self._tree.get_data_length(path) or 0 for path in paths]
+        results = await self._client.bulk.read(BulkRead(Subject.VALUE, paths, lengths, preview_bytes=preview_bytes))
+        return [unpack(result).data if isinstance(result, bytes) else b"" for result in results]
+
+    async def _check_previews(self, paths: Sequence[str]) -> list[bytes]:
+        """Return the current previews like `_read_values`, but take those of unchanged znodes from the mirror."""
+        znodes = [self._tree.get(path) or Znode() for path in paths]
+        stats = await self._client.bulk.read_without_data(paths, [znode.data_length for znode in znodes])
+        previews = {}
+        for path, znode, stat in zip(paths, znodes, stats, strict=True):
+            if isinstance(stat, int):
+                previews[path] = b""
+            elif unpack(stat).has_value_of(znode):
+                previews[path] = znode.data
+        changed = [path for path in paths if path not in previews]
+        previews.update(zip(changed, await self._read_values(changed, self._preview_bytes), strict=True))
+        return [previews[path] for path in paths]
 
     async def _read_last_known(self, paths: Sequence[str], *, full_data: bool) -> tuple[list[bytes], list[str]]:
         """Return the last known data of ``paths``, and the paths for which only the preview is known."""

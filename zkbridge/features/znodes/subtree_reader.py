@@ -12,15 +12,15 @@ During an outage, a request with ``allow_stale`` is answered from `zkbridge.feat
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from itertools import islice
+from typing import Any
 
 import msgspec
 
 from zkbridge.features.znodes.last_known import LastKnownState
 from zkbridge.features.znodes.subtree_order import SubtreeOrder, steps_between
 from zkbridge.mirror.tree import Tree
-from zkbridge.mirror.walk import MAX_PATH_CHARACTERS
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import (
@@ -52,23 +52,20 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
-from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
+from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.error_messages import shorten_path
-from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, MultiRead, Sync
+from zkbridge.zookeeper.requests import Sync
 from zkbridge.zookeeper.session import ZooKeeperError
 
 YIELD_EVERY_ZNODES = 5_000
-ACL_READ_BATCH_SIZE = 50  # The size of an ACL is unknown until it has been read, and can be a megabyte.
+ACL_READ_BATCH_SIZE = 50  # A batch is held in memory, and an ACL can have a megabyte.
 
 MAX_PAGE_BYTES = 1_000_000
 MAX_PAGE_ZNODES = 5_000
 ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
-FULL_DATA_BYTES = 1 << 30  # A read limit that is high enough never to truncate a znode's data.
 TTL_MASK = (1 << 40) - 1  # A TTL znode stores its TTL in the low 40 bits of ephemeralOwner.
-
-# A multiRead is much cheaper than an `exists` for each znode, but also transfers the data.
-MAX_MULTI_READ_DATA_BYTES = 1_024
 
 CATCH_UP_TIMEOUT_SECONDS = 3.0
 COUNT_RECHECK_ZNODES = 1_000  # Before counting, reread this many znodes to see if they are still readable.
@@ -104,73 +101,66 @@ class PageReader:
         Raises:
             CommandError: A read failed.
         """
-        # A packed znode or an error code for each path.
-        results: dict[str, bytes | int] = {}
-        small_paths = await self._select_small(request.paths)
-        batches = [small_paths[span] for span in split_by_path_length(small_paths)]
-        reads = (MultiRead([self._absolute(path) for path in batch], preview=0) for batch in batches)
-        # A server answers the requests of a session in order, so the reads follow the sync.
-        _, *replies = await self._client.read(Sync(self._absolute("/")), *reads)
-        for batch, reply in zip(batches, replies, strict=True):
-            if isinstance(reply, ZooKeeperError):
-                raise _read_failed(reply)
-            results.update(zip(batch, reply.value, strict=True))
-        # Without READ, `exists` returns the Stat before ZooKeeper 3.8.4, and `getACL` does if the bridge has ADMIN.
-        for request_type in (ExistsRequest, GetAclRequest):
-            paths = [path for path in request.paths if results.get(path, errors.NO_AUTH) == errors.NO_AUTH]
-            for path in paths:
+        lengths = list(map(self._tree.get_data_length, request.paths))
+        for path, length in zip(request.paths, lengths, strict=True):
+            if length is None:
                 validate_path(path)
-            replies = await self._client.read(*(request_type(self._absolute(path)) for path in paths))
-            for path, reply in zip(paths, replies, strict=True):
-                if isinstance(reply, ZooKeeperError):
-                    results[path] = reply.code
-                else:
-                    results[path] = reply.value if request_type is ExistsRequest else reply.value[1]
+        await self._client.read(Sync(self._absolute("/")))
+        stats = await self._client.bulk.read_without_data(request.paths, [length or 0 for length in lengths])
+        results = dict(zip(request.paths, stats, strict=True))
+        # Without READ, `exists` returns the Stat before ZooKeeper 3.8.4, and `getACL` does if the bridge has ADMIN.
+        for subject in (Subject.STAT, Subject.ACL):
+            paths = [path for path, result in results.items() if result == errors.NO_AUTH]
+            for path, reply in zip(paths, await self._client.bulk.read(BulkRead(subject, paths)), strict=True):
+                results[path] = reply[1] if isinstance(reply, tuple) else reply
         return Revisions([_to_revision(results[path]) for path in request.paths])
-
-    async def _select_small(self, paths: Sequence[str]) -> Sequence[str]:
-        """Return the paths whose data is expected to be small."""
-        lengths = zip(paths, map(self._tree.get_data_length, paths), strict=True)
-        return [path for path, length in lengths if length is not None and length <= MAX_MULTI_READ_DATA_BYTES]
 
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
         """Read the ACLs if they were requested, and return how many of the items fit into the page."""
+        if not request.acl:
+            return len(items)
+        # This reads all ACLs, unless they are large.
+        paths = [item.path for item in items if not item.deleted]
+        results = await self._client.bulk.read(BulkRead(Subject.ACL, paths, max_bytes=MAX_PAGE_BYTES))
+        replies = {path: result for path, result in zip(paths, results, strict=True) if result is not None}
         acl_bytes = 0
-        for start in range(0, len(items) if request.acl else 0, ACL_READ_BATCH_SIZE):
+        for start in range(0, len(items), ACL_READ_BATCH_SIZE):
             if acl_bytes > MAX_PAGE_BYTES:
                 return start
             batch = items[start : start + ACL_READ_BATCH_SIZE]
-            await self._read_stable_acls(batch, with_data=request.data)
+            await self._read_stable_acls(batch, replies, with_data=request.data)
             acl_bytes += len(msgspec.json.encode([item.acl for item in batch]))
         return len(items)
 
-    async def _read_stable_acls(self, items: Sequence[PageItem], with_data: bool) -> None:
-        """Read the ACLs. If one has changed since the znode's data was read, repeat both reads."""
+    async def _read_stable_acls(self, items: Sequence[PageItem], replies: dict[str, Any], with_data: bool) -> None:
+        """Take the ACLs from ``replies``, or read them. If one has changed since the data was read, reread both."""
         for _ in range(MAX_ACL_READ_ATTEMPTS):
-            items = await self._read_acls([item for item in items if not item.deleted], with_data)
+            items = [item for item in items if not item.deleted]
+            unread = [item.path for item in items if item.path not in replies]
+            replies.update(zip(unread, await self._client.bulk.read(BulkRead(Subject.ACL, unread)), strict=True))
+            items = await self._apply_acls(items, [replies.pop(item.path) for item in items], with_data)
             if not items:
                 return
-            await self._read_data(items, FULL_DATA_BYTES if with_data else 0)
+            await self._read_znodes(items, with_data)
         message = f"The ACL of {items[0].path} changes faster than Zooscope can read it."
         raise CommandError("invalid-state", message, "Try again when the ACL is stable.")
 
-    async def _read_data(self, items: Sequence[PageItem], preview_bytes: int) -> None:
-        """Read up to ``preview_bytes`` of each znode's data, and mark the znodes that are unreadable or deleted."""
+    async def _read_znodes(self, items: Sequence[PageItem], with_data: bool) -> None:
+        """Reread the znodes, and mark those that are unreadable or deleted."""
+        bulk = self._client.bulk
+        paths, lengths = [item.path for item in items], [item.znode.data_length for item in items]
+        if with_data:
+            results = await bulk.read(BulkRead(Subject.VALUE, paths, lengths))
+        else:
+            results = await bulk.read_without_data(paths, lengths)
         unreadable: list[PageItem] = []
-        for span in split_by_path_length([item.path for item in items]):
-            batch = items[span]
-            (reply,) = await self._client.read(
-                MultiRead([self._absolute(item.path) for item in batch], preview=preview_bytes)
-            )
-            if isinstance(reply, ZooKeeperError):
-                raise _read_failed(reply)
-            for item, result in zip(batch, reply.value, strict=True):
-                if isinstance(result, bytes):
-                    item.znode = unpack(result)
-                elif result == errors.NO_AUTH:
-                    unreadable.append(item)
-                else:
-                    item.deleted = True
+        for item, result in zip(items, results, strict=True):
+            if isinstance(result, bytes):
+                item.znode = unpack(result)
+            elif result == errors.NO_AUTH:
+                unreadable.append(item)
+            else:
+                item.deleted = True
         await self._refresh_unreadable(unreadable)
 
     async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
@@ -178,26 +168,25 @@ class PageReader:
 
         Since ZooKeeper 3.8.4, servers also deny access to the Stat of an unreadable znode. The old Stat is then kept.
         """
-        replies = await self._client.read(*(ExistsRequest(self._absolute(item.path)) for item in items))
+        replies = await self._client.bulk.read(BulkRead(Subject.STAT, [item.path for item in items]))
         for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Reply):
-                item.znode = unpack(reply.value, is_unreadable=True)
+            if isinstance(reply, bytes):
+                item.znode = unpack(reply, is_unreadable=True)
                 item.acl = None
-            elif reply.code == errors.NO_AUTH:
+            elif reply == errors.NO_AUTH:
                 item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
                 item.is_stat_withheld = True
                 item.acl = None
             else:
                 item.deleted = True
 
-    async def _read_acls(self, items: Sequence[PageItem], with_data: bool) -> list[PageItem]:
-        """Read the ACLs, and return the items whose ACL has changed since their readability was checked."""
+    async def _apply_acls(self, items: Sequence[PageItem], replies: Sequence[Any], with_data: bool) -> list[PageItem]:
+        """Store the ACLs, and return the items whose ACL has changed since their readability was checked."""
         changed: list[PageItem] = []
         unreadable: list[PageItem] = []
-        replies = await self._client.read(*(GetAclRequest(self._absolute(item.path)) for item in items))
         for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Reply):
-                item.acl, packed = reply.value
+            if isinstance(reply, tuple):
+                item.acl, packed = reply
                 previous = item.znode
                 current = unpack(packed, is_unreadable=previous.is_unreadable)
                 if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
@@ -205,10 +194,8 @@ class PageReader:
                     item.znode = current
                 elif not with_data:  # If data was read, keep the Stat that belongs to that data.
                     item.znode = current
-            elif reply.code == errors.NO_NODE:
+            elif reply == errors.NO_NODE:
                 item.deleted = True
-            elif reply.code != errors.NO_AUTH:
-                raise _read_failed(reply)
             elif not (with_data and item.znode.is_unreadable):
                 # The read permission includes reading the ACL, so this denial means that the data is unreadable too.
                 unreadable.append(item)
@@ -356,7 +343,7 @@ class SubtreeReadCommands(PageReader):
         self._client.require_connection(reading=True)
         server = self._client.session.server
         try:
-            async with asyncio.timeout(CATCH_UP_TIMEOUT_SECONDS):
+            async with self._client.session.deadline(CATCH_UP_TIMEOUT_SECONDS):
                 await self._mirror_catch_up(*paths)
         except TimeoutError:
             raise CommandError(
@@ -386,7 +373,7 @@ class SubtreeReadCommands(PageReader):
             znode = self._tree.get(path)
             if znode is None:
                 continue
-            size_bytes += ZNODE_OVERHEAD_BYTES + len(path) + (znode.data_length if request.data or request.stat else 0)
+            size_bytes += count_page_bytes(path, znode, request)
             if items and (size_bytes > request.bytes or len(items) >= request.znodes):
                 return items, True
             items.append(PageItem(path, znode, mirrored=znode))
@@ -396,7 +383,7 @@ class SubtreeReadCommands(PageReader):
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
         items, has_more = await self._select_page(request)
         if request.data or request.stat:
-            await self._read_data(items, FULL_DATA_BYTES if request.data else 0)
+            await self._read_znodes(items, request.data)
         else:  # The mirror gets no events for these, so their child counts may be outdated.
             await self._refresh_unreadable([item for item in items if item.znode.is_unreadable])
         count = await self._read_page_acls(items, request)
@@ -467,32 +454,12 @@ def validate_page_request(request: ReadSubtreePage) -> None:
         )
 
 
-def split_by_path_length(paths: Sequence[str]) -> Iterator[slice]:
-    """Split ``paths`` into batches that fit into one request."""
-    start = 0
-    remaining_characters = MAX_PATH_CHARACTERS
-    for index, path in enumerate(paths if sum(map(len, paths)) > MAX_PATH_CHARACTERS else ()):
-        remaining_characters -= len(path)
-        if index > start and remaining_characters < 0:
-            yield slice(start, index)
-            start = index
-            remaining_characters = MAX_PATH_CHARACTERS - len(path)
-    if paths:
-        yield slice(start, None)
+def count_page_bytes(path: str, znode: Znode, request: ReadSubtreePage) -> int:
+    return ZNODE_OVERHEAD_BYTES + len(path) + (znode.data_length if request.data else 0)
 
 
 def _to_revision(result: bytes | int) -> RevisionResult:
     if isinstance(result, bytes):
         czxid, _, _, mtime, version, _, aversion, _, _, _, pzxid = STAT.unpack_from(result, -STAT.size)
         return Revision(czxid, version, aversion, mtime, pzxid)
-    if result not in (errors.NO_NODE, errors.NO_AUTH):
-        raise _read_failed(ZooKeeperError(result))
     return "unreadable" if result == errors.NO_AUTH else None
-
-
-def _read_failed(error: ZooKeeperError) -> CommandError:
-    return CommandError(
-        "failed",
-        f"The verification read failed: {errors.format_error_code(error.code)}.",
-        "Check the server logs.",
-    )

@@ -62,6 +62,7 @@ from zkbridge.protocol.classroom import (
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.connection import OnSilence
 from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.requests import AddWatch, CreateRequest, ExistsRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
@@ -151,6 +152,7 @@ class SessionFactory:
             clock,
             timeout_seconds=SESSION_TIMEOUT_SECONDS,
             credentials=self._identity,
+            on_silence=OnSilence.RECONNECT,
             liveness_interval_seconds=SESSION_TICK_SECONDS,
         )
 

@@ -2,7 +2,6 @@
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
-import { ACTION_TIMEOUTS_MS } from "../../api/client";
 import type { ReconfigPreview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
@@ -82,7 +81,6 @@ export class ReconfigDialog extends Dialog {
     send: () =>
       this.services.api.request("POST", "/api/ensemble/reconfig", {
         body: this.draft!.toRequest(),
-        timeoutMs: ACTION_TIMEOUTS_MS["ensemble.reconfig"]!,
       }),
     onSuccess: ({ message }) => {
       this.close();

@@ -9,17 +9,12 @@ from functools import partial
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from tests.support.fake_session import FakeSession, wait_for_requests
 from tests.support.polling import until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
-from zkbridge.mirror.reader import (
-    MAX_REQUESTS_IN_FLIGHT,
-    MIN_REQUESTS_IN_FLIGHT,
-    ROUND_TRIP_SECONDS_PER_REQUEST,
-    get_in_flight_limit,
-)
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
@@ -226,7 +221,7 @@ async def test_replies_from_previous_connection_are_ignored() -> None:
     session.reply()
     session.deliver(session.put("/b", Znode(czxid=3, mzxid=3)))
     await wait_for_requests(session)
-    old_requests = list(session.sent)
+    old_requests, session.sent = session.sent, []
     session.disconnect()
     assert statuses[-1].state == "stale"
     session.put("/b", None)
@@ -378,33 +373,47 @@ async def test_lagging_tree_is_reported_as_catching_up() -> None:
     assert "/a" in tree
 
 
-def test_in_flight_limit_grows_with_round_trip_time() -> None:
-    assert get_in_flight_limit(0.0) == MIN_REQUESTS_IN_FLIGHT
-    assert get_in_flight_limit(0.001) == MIN_REQUESTS_IN_FLIGHT
-    assert get_in_flight_limit(ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_REQUESTS_IN_FLIGHT + 1
-    assert get_in_flight_limit(5 * ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_REQUESTS_IN_FLIGHT + 5
-    assert get_in_flight_limit(1.0) == MAX_REQUESTS_IN_FLIGHT
-
-
-@pytest.mark.parametrize("round_trip_seconds", [0.0, 0.1])
-async def test_requests_in_flight_do_not_exceed_limit(round_trip_seconds: float) -> None:
+@pytest.mark.parametrize("changed_field", ["", "czxid", "mzxid", "aversion"])
+async def test_large_parent_is_downloaded_again_only_if_its_stat_shows_a_change(changed_field: str) -> None:
     session, tree, _, _ = create_mirror()
-    session.round_trip_seconds = round_trip_seconds
-    large = Znode(czxid=2, mzxid=2, data_length=900_000)
-    session.states |= {f"/{n:02}": large for n in range(30)}
-    session.states["/"] = Znode(num_children=30)
+    parent = Znode(czxid=2, mzxid=2, data_length=500_000, data=b"old")
+    session.put("/parent", parent)
     session.connect()
     session.reply()
-    for n in range(30):
-        session.deliver(session.put(f"/{n:02}", Znode(czxid=2, mzxid=3 + n, data_length=900_000)))
+    session.states["/parent"] = replace(parent, data=b"new", **({changed_field: 3} if changed_field else {}))
+    session.toggle("/parent/child")
     await wait_for_requests(session)
-    max_in_flight = 0
-    while session.sent:
-        max_in_flight = max(max_in_flight, len(session.sent))
-        request, callback = session.sent.pop(0)
-        callback(session.build_reply(request), 0)
-    assert max_in_flight == get_in_flight_limit(round_trip_seconds)
-    assert [(tree.get(f"/{n:02}") or Znode()).mzxid for n in range(30)] == [3 + n for n in range(30)]
+    session.reply()
+    assert tree.get("/parent") == replace(session.states["/parent"], data=b"new" if changed_field else b"old")
+
+
+@pytest.mark.parametrize(("attribute", "seconds"), [("round_trip_seconds", 0.3), ("recent_transfer_seconds", 1.6)])
+async def test_lag_that_the_link_explains_counts_as_live(
+    attribute: str, seconds: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Rules about paths are skipped while the mirror is catching up."""
+    session, _, _, statuses = create_mirror()
+    monkeypatch.setattr(FakeSession, "latency_seconds", 2.0)
+    session.connect()
+    session.reply()
+    assert statuses[-1].state == "catching-up"
+    monkeypatch.setattr(FakeSession, attribute, seconds)
+    session.listener.on_error_changed()
+    assert statuses[-1].state == "live"
+
+
+async def test_values_that_arrived_before_a_disconnection_are_returned() -> None:
+    session, _, _, _ = create_mirror()
+    for path in ("/a", "/b"):
+        session.put(path, Znode(czxid=2, mzxid=2, data_length=900_000))
+    session.connect()
+    session.reply()
+    fetch = asyncio.create_task(session.listener.fetch_complete(["/a", "/b"]))
+    for _ in ("sync", "/a"):
+        await wait_for_requests(session)
+        session.reply(1)
+    session.disconnect()
+    assert list(await fetch) == ["/a"]
 
 
 def reply_until_read(session: FakeSession, path: str) -> None:

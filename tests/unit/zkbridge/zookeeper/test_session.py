@@ -31,9 +31,10 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.zookeeper import session as session_module
-from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_NODE
-from zkbridge.zookeeper.requests import Sync
+from zkbridge.zookeeper.connection import OnSilence, WireConnection
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_NODE, THROTTLED_OP
+from zkbridge.zookeeper.multi_read import send_with_retries
+from zkbridge.zookeeper.requests import SetDataRequest, Sync
 from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SECONDS, Session
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
@@ -112,17 +113,81 @@ async def test_request_fails_with_connection_loss_if_disconnected() -> None:
     assert errors == [CONNECTION_LOSS]
 
 
-async def test_silent_server_is_dropped_after_a_third_of_the_session_timeout() -> None:
-    async with fake_server(never_respond) as port:
-        connection = await open_connection(port)
-        errors: list[int] = []
-        connection.send(Sync("/"), lambda value, error: errors.append(error))
-        for _ in range(7):
-            connection.check_liveness(0.25, 6.0)
-        assert not connection.close_reason.done()
+def connect_to_nothing() -> WireConnection:
+    connection = WireConnection(clock, lambda event: None)
+    connection.connection_made(FakeTransport())
+    connection.data_received(CONNECT_RESPONSE)
+    return connection
+
+
+@pytest.mark.parametrize(
+    ("on_silence", "timeout_seconds", "upload_bytes", "expected_seconds"),
+    [
+        (OnSilence.RECONNECT, 6, 0, (2, 2)),
+        (OnSilence.WAIT, 6, 0, (2, 4)),
+        (OnSilence.WAIT, 15, 0, (2, 10)),
+        (OnSilence.WAIT, 6, 800_000, (10, 12)),
+    ],
+)
+async def test_silence_is_shown_before_the_connection_is_dropped(
+    on_silence: OnSilence, timeout_seconds: int, upload_bytes: int, expected_seconds: tuple[int, int]
+) -> None:
+    connection = connect_to_nothing()
+    errors: list[int] = []
+    connection.send(SetDataRequest("/a", bytes(upload_bytes), -1), lambda value, error: errors.append(error))
+    silences = [False]
+    while not connection.close_reason.done():
+        connection.check_liveness(0.25, timeout_seconds, on_silence)
+        silences.append(connection.is_silent)
+    assert (silences.index(True) / 4, (len(silences) - 1) / 4) == expected_seconds
+    assert errors == [CONNECTION_LOSS]
+
+
+@pytest.mark.parametrize(
+    ("start", "chunk", "is_transfer"),
+    [
+        (framed(reply_frame(1)[4:] + bytes(100_000))[:20], bytes(100), True),
+        (b"", event_frame("/" + "a" * 10_000, EventType.DELETED), False),
+    ],
+    ids=["long reply", "mass deletion"],
+)
+async def test_busy_link_keeps_the_connection(start: bytes, chunk: bytes, is_transfer: bool) -> None:
+    connection = connect_to_nothing()
+    connection.send(Sync("/"), lambda value, error: None)
+    connection.data_received(start)
+    for _ in range(100):
+        connection.data_received(chunk)
         connection.check_liveness(0.25, 6.0)
-        assert connection.close_reason.done()
-        assert errors == [CONNECTION_LOSS]
+    assert not connection.close_reason.done()
+    assert bool(connection.recent_transfer_seconds) == is_transfer
+
+
+async def test_deadline_expires_only_after_a_transfer_has_stopped() -> None:
+    session = Session(parse_connect_string("host"), clock)
+
+    async def transfer_and_stall() -> None:
+        async with session.deadline(1):
+            for _ in range(40):
+                await asyncio.sleep(0.25)
+                session.traffic.transfer_seconds += 0.25
+            await asyncio.sleep(3)
+
+    with pytest.raises(TimeoutError):
+        await transfer_and_stall()
+    assert session.traffic.transfer_seconds == 10
+
+
+async def test_throttled_read_waits_before_it_is_resent() -> None:
+    times: list[float] = []
+    errors = asyncio.Queue[int]()
+
+    def send_all(requests: list) -> None:
+        times.append(time.monotonic())
+        requests[0][1](None, THROTTLED_OP if len(times) < 4 else 0)
+
+    send_with_retries(send_all, [(Sync("/"), lambda value, error: errors.put_nowait(error))])
+    assert await errors.get() == 0
+    assert times[-1] - times[0] >= 0.3
 
 
 async def test_idle_connection_is_dropped_only_after_unanswered_ping() -> None:
@@ -132,8 +197,8 @@ async def test_idle_connection_is_dropped_only_after_unanswered_ping() -> None:
         while not connection.close_reason.done():
             connection.check_liveness(0.25, 6.0)
             ticks += 1
-        # The ping is sent after a sixth of the session timeout, and times out after another third.
-        assert 0.25 * ticks == 6.0 / 6 + 6.0 / 3
+        # The ping is sent after a sixth of the session timeout, and times out after another two thirds.
+        assert 0.25 * ticks == 6.0 / 6 + 6.0 * 2 / 3
 
 
 async def test_closing_before_the_handshake_logs_nothing(caplog: pytest.LogCaptureFixture) -> None:
@@ -142,9 +207,7 @@ async def test_closing_before_the_handshake_logs_nothing(caplog: pytest.LogCaptu
 
 
 async def test_request_timeout_is_measured_from_the_previous_reply() -> None:
-    connection = WireConnection(clock, lambda event: None)
-    connection.connection_made(FakeTransport())
-    connection.data_received(CONNECT_RESPONSE)
+    connection = connect_to_nothing()
     for _ in range(3):
         connection.send(Sync("/"), lambda value, error: None)
     for xid in (1, 2, 3):
@@ -155,9 +218,7 @@ async def test_request_timeout_is_measured_from_the_previous_reply() -> None:
 
 async def test_server_that_sends_only_events_is_dropped_before_session_expires() -> None:
     """If only the packets sent to the server are lost, events keep arriving while the session is about to expire."""
-    connection = WireConnection(clock, lambda event: None)
-    connection.connection_made(FakeTransport())
-    connection.data_received(CONNECT_RESPONSE)
+    connection = connect_to_nothing()
     connection.check_liveness(1.9, 6.0)
     connection.send(Sync("/"), lambda value, error: None)
     for _ in range(15):
@@ -172,9 +233,7 @@ async def test_server_that_sends_only_events_is_dropped_before_session_expires()
 
 async def test_latency_reflects_the_last_reply_or_the_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 10.0
-    connection = WireConnection(clock, lambda event: None)
-    connection.connection_made(FakeTransport())
-    connection.data_received(CONNECT_RESPONSE)
+    connection = connect_to_nothing()
     with monkeypatch.context() as patched:
         patched.setattr(asyncio.get_running_loop(), "time", lambda: now)
         assert connection.latency_seconds == 0

@@ -1,26 +1,26 @@
-"""Send the reads of on-demand mode within a budget, and keep slow requests off the bridge's own session."""
+"""Send the reads of on-demand mode at a limited rate, and keep slow requests off the bridge's own session."""
 
 from __future__ import annotations
 
 import asyncio
 import heapq
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
-from itertools import chain, islice
+from itertools import islice
 from typing import Any
 
 from zkbridge.features.znodes.subtree_order import SORT_RUN_SIZE
-from zkbridge.features.znodes.subtree_reader import split_by_path_length
 from zkbridge.model.znode import Znode, unpack
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.runtime.connection import Connection
-from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.bulk_read import BulkRead, Share, Subject
+from zkbridge.zookeeper.command_client import CommandClient, Reply, explain_failed_read
 from zkbridge.zookeeper.error_messages import shorten_path
-from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE, REPLY_TOO_LARGE, UNIMPLEMENTED, format_error_code
-from zkbridge.zookeeper.requests import ExistsRequest, MultiRead, Sync, ZooKeeperRequest
+from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE, UNIMPLEMENTED
+from zkbridge.zookeeper.requests import Sync, ZooKeeperRequest
 from zkbridge.zookeeper.scan_reads import Throttle
-from zkbridge.zookeeper.session import Session, ZooKeeperError
+from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.temporary_session import connect_temporarily
 
 VIEWER_READS_PER_SECOND = 2_000
@@ -31,24 +31,22 @@ MANY_CHILDREN = 100_000
 # This many names take about 400 MB.
 MAX_LISTED_CHILDREN = 5_000_000
 
-# Even this many values of the default maximum size fit into one reply.
-MAX_PATHS_PER_REQUEST = 250
 MAX_FAILED_LISTINGS = 1_000
 
-# The longest that servers grant by default. A server may then be silent for a third of it while it builds a reply.
+# The longest that servers grant by default. A server may then be silent for two thirds of it while it builds a reply.
 SEPARATE_SESSION_TIMEOUT_SECONDS = 40.0
 REPLY_TIMEOUT_SECONDS = 30.0
 
 
 class Reader:
-    """Read znodes within one budget, which all callers share. Every method can raise `CommandError`.
+    """Read znodes within one rate limit, which all callers share. Every method can raise `CommandError`.
 
     Attributes:
-        client: A client whose reads count toward the budget while on-demand mode is active.
+        client: A client whose reads count toward the limit while on-demand mode is active.
     """
 
-    def __init__(self, connection: Connection, reads_per_second: float) -> None:
-        self.client = connection.client.paced_by(self._wait_for_budget)
+    def __init__(self, connection: Connection, reads_per_second: float, share: Share = Share.COMMON) -> None:
+        self.client = connection.client.paced_by(self, share)
         self.to_absolute = connection.session.hosts.to_absolute
         self._connection = connection
         self._throttle = Throttle(reads_per_second=reads_per_second)
@@ -56,12 +54,12 @@ class Reader:
         # Listing one of these may be what broke the connection, so it is not tried on the bridge's session again.
         self._failed_listings: deque[int] = deque(maxlen=MAX_FAILED_LISTINGS)
 
-    async def _wait_for_budget(self, read_count: int) -> None:
+    async def wait(self, read_count: int) -> None:
         if self._connection.mirror.on_demand is not None:
             await self._throttle.wait(read_count)
 
     def count_bytes(self, size_bytes: int) -> None:
-        """Charge the budget for data whose size was not known before it was read."""
+        """Count data whose size was not known before it was read."""
         if self._connection.mirror.on_demand is not None:
             self._throttle.add_bytes(size_bytes)
 
@@ -70,14 +68,9 @@ class Reader:
 
     async def read_stats(self, paths: Sequence[Path]) -> list[Znode | None]:
         """Return each znode without its data, or None if it is missing. Before 3.8.4, all appear to be readable."""
-        results = await send(self.client, [ExistsRequest(self.to_absolute(path)) for path in paths])
+        results = await self.client.bulk.read(BulkRead(Subject.STAT, paths))
         denied = Znode(is_unreadable=True)
         return [unpack(stat) if isinstance(stat, bytes) else denied if stat == NO_AUTH else None for stat in results]
-
-    async def read_data(self, paths: Sequence[Path], preview_bytes: int) -> list[bytes | int]:
-        """Return a packed znode, `NO_NODE` or `NO_AUTH` for each path. The server sends whole values regardless."""
-        replies = await send(self.client, [MultiRead(batch, preview=preview_bytes) for batch in self._split(paths)])
-        return list(chain.from_iterable(replies))
 
     async def list_children(self, counts: dict[Path, int]) -> dict[Path, list[str] | None]:
         """Return the sorted names under each path, or None if its ACL forbids that.
@@ -91,8 +84,8 @@ class Reader:
         if short:
             self.client.require_connection(reading=True)
             try:
-                replies = await send(self.client, [MultiRead(children=batch) for batch in self._split(short)])
-                results = dict(zip(short, chain.from_iterable(replies), strict=True))
+                read = BulkRead(Subject.CHILDREN, short, [counts[path] for path in short])
+                results = dict(zip(short, await self.client.bulk.read(read), strict=True))
             except CommandError as error:
                 self._failed_listings.extend(map(hash, short))
                 if error.info.code != "too-large":
@@ -102,7 +95,6 @@ class Reader:
         listings: dict[Path, list[str] | None] = {}
         for path, result in results.items():
             names = [] if isinstance(result, int) else result
-            self.count_bytes(sum(map(len, names)))
             listings[path] = None if result == NO_AUTH else await sort_names(names)
         return listings
 
@@ -114,7 +106,7 @@ class Reader:
         async with self.open_separate_session() as client:
             for path, count in counts.items():
                 try:
-                    ((results[path],),) = await send(client, [MultiRead(children=[self.to_absolute(path)])])
+                    (results[path],) = await client.bulk.read(BulkRead(Subject.CHILDREN, [path], [count]))
                 except CommandError as error:
                     raise cannot_list_error(path, count, error.info.message) from None
                 if hash(path) in self._failed_listings:
@@ -142,34 +134,24 @@ class Reader:
                 reason = f" {session.error.message}" if session.error else ""
                 raise CommandError("not-live", f"Cannot open a second session.{reason}", "Try again in a few seconds.")
             connection.report_probe_session()
-            client = self.client.with_session(session).paced_by(self._wait_for_budget)
+            client = self.client.with_session(session).paced_by(self)
             await _sync(client)
             yield client
 
-    def _split(self, paths: Sequence[Path]) -> Iterable[Sequence[Path]]:
-        if self.client.session.hosts.chroot:
-            paths = [self.to_absolute(path) for path in paths]
-        for start in range(0, len(paths), MAX_PATHS_PER_REQUEST):
-            batch = paths[start : start + MAX_PATHS_PER_REQUEST]
-            yield from (batch[span] for span in split_by_path_length(batch))
 
-
-async def send(client: CommandClient, requests: Sequence[ZooKeeperRequest]) -> list[Any]:
-    """Return the value of each reply, or `NO_NODE`, `NO_AUTH` or `UNIMPLEMENTED`. Raise for any other error."""
-    replies = await client.read(*requests, timeout_seconds=REPLY_TIMEOUT_SECONDS) if requests else []
-    for request, reply in zip(requests, replies, strict=True):
-        if isinstance(reply, ZooKeeperError) and reply.code == UNIMPLEMENTED and isinstance(request, MultiRead):
-            message = f"{client.session.server} is older than Zooscope assumed, and has closed the connection."
-            raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
-        if isinstance(reply, ZooKeeperError) and reply.code not in (NO_NODE, NO_AUTH, UNIMPLEMENTED):
-            message = f"A read from {client.session.server} failed with {format_error_code(reply.code)}."
-            raise CommandError("too-large" if reply.code == REPLY_TOO_LARGE else "failed", message)
-    return [reply.value if isinstance(reply, Reply) else reply.code for reply in replies]
+async def send(client: CommandClient, request: ZooKeeperRequest) -> Any:
+    """Return the value of the reply, or `NO_NODE`, `NO_AUTH` or `UNIMPLEMENTED`. Raise for any other error."""
+    (reply,) = await client.read(request, timeout_seconds=REPLY_TIMEOUT_SECONDS)
+    if isinstance(reply, Reply):
+        return reply.value
+    if reply.code not in (NO_NODE, NO_AUTH, UNIMPLEMENTED):
+        raise explain_failed_read(client.session.server, reply.code)
+    return reply.code
 
 
 async def _sync(client: CommandClient) -> None:
     if not client.session.read_only:  # A read-only server would reject it.
-        await send(client, [Sync("/")])
+        await send(client, Sync("/"))
 
 
 async def sort_names(names: list[str], key: Callable[[str], Any] | None = None) -> list[str]:

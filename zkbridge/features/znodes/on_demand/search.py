@@ -8,10 +8,11 @@ from collections.abc import AsyncIterator, Sequence
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.features.znodes.on_demand.walk import StreamingWalk, WalkEntry
 from zkbridge.features.znodes.search import MAX_OMITTED_COUNT, Match, Query, match_data, match_paths
-from zkbridge.features.znodes.search_query import FULL_DATA_BYTES, READ_DEADLINE_SECONDS, compile_queries
+from zkbridge.features.znodes.search_query import READ_DEADLINE_SECONDS, compile_queries
 from zkbridge.model.znode import STAT, displayed_kind, length_of, unpack
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.search import ReadSearch, Search, SearchHit, SearchResult, SearchResults
+from zkbridge.zookeeper.bulk_read import WHOLE_VALUE_BYTES
 
 
 class WalkingSearch:
@@ -53,7 +54,7 @@ class WalkingSearch:
 
     async def read(self, request: ReadSearch) -> SearchResults:
         queries = compile_queries(request)
-        read_bytes = FULL_DATA_BYTES if request.full_data else self._preview_bytes
+        read_bytes = WHOLE_VALUE_BYTES if request.full_data else self._preview_bytes
         walk = StreamingWalk(self._reader, "/", preview_bytes=read_bytes, on_many_children="skip")
         hits: dict[Query, list[SearchHit]] = {query: [] for query in queries}
         partial_count = unreadable_count = 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -13,12 +13,10 @@ from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.features.znodes.on_demand.walk import StreamingWalk, WalkEntry, count_levels
 from zkbridge.features.znodes.subtree_reader import (
-    FULL_DATA_BYTES,
-    MAX_MULTI_READ_DATA_BYTES,
-    ZNODE_OVERHEAD_BYTES,
     PageItem,
     PageReader,
     SubtreeTotals,
+    count_page_bytes,
     validate_page_request,
 )
 from zkbridge.mirror.tree import Tree
@@ -29,10 +27,9 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.editing import CountSubtree, ReadRevisions, ReadSubtreePage, Revisions, SubtreeCount, SubtreePage
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.zookeeper.bulk_read import WHOLE_VALUE_BYTES
 
 MAX_COUNT_SECONDS = 15.0
-
-ZNODES_PER_SIZE_SAMPLE = 20
 
 # A walk waits this long for the request of its next page. A later request lists the cursor's ancestors again.
 PAUSED_WALK_TTL_SECONDS = 30.0
@@ -66,12 +63,6 @@ class OnDemandSubtrees(PageReader):
     async def read_revisions(self, request: ReadRevisions) -> Revisions:
         self._on_job_step()
         return await super().read_revisions(request)
-
-    async def _select_small(self, paths: Sequence[str]) -> Sequence[str]:
-        for path in paths:
-            validate_path(path)
-        sample = await self._reader.read_stats(paths[::ZNODES_PER_SIZE_SAMPLE])
-        return paths if all(znode is None or znode.data_length <= MAX_MULTI_READ_DATA_BYTES for znode in sample) else ()
 
     async def count(self, request: CountSubtree) -> SubtreeCount:
         """Count a subtree. A dialog does that unasked, so it stops before it would have to list many children."""
@@ -119,7 +110,7 @@ class OnDemandSubtrees(PageReader):
             after=request.after,
             children_first=request.children_first,
             depth=None if request.children_first else request.depth,
-            preview_bytes=FULL_DATA_BYTES if request.data else 0,
+            preview_bytes=WHOLE_VALUE_BYTES if request.data else 0,
             on_many_children="list" if request.list_all else "fail",
         )
 
@@ -148,8 +139,7 @@ async def _fill_page(request: ReadSubtreePage, walk: StreamingWalk, unsent: dequ
             continue
         path, packed, is_unreadable = unsent[0]
         znode = unpack(packed, is_unreadable=is_unreadable)
-        # Values count even if they are not wanted, because the server sends them, and that takes time.
-        size_bytes += ZNODE_OVERHEAD_BYTES + len(path) + znode.data_length
+        size_bytes += count_page_bytes(path, znode, request)
         if items and (size_bytes > request.bytes or len(items) >= request.znodes):
             break
         items.append(PageItem(path, znode))

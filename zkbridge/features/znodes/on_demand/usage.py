@@ -19,10 +19,11 @@ from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.status import ON_DEMAND
 from zkbridge.protocol.usage import ReadUsage, SubtreeUsage, Usage, UsageScan
 from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.error_messages import shorten_path
 from zkbridge.zookeeper.errors import UNIMPLEMENTED
-from zkbridge.zookeeper.requests import GetAllChildrenNumber, MultiRead
+from zkbridge.zookeeper.requests import GetAllChildrenNumber
 
 MAX_SCAN_SECONDS = 30.0
 MAX_CALLS = 200
@@ -85,7 +86,7 @@ class _Descent:
         if has_hidden_znodes or self._call_count >= MAX_CALLS or not self._has_time:
             return None
         started_at = time.monotonic()
-        (result,) = await send(self._client, [GetAllChildrenNumber(self._reader.to_absolute(path))])
+        result = await send(self._client, GetAllChildrenNumber(self._reader.to_absolute(path)))
         if result == UNIMPLEMENTED:
             return None
         duration_seconds = time.monotonic() - started_at
@@ -125,7 +126,7 @@ class _Descent:
         """Return the child count of each child that has children, and whether all children were examined."""
         if child_count > reading.MANY_CHILDREN or not self._has_time:
             return {}, False
-        ((names,),) = await send(self._client, [MultiRead(children=[self._reader.to_absolute(path)])])
+        (names,) = await self._client.bulk.read(BulkRead(Subject.CHILDREN, [path], [child_count]))
         if isinstance(names, int):
             return {}, False
         parents: dict[Path, int] = {}

@@ -26,6 +26,7 @@ from zkbridge.protocol import znodes as messages
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import Topic
+from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.errors import NO_AUTH
 
 # Any other order would need the Stat of every child.
@@ -99,13 +100,16 @@ class View:
         if stat is None or stat.is_unreadable:
             self._data_version = None
             return stat
-        version = (self._reader.client.session.generation, stat.czxid, stat.mzxid, stat.aversion)
+        shows_data = any(topic.name == "znode" for topic in self.topics.values())
+        version = (self._reader.client.session.generation, stat.czxid, stat.mzxid, stat.aversion, shows_data)
         if self._znode is not None and version == self._data_version:
             cached = self._znode
             return replace(stat, data=cached.data, is_null=cached.is_null, is_unreadable=cached.is_unreadable)
-        # Even a list of children needs this read, because a Stat does not show that access has been revoked.
-        (result,) = await self._reader.read_data([self._path], MAX_PREVIEW_BYTES)
-        self._reader.count_bytes(stat.data_length)
+        bulk, paths, lengths = self._reader.client.bulk, [self._path], [stat.data_length]
+        if shows_data:
+            (result,) = await bulk.read(BulkRead(Subject.VALUE, paths, lengths, preview_bytes=MAX_PREVIEW_BYTES))
+        else:  # A Stat does not show that access has been revoked.
+            (result,) = await bulk.read_without_data(paths, lengths)
         self._data_version = version
         if isinstance(result, bytes):
             return unpack(result)

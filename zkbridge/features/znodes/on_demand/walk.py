@@ -15,13 +15,11 @@ from typing import Literal, NamedTuple
 from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.features.znodes.subtree_order import steps_between
-from zkbridge.mirror.walk import GROWTH_FACTOR, TARGET_REPLY_BYTES
 from zkbridge.model.znode import LENGTH_AND_CHILD_COUNT, PackedZnode, join, name_of, pack, parent_of
 from zkbridge.protocol.base import CommandError, Path
+from zkbridge.zookeeper.bulk_read import Cursor
 from zkbridge.zookeeper.error_messages import shorten_path
 from zkbridge.zookeeper.errors import NO_AUTH
-
-MAX_STEP_ZNODES = 4_000
 
 # A path, its znode, and whether that is unreadable. A named tuple would take longer to build than a znode to read.
 WalkEntry = tuple[Path, PackedZnode, bool]
@@ -81,10 +79,9 @@ class StreamingWalk:
         self._after = after
         self._children_first = children_first
         self._depth = depth
-        self._preview_bytes = preview_bytes
         self._on_many_children = on_many_children
         self._queue: deque[_Part] | None = None
-        self._step_znodes = GROWTH_FACTOR
+        self._values = Cursor(reader.client.bulk, preview_bytes)
         self._generation = reader.client.session.generation
 
     @property
@@ -98,7 +95,7 @@ class StreamingWalk:
             self._queue = deque(await self._start())
         queue = self._queue
         front = []
-        capacity = self._step_znodes
+        capacity = self._values.step_count
         while queue and capacity > 0:
             part = queue.popleft()
             front.append(part)
@@ -130,7 +127,8 @@ class StreamingWalk:
                 continue
             # An ancestor of the cursor was readable, but the cursor itself need not have been.
             if not name:
-                self.is_cursor_unreadable = await self._reader.read_data([path], 0) == [NO_AUTH]
+                results = await self._reader.client.bulk.read_without_data([path], [znode.data_length])
+                self.is_cursor_unreadable = results == [NO_AUTH]
             if name or (znode.num_children and not self.is_cursor_unreadable):
                 parts.append(_Unlisted(path, znode.num_children, name))
             if self._children_first:
@@ -166,17 +164,16 @@ class StreamingWalk:
         return _Unread(part.path, names, self._descends(count_levels(self._root, part.path) + 1))
 
     async def _read(self, front: list[list[WalkEntry] | _Unread]) -> list[_Part]:
-        # Sizes are not known in advance, so the reads of each parent start small, and a step follows the last one.
         paths: list[Path] = []
         counts = []
         for part in front:
             before = len(paths)
             if isinstance(part, _Unread):
-                limit = min(GROWTH_FACTOR * max(1, part.start), self._step_znodes - before)
+                limit = self._values.step_count - before
                 prefix = join(part.parent, "")
                 paths += [prefix + name for name in part.names[part.start : part.start + limit]]
             counts.append(len(paths) - before)
-        results = await self._reader.read_data(paths, self._preview_bytes)
+        results = await self._values.read(paths)
         unreadable = {}
         if NO_AUTH in results:
             denied = [path for path, result in zip(paths, results, strict=True) if result == NO_AUTH]
@@ -184,47 +181,43 @@ class StreamingWalk:
             unreadable = {path: pack(znode) for path, znode in stats if znode is not None}
 
         parts: list[_Part] = []
-        size_bytes = sum(map(len, paths))
         remaining = zip(paths, results, strict=True)
         for part, count in zip(front, counts, strict=True):
             if isinstance(part, list):
                 parts.append(part)
                 continue
-            size_bytes += self._add_results(parts, islice(remaining, count), unreadable, descends=part.descends)
+            self._add_results(parts, islice(remaining, count), unreadable, descends=part.descends)
             if part.start + count < len(part.names):
                 parts.append(part._replace(start=part.start + count))
-        if paths:
-            self._reader.count_bytes(size_bytes)
-            fitting_count = max(1, len(paths) * TARGET_REPLY_BYTES // size_bytes)
-            self._step_znodes = min(MAX_STEP_ZNODES, GROWTH_FACTOR * self._step_znodes, fitting_count)
         return [part for part in parts if part]
 
     def _add_results(
         self,
         parts: list[_Part],
-        results: Iterator[tuple[Path, bytes | int]],
+        results: Iterator[tuple[Path, bytes | int | None]],
         unreadable: dict[Path, PackedZnode],
         *,
         descends: bool,
-    ) -> int:
-        """Append siblings to ``parts``, and return the size of their data in bytes. This is the hot loop."""
+    ) -> None:
+        """Append siblings to ``parts``. This is the hot loop."""
         unpack, offset = LENGTH_AND_CHILD_COUNT.unpack_from, -LENGTH_AND_CHILD_COUNT.size
-        size_bytes = 0
         run: list[WalkEntry] = []
         for path, packed in results:
+            if packed is None:  # It did not fit into this step.
+                parts += (run, _Unread(parent_of(path), [name_of(path)], descends))
+                run = []
+                continue
             if isinstance(packed, int):
                 if path in unreadable:
                     run.append((path, unreadable[path], True))
                 continue
-            length, child_count = unpack(packed, offset)
-            size_bytes += length
+            _, child_count = unpack(packed, offset)
             run.append((path, packed, False))
             if child_count and descends:
                 self.discovered_count += child_count
                 parts += (run, _Unlisted(path, child_count))
                 run = [run.pop()] if self._children_first else []
         parts.append(run)
-        return max(0, size_bytes)  # Null data has the length -1.
 
 
 def count_levels(root: Path, path: Path) -> int:

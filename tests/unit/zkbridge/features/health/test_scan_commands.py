@@ -93,7 +93,7 @@ async def test_throttle_limits_reads_and_bytes_without_bursts() -> None:
 
     throttle = Throttle(lambda: now_seconds, sleep)
     await throttle.wait(MAX_READS_PER_SECOND)
-    await throttle.wait(1, 2 * MAX_BYTES_PER_SECOND)
+    throttle.add_bytes(2 * MAX_BYTES_PER_SECOND)
     await throttle.wait(1)
     assert now_seconds == 3
     now_seconds = 100

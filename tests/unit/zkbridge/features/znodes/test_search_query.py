@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.fake_session import FakeSession
+from tests.support.fake_session import AnsweringSession
 from zkbridge.features.znodes import search_query
 from zkbridge.features.znodes.search_query import SearchCommand
 from zkbridge.mirror.tree import FreshTree, Tree
@@ -15,9 +15,7 @@ from zkbridge.model.znode import PackedZnode, Znode, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.search import ReadSearch, SearchResults
 from zkbridge.runtime.command_helpers import parse_params
-from zkbridge.zookeeper.command_client import Reply
-from zkbridge.zookeeper.errors import NO_AUTH
-from zkbridge.zookeeper.requests import MultiRead
+from zkbridge.zookeeper.bulk_read import BulkReader, ReadBudget
 
 PREVIEW_BYTES = 64
 
@@ -33,19 +31,15 @@ class FakeClient:
     """A client that serves `DATA` but denies access to /secret, as if that znode's ACL had just changed."""
 
     def __init__(self) -> None:
-        self.session = FakeSession()
-        self.read_paths: list[str] = []
-
-    async def read(self, request: MultiRead) -> list[Reply]:
-        self.read_paths += request.data
-        return [Reply([self._result(path, request.preview) for path in request.data], 1)]
-
-    def _result(self, path: str, preview: int) -> PackedZnode | int:
-        return NO_AUTH if path == "/secret" else packed(path, preview)
+        session = AnsweringSession({})
+        session.states |= {path: Znode(1, data=data, data_length=len(data)) for path, data in DATA.items()}
+        session.unreadable.add("/secret")
+        self.bulk = BulkReader(session, ReadBudget())
+        self.read_paths = session.downloaded
 
 
-def packed(path: str, preview: int = PREVIEW_BYTES) -> PackedZnode:
-    return pack(Znode(1, data=DATA[path][:preview], data_length=len(DATA[path])))
+def packed(path: str) -> PackedZnode:
+    return pack(Znode(1, data=DATA[path][:PREVIEW_BYTES], data_length=len(DATA[path])))
 
 
 async def catch_up() -> None: ...
@@ -69,6 +63,11 @@ async def test_search_covers_names_and_currently_readable_data() -> None:
     assert "/long" not in client.read_paths
 
 
+async def test_large_value_is_not_downloaded_for_a_match_in_its_preview() -> None:
+    assert hit_locations(await search(client := FakeClient(), q="xxx")) == [("data", "/long")]
+    assert client.read_paths == []
+
+
 async def test_full_data_option_searches_beyond_the_preview() -> None:
     results = await search(FakeClient(), q="orders", full_data=True)
     assert hit_locations(results)[1:] == [("data", "/limits"), ("data", "/long")]
@@ -78,7 +77,7 @@ async def test_full_data_option_searches_beyond_the_preview() -> None:
 
 async def test_znodes_left_unread_at_the_deadline_count_as_partially_searched(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_query, "READ_DEADLINE_SECONDS", -1.0)
-    monkeypatch.setattr(search_query, "READ_BATCH_BYTES", 1)
+    monkeypatch.setattr(search_query, "MATCH_BATCH_BYTES", 1)
     results = await search(FakeClient(), q="orders", full_data=True)
     assert hit_locations(results) == [("name", "/orders"), ("data", "/limits")]
     assert results.partial_count == 1

@@ -1,0 +1,46 @@
+"""Test the estimate of the watch events that a server has queued."""
+
+from __future__ import annotations
+
+import pytest
+
+from zkbridge.zookeeper.event_backlog import EVENT_OVERHEAD_BYTES, EventBacklog
+
+START_ZXID = 0x1_0000_0001
+
+
+def receive(*spans: tuple[int, int]) -> tuple[EventBacklog, int]:
+    """Receive events of 1 kB. Each span has a number of transactions and of events, and ends with a reply."""
+    backlog, zxid = EventBacklog(), START_ZXID
+    backlog.add_reply(zxid)
+    for transaction_count, event_count in spans:
+        for _ in range(event_count):
+            backlog.add_event(1_000 - EVENT_OVERHEAD_BYTES)
+        zxid += transaction_count
+        backlog.add_reply(zxid)
+    return backlog, zxid
+
+
+@pytest.mark.parametrize(
+    ("spans", "expected_bytes"),
+    [
+        pytest.param([(10, 10), (10, 10)], 1_000_000, id="one event each"),
+        pytest.param([(10, 500), (10, 500)], 50_000_000, id="multi"),
+        pytest.param([(10, 0), (10, 0)], 0, id="outside the chroot"),
+        pytest.param([(10, 10), (1, 20_000)], 1_000_000, id="after one mass deletion"),
+        pytest.param([(10, 0), (0, 100)], 900_000, id="burst before any reply"),
+    ],
+)
+def test_estimate_follows_the_unanswered_transactions(spans: list[tuple[int, int]], expected_bytes: int) -> None:
+    backlog, zxid = receive(*spans)
+    assert backlog.estimate_bytes(zxid + 1_000) == expected_bytes
+
+
+def test_new_epoch_is_no_backlog() -> None:
+    backlog, _ = receive((10, 10), (10, 10))
+    assert backlog.estimate_bytes(0x2_0000_0003) == 3_000
+
+
+def test_events_ahead_of_a_reply_count_without_a_zxid() -> None:
+    backlog, _ = receive((0, 100))
+    assert backlog.estimate_bytes(0) == 100_000
