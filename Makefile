@@ -24,7 +24,7 @@ DIST := static/dist/.zooscope
 .PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention
 .PHONY: test test-integration test-integration-3.9 test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
-.PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox
+.PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox test-overhead
 .DELETE_ON_ERROR:
 
 help:
@@ -60,6 +60,7 @@ help:
 	@echo "  make test-application-faults"
 	@echo "                          Compare Zooscope's reports with injected faults in real Patroni, Kafka and Solr; needs micromamba"
 	@echo "                            FAULTS=20 (per application) SEED=7 ONLY=kill:two:75 APPLICATIONS=kafka JOBS=3"
+	@echo "  make test-overhead      Check that large values and slow links do not make Zooscope hurt the servers: SEED=7 ONLY=learner"
 	@echo "  make test-endurance     Check that Zooscope and its pages stop growing beside a busy cluster: SECONDS=1800 RATE=100 SEED=7"
 	@echo "  make test-release       Test the release artifacts and deployment files with the real tools; needs micromamba and root"
 	@echo "  make coverage           Measure the coverage of both tiers of the Python tests, including their subprocesses"
@@ -215,6 +216,9 @@ test-application-faults: .venv/.zooscope-test .venv/.java .venv/.javac .venv/.pa
 test-endurance: NEEDS += chromium
 test-endurance: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
 	.venv/bin/python -m tests.long.endurance $(if $(SECONDS),--seconds $(SECONDS)) $(if $(RATE),--rate $(RATE)) $(if $(SEED),--seed $(SEED))
+
+test-overhead: .venv/.classes .venv/.zookeeper-3.9 $(DIST)
+	SEED=$(SEED) .venv/bin/python -m pytest --capture=no --verbosity=1 --tb=short tests/long/overhead $(if $(ONLY),-k '$(ONLY)')
 
 test-plans: .venv/.zooscope-test .venv/.java $(DIST)
 	PLANS=$(or $(PLANS),1000) SEED=$(SEED) .venv/bin/python -m pytest --capture=no --timeout=0 tests/integration/dashboard/test_plans.py

@@ -219,10 +219,10 @@ class RunningEnsemble(ManagedService):
                     return line.removeprefix("Mode: ")
         return ""
 
-    def four_letter_word(self, word: str) -> str:
-        """Return the concatenated responses of all servers to a four-letter word."""
+    def four_letter_word(self, word: str, server: str = "") -> str:
+        """Return the response of one server to a four-letter word, or the concatenated responses of all."""
         responses = b""
-        for ports in self.plan.ports:
+        for ports in [self.plan.ports[int(server) - 1]] if server else self.plan.ports:
             with socket.create_connection((HOST, ports.client), TIMEOUT_SECONDS) as connection:
                 connection.sendall(word.encode())
                 responses += b"".join(iter(lambda connection=connection: connection.recv(65_536), b""))  # type: ignore[misc]

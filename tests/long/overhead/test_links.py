@@ -1,0 +1,136 @@
+"""A slow link leaves no backlog in a server, and neither it nor a dead server keeps the tree from being live."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter
+from pathlib import Path
+
+from kazoo.protocol.serialization import SetData
+
+from tests.long.overhead.zooscope import serving
+from tests.support.measured_ensemble import MeasuredEnsemble
+from tests.support.polling import wait_for
+from tests.support.receiver import Receiver
+from tests.support.timeouts import TIMEOUT_SECONDS
+
+# The link carries at most a quarter of the flood. The rest would not fit into the heap.
+FLOOD_HEAP_MB = 160
+FLOOD_SECONDS = 45
+WRITE_BYTES = 20_000
+WRITES_PER_SECOND = 250
+
+# A server's memory stops growing after 500 writes.
+CONTROL_SECONDS = 5
+
+
+def flood(ensemble: MeasuredEnsemble, path: str, data: bytes, seconds: int) -> None:
+    started_at = time.monotonic()
+    for tenth in range(10 * seconds):
+        time.sleep(max(0, started_at + tenth / 10 - time.monotonic()))
+        for _ in range(WRITES_PER_SECOND // 10):
+            result = ensemble.bystander.handler.async_result()
+            ensemble.bystander._call(SetData(path, data, -1), result)  # `set_async` is too slow with a long path.
+        result.wait(TIMEOUT_SECONDS)
+        ensemble.assert_alive()
+    megabytes_per_second = seconds * WRITES_PER_SECOND * WRITE_BYTES / 1e6 / (time.monotonic() - started_at)
+    print(f"\n  wrote {megabytes_per_second:.1f} MB/s", end="")
+
+
+def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
+    def records_authors() -> bool:
+        ensemble.bystander.set("/marker", b"")
+        changes = zooscope.list_changes("/marker")
+        return hex(ensemble.bystander.client_id[0]) in str(changes[-1:])
+
+    data = b"x" * WRITE_BYTES
+    with MeasuredEnsemble(tmp_path, {"/busy": data, "/marker": b""}, heap_mb=FLOOD_HEAP_MB) as ensemble:
+        with ensemble.unharmed_by("control, writes without Zooscope"):
+            flood(ensemble, "/busy", data, CONTROL_SECONDS)
+        ensemble.link.megabits_per_second = 10
+        with serving(ensemble, "--learner", "plain") as zooscope:
+            zooscope.wait_until_recorded("/busy", data)
+            zooscope.wait_for("the stream has begun", records_authors)
+            with ensemble.unharmed_by("writes"):
+                flood(ensemble, "/busy", data, 6)
+                ensemble.bystander.create("/skipped", b"in the backlog")
+                flood(ensemble, "/busy", data, FLOOD_SECONDS - 6)
+            queued_mb = ensemble.read_metric(r"zk_max_\S*learner_handler_qp_size") * WRITE_BYTES / 1e6
+            print(f"\n  longest queue in the leader: {queued_mb:.0f} MB", end="")
+            assert queued_mb < 64
+            with ensemble.unharmed_by("recovery"):
+                streamed_bytes = ensemble.link.count_received_bytes("quorum")
+                ensemble.bystander.set("/marker", b"after")
+                zooscope.wait_until_recorded("/marker", b"after")
+                zooscope.wait_until_recorded("/skipped", b"in the backlog")
+                zooscope.wait_for("the stream has resumed", records_authors)
+                assert ensemble.link.count_received_bytes("quorum") - streamed_bytes < 10_000_000, "no replay"
+                assert zooscope.has_history_gap()
+
+
+def test_watch_leaves_no_backlog_in_its_server(tmp_path: Path) -> None:
+    path = "/busy/" + "n" * WRITE_BYTES  # An event contains only the path.
+    with MeasuredEnsemble(tmp_path, {path: b"", "/marker": b"before"}, heap_mb=FLOOD_HEAP_MB) as ensemble:
+        with ensemble.unharmed_by("control, writes without Zooscope"):
+            flood(ensemble, path, b"", CONTROL_SECONDS)
+        ensemble.link.megabits_per_second = 4
+        with serving(ensemble) as zooscope:
+            zooscope.wait_until_recorded("/marker", b"before")
+            with ensemble.unharmed_by("writes"):
+                flood(ensemble, path, b"", FLOOD_SECONDS)
+            with ensemble.unharmed_by("recovery"):
+                ensemble.link.megabits_per_second = math.inf
+                ensemble.bystander.set("/marker", b"after")
+                zooscope.wait_until_current()
+                zooscope.wait_until_recorded("/marker", b"after")
+                assert zooscope.has_history_gap()
+
+
+def test_changed_rule_fires_after_a_server_is_killed_during_a_load(tmp_path: Path) -> None:
+    def count_received() -> Counter[str]:
+        return Counter({server: ensemble.link.count_received_bytes(f"client-{server}") for server in "123"})
+
+    tree = {f"/tree/n{n}": b"x" * 1_000 for n in range(15_000)} | {"/watched": b"before"}
+    receiver = Receiver()
+    with MeasuredEnsemble(tmp_path, tree) as ensemble, serving(ensemble, ZOOSCOPE_WEBHOOK_URL=receiver.url) as zooscope:
+        response = zooscope.api.put("/api/alerts", {"rules": {"watched": {"kind": "changed", "path": "/watched"}}})
+        assert "watched" in str(zooscope.api.get("/api/alerts")), response
+        with ensemble.unharmed_by("reload and kill"):
+            # The rule needs an earlier state to compare with, so interrupt a reload instead of the first load.
+            ensemble.link.megabits_per_second = 20
+            before = count_received()
+            ensemble.link.reset()
+            ensemble.bystander.delete("/watched")
+            wait_for("the load is under way", lambda: max((count_received() - before).values(), default=0) > 3e6)
+            ((server, _),) = (count_received() - before).most_common(1)
+            ensemble.kill_for_good(server)
+            assert zooscope.read_state() != "live"
+            zooscope.wait_until_current()
+            zooscope.wait_for("the rule fires", lambda: receiver.find("watched", "firing"))
+            assert len(zooscope.cli.paths("ls /tree")) == 15_000
+
+
+def test_slow_link_is_no_outage(tmp_path: Path) -> None:
+    large = {f"/large/n{n}": str(n).encode() * 800_000 for n in range(4)}
+    with MeasuredEnsemble(tmp_path, large | {f"/small/n{n}": b"small" for n in range(1_000)}) as ensemble:
+        ensemble.run_control()
+        ensemble.link.megabits_per_second, ensemble.link.round_trip_seconds = 4, 0.15
+        with serving(ensemble) as zooscope:
+            with ensemble.unharmed_by("history baseline and idling"):
+                states = Counter[str]()
+                for _ in range(40):
+                    states[zooscope.read_state()] += 1
+                    time.sleep(0.5)
+                assert states == {"live": 40}
+                for path, data in large.items():
+                    zooscope.wait_until_recorded(path, data)
+            with ensemble.unharmed_by("get and set"):
+                assert zooscope.cli.text("get /large/n0 --raw").count("0") == 800_000
+                result = zooscope.cli.run("set /large/n0 --file - -y", b"w" * 800_000)
+                assert result.returncode == 0, result.stderr
+                zooscope.wait_until_recorded("/large/n0", b"w" * 800_000)
+                assert ensemble.bystander.get("/large/n0")[0].count(b"w") == 800_000
+                zooscope.wait_until_current()
+            for kind in ("server-unreachable", "quorum-lost", "zooscope-disconnected"):
+                assert zooscope.list_events(kind) == []
