@@ -156,6 +156,7 @@ class CheckResult:
         has_vanished: Identifies the problems whose znodes are gone, if that does not mean that they have recovered.
         is_forgotten: Identifies the problems that the check omits only because it has stopped waiting for a member.
         hold_reason: Why the result cannot prove a recovery. Problems can then only start or become more severe.
+        is_cause_undecided: Whether a common cause of the problems may be about to show.
     """
 
     check: Check
@@ -168,6 +169,7 @@ class CheckResult:
     has_vanished: Callable[[Problem], bool] = lambda problem: False
     is_forgotten: Callable[[Problem], bool] = lambda problem: False
     hold_reason: str = ""
+    is_cause_undecided: bool = False
 
     @property
     def is_current(self) -> bool:

@@ -179,7 +179,16 @@ class QuorumMonitor:
             else:
                 unchecked.append(server_id)
         reason = f"The state of {format_servers(unchecked)} is unknown." if unchecked else ""
-        return CheckResult(SERVER_UNAVAILABLE, problems, reason, is_partial=True, unchecked_subjects=unchecked)
+        # The remaining servers claim their roles for a while after the quorum is gone. A commit test decides that.
+        is_undecided = state.outage is None and not (state.evidence.has_reported_quorum or state.evidence.has_committed)
+        return CheckResult(
+            SERVER_UNAVAILABLE,
+            problems,
+            reason,
+            is_partial=True,
+            unchecked_subjects=unchecked,
+            is_cause_undecided=is_undecided,
+        )
 
     def _has_silent_address(self, server_id: str) -> bool:
         """Return whether the server is presumably at one of the silent addresses, although it is unknown at which.

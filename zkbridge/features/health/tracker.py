@@ -153,8 +153,7 @@ class ProblemTracker:
         # Causes come first, so that their effects can join their incidents.
         for problem in sorted(observed.values(), key=lambda problem: bool(problem.caused_by)):
             if problem.id in self._entries:
-                check = results_by_check[problem.check].check
-                self._advance(self._entries[problem.id], problem.caused_by, check, now_ms)
+                self._advance(self._entries[problem.id], problem.caused_by, results_by_check[problem.check], now_ms)
         for problem in resolved:
             self._incidents.resolve(problem)
         return resolved
@@ -208,9 +207,9 @@ class ProblemTracker:
             entry.changed_at_ms = now_ms
         return False
 
-    def _advance(self, entry: _Entry, caused_by: str, check: Check, now_ms: Ms) -> None:
+    def _advance(self, entry: _Entry, caused_by: str, result: CheckResult, now_ms: Ms) -> None:
         """Activate an observed problem once it is due, and assign its cause and its incident."""
-        problem = entry.problem
+        problem, check = entry.problem, result.check
         if problem.severity == "advice":
             entry.problem = replace(problem, state="active")
             return
@@ -218,7 +217,8 @@ class ProblemTracker:
         if problem.state == "pending":
             # Wait for a pending cause. Otherwise, one failure would be notified twice.
             is_cause_pending = cause is not None and cause.state == "pending"
-            if is_cause_pending or not (entry.is_flapping or self._has_lasted(problem.since or now_ms, check, now_ms)):
+            is_urgent = entry.is_flapping and not result.is_cause_undecided
+            if is_cause_pending or not (is_urgent or self._has_lasted(problem.since or now_ms, check, now_ms)):
                 return
             is_unsettled = problem.severity == "critical" and now_ms - entry.changed_at_ms < check.settle_ms
             if is_unsettled and not self._is_one_shot:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
@@ -307,3 +309,19 @@ def test_servers_behind_silent_addresses_keep_their_problems_once_they_are_locat
     cluster.inputs.silent_addresses.send([])
     cluster.poll_for(20, s1="follower", s2="leader")
     assert (cluster.notified, len(cluster.list_events("problem-started"))) == (["server-unavailable:3"], 2)
+
+
+@pytest.mark.parametrize(
+    ("answering", "problem"),
+    [({"s1": "follower"}, UNAVAILABLE), ({"s1": "follower", "s2": "leader"}, "server-unavailable:3")],
+)
+def test_flapping_server_is_no_separate_incident_in_an_outage(answering: dict[str, str], problem: str) -> None:
+    cluster = start_cluster("timeout")
+    for _ in range(3):
+        cluster.poll_for(13, s1="follower", s2="leader")
+        cluster.poll_for(5, **UP)
+    cluster.can_commit = problem != UNAVAILABLE
+    with mock.patch.object(cluster.inputs, "commit_test"):  # A real test takes seconds to time out.
+        cluster.poll_for(3, **answering)
+    cluster.poll_for(9, **answering)
+    assert [event.problem for event in cluster.list_events("problem-started")] == [problem]
