@@ -29,6 +29,9 @@ from zkbridge.zookeeper.timers import aligned_delay
 
 JOIN_INTERVAL_SECONDS = 1.0
 
+# A bridge that reloads the tree for this many intervals leaves the election, because it sees no change meanwhile.
+MAX_RELOADING_INTERVALS = 3
+
 # How long a bridge that was not sending waits for an outcome. This covers its startup and a change of leader.
 MAX_WAIT_MS: Ms = 10_000.0
 
@@ -86,11 +89,13 @@ class SenderElection:
     async def run(self) -> None:
         """Keep this bridge a candidate until canceled."""
         logged_code = 0
+        reloading_intervals = 0
         while True:
+            reloading_intervals = reloading_intervals + 1 if self._session.connected and not self._mirror.is_live else 0
             try:
                 if self._is_current and not self._is_candidate():
                     await self._join()
-                elif self._mirror.on_demand is not None:
+                elif self._mirror.on_demand is not None or reloading_intervals >= MAX_RELOADING_INTERVALS:
                     await self._withdraw()
             except ZooKeeperError as error:
                 if error.code not in (CONNECTION_LOSS, logged_code):
@@ -123,7 +128,9 @@ class SenderElection:
 
     async def _withdraw(self) -> None:
         """Leave the election, so that a bridge that still checks the tree does not defer to this one."""
-        for path in set(filter(self._is_own, self._list_candidates())) - self._withdrawn:
+        own_paths = set(filter(self._is_own, self._list_candidates()))
+        self._withdrawn &= own_paths
+        for path in own_paths - self._withdrawn:
             try:
                 await self._session.request(DeleteRequest(self._session.hosts.to_absolute(path), -1))
             except ZooKeeperError as error:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from unittest import mock
 
 import pytest
 from kazoo.client import KazooClient
@@ -81,6 +82,17 @@ async def test_wait_before_a_reload_works_like_an_outage(
 
         await until(lambda: list_findings(bridge, "app"))
         assert bridge.features.ensemble.data_loss.current is not None
+
+
+async def test_sender_leaves_the_election_during_a_long_reload(ensemble: RunningEnsemble, client: KazooClient) -> None:
+    async with running_bridge(ensemble.hosts, election_path="/senders") as bridge:
+        connection = bridge.services.connection
+        await until(lambda: bridge.features.context.tree.names("/senders"))
+        with mock.patch.object(connection.read_budget, "start"):
+            connection.session.drop_connection("the test has dropped it")
+            await until(lambda: connection.session.connected and not client.get_children("/senders"))
+        connection.session.drop_connection("the test has dropped it")
+        await until(lambda: client.get_children("/senders"))
 
 
 @pytest.mark.usefixtures("client")
