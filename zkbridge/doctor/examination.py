@@ -102,7 +102,8 @@ class Doctor:
                     "read-interrupted",
                     f"{budget.interrupted_server} stopped answering while Zooscope was reading the tree. The read may "
                     "have been the cause, so it was not repeated on another server.",
-                    "Look for an OutOfMemoryError in that server's log. If there is none, run the command again.",
+                    "A restart, an election or a network fault looks the same. Run the command again, unless that "
+                    "server's log has an OutOfMemoryError.",
                 )
             return examination.result()
         finally:

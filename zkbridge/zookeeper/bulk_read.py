@@ -70,7 +70,7 @@ INITIAL_IN_FLIGHT_BYTES = 512_000
 MAX_IN_FLIGHT_BYTES = 8_000_000
 
 # One step of a `Cursor` is held in memory, and must end within a few seconds.
-MAX_STEP_PATHS = 4_000
+MAX_STEP_PATHS = 5_000
 MAX_STEP_BYTES = 8_000_000
 ROUND_TRIPS_PER_STEP = 16
 
@@ -252,6 +252,12 @@ class ReadBudget:
     @property
     def step_bytes(self) -> float:
         return min(MAX_STEP_BYTES, ROUND_TRIPS_PER_STEP * self.in_flight_bytes)
+
+    @property
+    def step_count(self) -> int:
+        """The most paths that one step or page should have."""
+        is_cautious = self._is_cautious(self._queues[Share.COMMON])
+        return ROUND_TRIPS_PER_STEP * CAUTIOUS_PATHS_IN_FLIGHT if is_cautious else MAX_STEP_PATHS
 
     def start(
         self,
@@ -451,10 +457,12 @@ class Cursor:
     async def read(self, paths: Sequence[Path]) -> Sequence[bytes | int | None]:
         """Return at least one result. If the values are too large for one step, the others are None."""
         if not self._preview_bytes:
-            self.step_count = MAX_STEP_PATHS
+            self.step_count = self._reader.budget.step_count
             return await self._reader.read_without_data(paths)
         step_bytes = self._reader.budget.step_bytes
         read = BulkRead(Subject.VALUE, paths, preview_bytes=self._preview_bytes, max_bytes=step_bytes)
         results = await self._reader.read(read)
-        self.step_count = max(1, min(MAX_STEP_PATHS, 4 * self.step_count, int(step_bytes / 2 / read.mean_bytes)))
+        # Half of the limit leaves room for the sample's error.
+        fitting_count = int(step_bytes / 2 / read.mean_bytes)
+        self.step_count = max(1, min(self._reader.budget.step_count, 4 * self.step_count, fitting_count))
         return results

@@ -323,7 +323,8 @@ class _CommandBulkReader(BulkReader):
             return []
         if self._pacer is not None:
             await self._pacer.wait(len(read.paths))
-        self._client.require_connection(reading=True)
+        if not self.session.is_silent:  # A pause must not discard the earlier steps of an operation.
+            self._client.require_connection(reading=True)
         try:
             return await super().read(read)
         except ZooKeeperError as error:

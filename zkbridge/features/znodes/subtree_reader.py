@@ -115,6 +115,9 @@ class PageReader:
                 results[path] = reply[1] if isinstance(reply, tuple) else reply
         return Revisions([_to_revision(results[path]) for path in request.paths])
 
+    def _get_page_znodes(self, request: ReadSubtreePage) -> int:
+        return min(request.znodes, self._client.bulk.budget.step_count)
+
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
         """Read the ACLs if they were requested, and return how many of the items fit into the page."""
         if not request.acl:
@@ -366,6 +369,7 @@ class SubtreeReadCommands(PageReader):
             walk = self._order.parents_first(request.path, request.after, request.depth)
         items: list[PageItem] = []
         size_bytes = 0
+        max_count = self._get_page_znodes(request)
         for path in walk:
             if path is None:
                 await asyncio.sleep(0)
@@ -374,7 +378,7 @@ class SubtreeReadCommands(PageReader):
             if znode is None:
                 continue
             size_bytes += count_page_bytes(path, znode, request)
-            if items and (size_bytes > request.bytes or len(items) >= request.znodes):
+            if items and (size_bytes > request.bytes or len(items) >= max_count):
                 return items, True
             items.append(PageItem(path, znode, mirrored=znode))
         return items, False
