@@ -152,6 +152,7 @@ class Probe(msgspec.Struct, frozen=True):
         failure: How the probe failed. It is meaningful only if ``mode`` is empty.
         duration_ms: How long the probe took. It ended at ``at``.
         received: The packets that the server has received since its role last changed.
+        slowdown: The factor by which a slow link extends the timeouts, and so the time until the next probe.
     """
 
     member: Member
@@ -172,6 +173,7 @@ class Probe(msgspec.Struct, frozen=True):
     failure: ProbeFailure = "refused"
     duration_ms: float = 0
     received: int | None = None
+    slowdown: float = 1.0
 
     @property
     def sent_at(self) -> Ms:

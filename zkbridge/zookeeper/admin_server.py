@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any, TypeVar
 
 import aiohttp
@@ -9,6 +10,7 @@ import msgspec
 
 from zkbridge.model.observations import format_address
 from zkbridge.zookeeper.mntr import InvalidMetricsError, parse_monitor
+from zkbridge.zookeeper.poll_deadlines import Deadline, get_slowdown, progress_timeout, record_round_trip
 from zkbridge.zookeeper.srvr import MODES, SrvrReply, parse_version
 
 T = TypeVar("T")
@@ -88,7 +90,7 @@ class AdminServerClient:
     """
 
     def __init__(self, timeout_seconds: float = 1.0) -> None:
-        self._timeout = aiohttp.ClientTimeout(total=timeout_seconds)
+        self._timeout_seconds = timeout_seconds
         self._client: aiohttp.ClientSession | None = None
 
     async def get_connections(self, host: str, port: int) -> list[ConnectionInfo]:
@@ -173,19 +175,24 @@ class AdminServerClient:
     ) -> Any:
         if self._client is None:
             self._client = aiohttp.ClientSession(
-                timeout=self._timeout, auto_decompress=False, cookie_jar=aiohttp.DummyCookieJar()
+                timeout=aiohttp.ClientTimeout(), auto_decompress=False, cookie_jar=aiohttp.DummyCookieJar()
             )
         url = f"http://{format_address(host, port)}/commands/{command}"
         headers = {"Accept-Encoding": "identity"}
+        sent_at = time.monotonic()
         try:
-            async with self._client.get(url, allow_redirects=False, headers=headers) as response:
+            async with (
+                progress_timeout(self._timeout_seconds * get_slowdown(host, port)) as deadline,
+                self._client.get(url, allow_redirects=False, headers=headers) as response,
+            ):
+                record_round_trip(host, port, time.monotonic() - sent_at)
                 if response.status != 200:
                     raise AdminServerError(f"AdminServer on port {port} returned HTTP {response.status}")
                 if response.headers.get("Content-Encoding", "identity").lower() != "identity":
                     raise AdminServerError(
                         f"the service on port {port} is not AdminServer: it returned compressed data"
                     )
-                body = await _read_body(response, port, max_bytes)
+                body = await _read_body(response, port, max_bytes, deadline)
         except TimeoutError:
             raise AdminServerError(f"AdminServer on port {port} timed out") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
@@ -210,9 +217,10 @@ def _describe_error(error: Exception) -> str:
     return "the response is not HTTP"
 
 
-async def _read_body(response: aiohttp.ClientResponse, port: int, max_bytes: int) -> bytes:
+async def _read_body(response: aiohttp.ClientResponse, port: int, max_bytes: int, deadline: Deadline) -> bytes:
     body = bytearray()
     async for chunk in response.content.iter_chunked(65_536):
+        deadline.note_received(len(chunk))
         body += chunk
         if len(body) > max_bytes:
             raise AdminServerError(f"the response of AdminServer on port {port} exceeds {_format_size(max_bytes)}")

@@ -29,6 +29,7 @@ from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError
+from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.probe_session import ProbeSessionError, close_session, connect, open_session, sample_session
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
@@ -45,6 +46,9 @@ REIDENTIFY_INTERVAL_SECONDS = 60.0
 
 # How long `Discovery.confirm` waits for a server to be identified.
 CONFIRM_TIMEOUT_SECONDS = 1.0
+
+# This query is optional, and must not use up the time that the session allows for `Discovery.check_admission`.
+ADMISSION_SRVR_TIMEOUT_SECONDS = 1.0
 
 # An address is sampled several times to detect a load balancer. Older samples are kept as well, because a load balancer
 # that picks servers at random may return the same one several times in a row.
@@ -207,7 +211,7 @@ class Discovery:
             state.retry_at = 0.0
             state.backoff.reset()
         if (task := self._identify_if_due(address)) is not None and not state.backoff.has_failed:
-            await asyncio.wait([task], timeout=CONFIRM_TIMEOUT_SECONDS)
+            await asyncio.wait([task], timeout=CONFIRM_TIMEOUT_SECONDS * get_slowdown(*address))
         confirmed = {
             (server.id, server.host, server.port) for server in self.members if server.address_certainty == "known"
         }
@@ -226,8 +230,9 @@ class Discovery:
         if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
             self._session_address = (address, ip)
             # The probes follow the configuration, which may not lead them to this address.
-            with contextlib.suppress(FourLetterWordError):
-                self._note_session_mode(await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0]))
+            with contextlib.suppress(FourLetterWordError, TimeoutError):
+                async with asyncio.timeout(ADMISSION_SRVR_TIMEOUT_SECONDS):
+                    self._note_session_mode(await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0]))
             return True
         return False
 
@@ -347,11 +352,12 @@ class Discovery:
     async def _sample(self, address: Address, ip: str) -> int:
         # An advertised name may resolve to a foreign server, so send credentials only to connect string addresses.
         credentials = self._credentials if address in self._hosts().servers else None
-        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection, self._sampling:
+        timeout_seconds = IDENTIFY_TIMEOUT_SECONDS * get_slowdown(*address)
+        async with connect(*address, timeout_seconds, tls=self._tls, ip=ip) as connection, self._sampling:
             generation = self._session.generation
             zxid_before = await installation.synced_zxid(self._session)
             sample = await sample_session(
-                connection, address[0], IDENTIFY_TIMEOUT_SECONDS, credentials=credentials, min_zxid=zxid_before
+                connection, address[0], timeout_seconds, credentials=credentials, min_zxid=zxid_before
             )
             is_same = await installation.shares_zxids(self._session, zxid_before, sample)
         if is_same:
@@ -370,8 +376,9 @@ class Discovery:
     async def _has_same_members_and_znodes(
         self, address: Address, ip: str, credentials: ClusterCredentials | None
     ) -> bool:
-        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection:
-            async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
+        timeout_seconds = IDENTIFY_TIMEOUT_SECONDS * get_slowdown(*address)
+        async with connect(*address, timeout_seconds, tls=self._tls, ip=ip) as connection:
+            async with asyncio.timeout(timeout_seconds):
                 await open_session(connection, address[0], credentials)
                 has_same_members = await installation.has_same_members(connection, self._config() or "")
                 # In on-demand mode, there is no tree to compare with.

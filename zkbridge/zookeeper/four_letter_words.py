@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import re
+import time
 from collections import Counter
 from collections.abc import Callable
 from typing import Any, Literal
 
+from zkbridge.zookeeper.poll_deadlines import get_slowdown, progress_timeout, record_round_trip
 from zkbridge.zookeeper.tls import TlsContext
 
 # The first words of a reply to srvr (ZooKeeper's StatCommand, Keeper's ServerStatCommand).
@@ -62,6 +64,7 @@ async def send_word(
     """Send ``word`` and return the response.
 
     Args:
+        timeout_seconds: How long to wait for progress on a fast link. See `zkbridge.zookeeper.poll_deadlines`.
         server_hostname: The name that the TLS certificate must match. Defaults to ``host``.
         omit: Lines that contain this text are dropped as they arrive, so that they do not add up to ``max_bytes``.
         on_omitted: Receives the dropped lines, several at a time.
@@ -72,13 +75,20 @@ async def send_word(
     response = bytearray()
     writer: asyncio.StreamWriter | None = None
     options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": server_hostname or host}
+    timeout_seconds *= get_slowdown(server_hostname or host, port)
     try:
-        async with asyncio.timeout(timeout_seconds):
+        async with progress_timeout(timeout_seconds) as deadline:
             reader, writer = await asyncio.open_connection(host, port, **options)
             if tls is not None:
                 tls.record_server_certificate(host, port, writer.get_extra_info("peercert"))
             writer.write(word)
+            deadline.restart()
+            sent_at: float | None = time.monotonic()
             while chunk := await reader.read(65_536):
+                if sent_at is not None:
+                    record_round_trip(server_hostname or host, port, time.monotonic() - sent_at)
+                    sent_at = None
+                deadline.note_received(len(chunk))
                 line_start = response.rfind(b"\n") + 1
                 response += chunk[: max_bytes - len(response)]
                 if omit and len(response) < max_bytes and omit in response[line_start:]:
@@ -91,7 +101,7 @@ async def send_word(
                     )
     except TimeoutError:
         raise FourLetterWordError(
-            f"no response within {timeout_seconds:g} s", bytes(response), timed_out=True
+            f"no response within {round(timeout_seconds, 2):g} s", bytes(response), timed_out=True
         ) from None
     except OSError as error:
         tls_error = tls.explain_error(error) if tls is not None else None

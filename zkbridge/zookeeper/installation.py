@@ -16,6 +16,7 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, ProbeSessionError, SessionSample, request
 from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, ZooKeeperError
@@ -40,8 +41,9 @@ async def synced_zxid(session: Session) -> int:
     """
     if not session.connected or session.read_only:
         raise ProbeSessionError("Zooscope has no session to compare with")
+    slowdown = max((get_slowdown(*address) for address in session.hosts.servers), default=1.0)
     try:
-        await session.request(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS)
+        await session.request(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS * slowdown)
     except (ZooKeeperError, TimeoutError):
         raise ProbeSessionError("Zooscope's session did not sync") from None
     return session.zxid

@@ -16,6 +16,7 @@ from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, Dig
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.multi_read import send_with_retries
+from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -120,7 +121,7 @@ async def sample_session(
             await asyncio.sleep(COMMIT_DELAY_SECONDS)
             await request(connection, Sync("/"))
     first_zxid = connection.zxid
-    await close_session(connection)
+    await close_session(connection, max(CLOSE_TIMEOUT_SECONDS, timeout_seconds / 3))
     return SessionSample(server_byte=(session_id >> 56) & 0xFF, first_zxid=first_zxid, last_zxid=connection.zxid)
 
 
@@ -132,9 +133,10 @@ async def try_commits(servers: Sequence[Member], tls: TlsContext | None) -> dict
     results = {}
 
     async def try_commit(server: Member) -> None:
+        timeout_seconds = COMMIT_TEST_TIMEOUT_SECONDS * get_slowdown(server.host, server.port)
         try:
-            async with connect(server.host, server.port, COMMIT_TEST_TIMEOUT_SECONDS, tls=tls) as connection:
-                await sample_session(connection, server.host, COMMIT_TEST_TIMEOUT_SECONDS)
+            async with connect(server.host, server.port, timeout_seconds, tls=tls) as connection:
+                await sample_session(connection, server.host, timeout_seconds)
         except ProbeSessionTimeoutError:
             results[server.id] = False
         except ProbeSessionError:
@@ -168,8 +170,8 @@ async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:
     return value
 
 
-async def close_session(connection: WireConnection) -> None:
+async def close_session(connection: WireConnection, timeout_seconds: float = CLOSE_TIMEOUT_SECONDS) -> None:
     """Try to close the session. If that fails, the session expires after its timeout."""
     with contextlib.suppress(TimeoutError, ConnectionLostError):
-        async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+        async with asyncio.timeout(timeout_seconds):
             await request(connection, CloseSession())

@@ -21,6 +21,7 @@ from zkbridge.zookeeper.four_letter_words import (
     TlsHandshakeError,
     rejected_probes,
 )
+from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -31,6 +32,8 @@ FAST_PROBE_INTERVAL_SECONDS = 0.5
 
 PROBE_TIMEOUT_SECONDS = 1.0
 PARTIAL_RESULTS_DELAY_SECONDS = 0.25
+# Enough for ``srvr`` and its fallbacks on a fast link. A probe that takes longer is reported in a later round.
+MAX_ROUND_SECONDS = 2.25 * PROBE_TIMEOUT_SECONDS
 RESET_WAIT_SECONDS = 0.05
 
 # An idle client sends a ping after a third of its session timeout. It counts as overdue if the ping is this late.
@@ -101,6 +104,7 @@ class ServerProbes:
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
         self._has_unresponsive_peer = False
         self._last_probes: tuple[Probe, ...] = ()
+        self._unfinished: dict[Member, asyncio.Task[Probe]] = {}
 
     @property
     def responding_modes(self) -> dict[Member, str]:
@@ -129,29 +133,33 @@ class ServerProbes:
             await self.close()
 
     async def probe_all(self, on_partial: Callable[[tuple[Probe, ...]], None] | None = None) -> tuple[Probe, ...]:
-        """Probe every member once. This takes up to about twice `PROBE_TIMEOUT_SECONDS`.
+        """Probe every member once. This takes up to `MAX_ROUND_SECONDS`, unless a member is new.
 
         If some servers answer quickly and others are slow, ``on_partial`` is called early with the results so far. The
         slow servers are represented by their results from the previous round.
         """
         members = self._members()
         previous = {probe.member: probe for probe in self._last_probes}
-        tasks = [asyncio.create_task(self._probe(member)) for member in members]
+        inherited, self._unfinished = self._unfinished, {}
+        started = {member: asyncio.create_task(self._probe(member)) for member in members if member not in inherited}
+        tasks = inherited | started
+
+        def collect() -> tuple[Probe, ...]:
+            return tuple(tasks[member].result() if tasks[member].done() else previous[member] for member in members)
+
         try:
-            pending = set[asyncio.Task[Probe]]()
-            if tasks:
-                _, pending = await asyncio.wait(tasks, timeout=PARTIAL_RESULTS_DELAY_SECONDS)
-            are_some_slow = 0 < len(pending) < len(tasks)
-            has_previous_results = all(member in previous for member in members)
-            if on_partial is not None and are_some_slow and has_previous_results:
-                member_tasks = zip(members, tasks, strict=True)
-                on_partial(
-                    tuple(previous[member] if task in pending else task.result() for member, task in member_tasks)
-                )
-            probes = tuple(await asyncio.gather(*tasks))
-            self._last_probes = probes
+            if not all(member in previous for member in members):
+                await asyncio.wait(tasks.values())
+            elif started:
+                done, pending = await asyncio.wait(started.values(), timeout=PARTIAL_RESULTS_DELAY_SECONDS)
+                if on_partial is not None and done and pending:
+                    on_partial(collect())
+                if pending:
+                    await asyncio.wait(pending, timeout=MAX_ROUND_SECONDS - PARTIAL_RESULTS_DELAY_SECONDS)
+            probes = self._last_probes = collect()
+            self._unfinished |= {member: tasks.pop(member) for member in members if not tasks[member].done()}
         finally:
-            for task in tasks:
+            for task in tasks.values():
                 task.cancel()
         for server_id in (self._clock_offsets.keys() | self._last_replies.keys()) - {member.id for member in members}:
             self._clock_offsets.pop(server_id, None)
@@ -162,12 +170,17 @@ class ServerProbes:
         return probes
 
     async def close(self) -> None:
+        for task in self._unfinished.values():
+            task.cancel()
+        self._unfinished.clear()
         await self._admin.close()
 
     async def _probe(self, member: Member) -> Probe:
         sent_at = self._clock()
         probe = await self._query(member)
-        return msgspec.structs.replace(probe, duration_ms=max(0.0, probe.at - sent_at))
+        return msgspec.structs.replace(
+            probe, duration_ms=max(0.0, probe.at - sent_at), slowdown=get_slowdown(member.host, member.port)
+        )
 
     async def _query(self, member: Member) -> Probe:
         if member.address_certainty == "nowhere":
@@ -222,7 +235,7 @@ class ServerProbes:
         rejected_probes[member.host, member.port] += 1
         writer: asyncio.StreamWriter | None = None
         try:
-            async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
+            async with asyncio.timeout(_get_timeout_seconds(member)):
                 reader, writer = await asyncio.open_connection(member.host, member.port)
                 await reader.read(1)
             # ZooKeeper sends FIN before RST, so the reset shows only as a pending error of the socket.
@@ -245,7 +258,7 @@ class ServerProbes:
         if member.admin_port is None or member.address_certainty == "guess":
             return None
         try:
-            async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
+            async with asyncio.timeout(_get_timeout_seconds(member)):
                 return await self._admin.get_srvr(member.host, member.admin_port)
         except (AdminServerError, TimeoutError):
             return None
@@ -253,7 +266,9 @@ class ServerProbes:
     async def _get_session_on(self, member: Member) -> BridgeSession | None:
         """Return the bridge's session if it is connected to ``member`` and the server responds."""
         session = self._session
-        if session is not None and await session.is_responsive_at(member.host, member.port, PROBE_TIMEOUT_SECONDS):
+        if session is not None and await session.is_responsive_at(
+            member.host, member.port, _get_timeout_seconds(member)
+        ):
             return session
         return None
 
@@ -326,6 +341,10 @@ class ServerProbes:
         if session.last_seen is None or not session.timeout_ms:
             return False
         return self._clock() - session.last_seen > session.timeout_ms / 3 + PING_GRACE_MS
+
+
+def _get_timeout_seconds(member: Member) -> float:
+    return PROBE_TIMEOUT_SECONDS * get_slowdown(member.host, member.port)
 
 
 def _count_clients(reply: SrvrReply, sessions: tuple[ClientConnection, ...] | None) -> int | None:

@@ -343,7 +343,7 @@ class Evidence:
     def _rank(self, server_id: str, now: Ms) -> Role:
         record = self.servers[server_id]
         probe = record.probe
-        if now - record.latest.at > MAX_PROBE_AGE_MS:
+        if is_outdated(record.latest, now):
             return "unknown"
         if probe.mode == "looking" and len(self.servers) == 1 and probe.member.has_final_id:
             return "down"  # A single server holds no election, so it must still be starting.
@@ -414,6 +414,10 @@ class Evidence:
         report = self._report
         is_current = report is not None and report.leader == self.leader and now - report.at <= MAX_LEADER_REPORT_AGE_MS
         return report if is_current else None
+
+
+def is_outdated(probe: Probe, now: Ms) -> bool:
+    return now - probe.at > MAX_PROBE_AGE_MS * probe.slowdown
 
 
 def epoch_of(probe: Probe) -> int:

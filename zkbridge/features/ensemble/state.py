@@ -11,7 +11,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.ensemble.evidence import MAX_PROBE_AGE_MS, SERVING_MODES, Evidence, ServerProcess
+from zkbridge.features.ensemble.evidence import SERVING_MODES, Evidence, ServerProcess, is_outdated
 from zkbridge.features.ensemble.last_seen import LastSeenZxids
 from zkbridge.features.ensemble.latency import LatencyTracker
 from zkbridge.model.clock_steps import shift, shift_fields
@@ -187,7 +187,7 @@ class EnsembleState:
 
     def is_steady(self, now: Ms) -> bool:
         """Return whether every server has recently reported that it is serving, so that time alone changes nothing."""
-        return all(probe.mode in SERVING_MODES and now - probe.at <= MAX_PROBE_AGE_MS for probe in self.probes)
+        return all(probe.mode in SERVING_MODES and not is_outdated(probe, now) for probe in self.probes)
 
     def _list_working(self) -> list[str]:
         """Return the servers that say that they are part of a quorum, unless a commit test contradicts them."""
@@ -349,7 +349,7 @@ class EnsembleState:
         record = self.evidence.servers[server_id]
         probe = record.probe
         role = self.role(server_id)
-        if now - record.latest.at > MAX_PROBE_AGE_MS:
+        if is_outdated(record.latest, now):
             return f"not polled for {format_duration(now // 1000 * 1000 - record.latest.at)}"
         if probe.mode == "looking":
             return {
