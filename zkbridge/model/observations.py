@@ -24,6 +24,9 @@ _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
 # The display name of the sessions that Zooscope opens.
 OWN_SESSION_NAME = "Zooscope"
 
+# An older list of sessions is still shown, but says nothing about what its clients are doing now.
+MAX_CURRENT_LIST_AGE_MS = 5_000.0
+
 
 def format_hex(number: int) -> str:
     """Format a 64-bit number as '0x…', using two's complement for negative numbers."""
@@ -148,6 +151,8 @@ class Probe(msgspec.Struct, frozen=True):
         reason: Why ``mode`` is empty or 'mute', or why the mode was obtained from a source other than ``srvr``.
         sessions: The server's client connections, or None if neither AdminServer nor ``cons`` is available.
         expiries: When each session expires unless its client sends a request. Only the leader reports this.
+        sessions_age_ms: How long before ``at`` the connections were listed. Probes repeat a list until its next poll.
+        expiries_age_ms: The same for ``expiries``.
         missing_hint: Describes the unavailable information and the server setting that would enable it.
         failure: How the probe failed. It is meaningful only if ``mode`` is empty.
         duration_ms: How long the probe took. It ended at ``at``.
@@ -174,6 +179,8 @@ class Probe(msgspec.Struct, frozen=True):
     duration_ms: float = 0
     received: int | None = None
     slowdown: float = 1.0
+    sessions_age_ms: float = 0
+    expiries_age_ms: float = 0
 
     @property
     def sent_at(self) -> Ms:
@@ -303,6 +310,8 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     response_bytes: int | None = None  # Since the process started. ZooKeeper 3.6 does not report them.
     paths: dict[Path, PathTraffic] | None = None  # Totals by absolute path, or None if there are too many paths.
     looking_count: int | None = None  # How often the process has started to look for a leader (QuorumPeer.run).
+    # How many times longer than usual the next report will take. Multiply any limit on this report's age by it.
+    slowdown: float = 1.0
 
     def shift(self, step_ms: Ms) -> ServerMetricsReport:
         """Return the report with its times on a clock that is ``step_ms`` ahead."""

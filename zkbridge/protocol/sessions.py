@@ -75,13 +75,13 @@ class Session(Message, frozen=True):
     requested_timeout_ms: int = 0
     """The requested timeout in ms. Only lab nodes report this."""
     last_seen_at: Ms | None = None
-    """When the server last responded to the session."""
+    """When the server last responded to the session. Absent if the server's list is old."""
     expires_at: Ms | None = None
     """When the session will expire, unless its client sends a request first."""
     expiry_source: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the quorum leader, or an estimate from ``last_seen_at`` and the timeout."""
     requests_per_second: float | None = None
-    """Requests per second over the last 5 to 10 s, including pings. Absent if the server does not count them."""
+    """Requests per second over the last 5 to 60 s, including pings. Absent if the server does not count them."""
     watches: int | None = None
     """The number of watches that the session had at `Sessions.watches_counted_at`.
 
@@ -206,6 +206,8 @@ class Sessions(Message, frozen=True):
     """When the servers last listed their watches. Absent if no user has requested a listing."""
     churn: SessionChurn | None = None
     """How many sessions ended recently. Requires the transaction stream, or the leader's ``mntr`` or AdminServer."""
+    listed_at: Ms | None = None
+    """The time of the oldest list of connections, if that is over 5 s ago. Long lists are polled rarely."""
 
 
 class GroupImpact(Message, frozen=True):

@@ -155,9 +155,13 @@ class Connection:
             tls=config.tls,
             session=self.session,
             confirm=self._discovery.confirm if self.verifies_servers else None,
+            is_lab=context.profile.is_managed,
         )
         self._metrics_reader = MetricsReader(
-            lambda: self._probes.responding_modes, self.read_monotonic_clock, tls=config.tls
+            lambda: self._probes.responding_modes,
+            self.read_monotonic_clock,
+            tls=config.tls,
+            is_lab=context.profile.is_managed,
         )
         self.watch_reader = WatchReader(
             self.get_members, clock, config.tls, lambda: self.session.zxid, self._on_watches

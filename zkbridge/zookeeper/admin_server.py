@@ -10,6 +10,7 @@ import msgspec
 
 from zkbridge.model.observations import format_address
 from zkbridge.zookeeper.mntr import InvalidMetricsError, parse_monitor
+from zkbridge.zookeeper.poll_cost import PollCost
 from zkbridge.zookeeper.poll_deadlines import Deadline, get_slowdown, progress_timeout, record_round_trip
 from zkbridge.zookeeper.srvr import MODES, SrvrReply, parse_version
 
@@ -93,14 +94,14 @@ class AdminServerClient:
         self._timeout_seconds = timeout_seconds
         self._client: aiohttp.ClientSession | None = None
 
-    async def get_connections(self, host: str, port: int) -> list[ConnectionInfo]:
+    async def get_connections(self, host: str, port: int, cost: PollCost | None = None) -> list[ConnectionInfo]:
         """Return the server's client connections that have a session."""
-        reply: ConnectionsResponse = await self._get(host, port, "connections", ConnectionsResponse)
+        reply: ConnectionsResponse = await self._get(host, port, "connections", ConnectionsResponse, cost=cost)
         return [connection for connection in (*reply.connections, *reply.secure_connections) if connection.session_id]
 
-    async def get_expiries(self, host: str, port: int) -> dict[int, float]:
+    async def get_expiries(self, host: str, port: int, cost: PollCost | None = None) -> dict[int, float]:
         """Return the expiry time of each session, in ms on the server's clock."""
-        reply: DumpResponse = await self._get(host, port, "dump", DumpResponse)
+        reply: DumpResponse = await self._get(host, port, "dump", DumpResponse, cost=cost)
         try:
             return {
                 session: float(expiry) for expiry, ids in reply.expiry_time_to_session_ids.items() for session in ids
@@ -129,10 +130,10 @@ class AdminServerClient:
             received=stats.packets_received,
         )
 
-    async def get_metrics(self, host: str, port: int) -> dict[str, Any]:
+    async def get_metrics(self, host: str, port: int, cost: PollCost | None = None) -> dict[str, Any]:
         """Return the equivalent of ``mntr``."""
         reply: dict[str, msgspec.Raw] = await self._get(
-            host, port, "monitor", dict[str, msgspec.Raw], MAX_MONITOR_RESPONSE_BYTES
+            host, port, "monitor", dict[str, msgspec.Raw], MAX_MONITOR_RESPONSE_BYTES, cost=cost
         )
         try:
             return parse_monitor(reply)
@@ -156,13 +157,15 @@ class AdminServerClient:
             raise AdminServerError(f"AdminServer on port {port} returned invalid snapshot information")
         return zxid, reply.timestamp * 1000.0
 
-    async def run_command(self, host: str, port: int, command: str, response_type: type[T]) -> T:
+    async def run_command(
+        self, host: str, port: int, command: str, response_type: type[T], cost: PollCost | None = None
+    ) -> T:
         """Run an AdminServer command and decode its response.
 
         Raises:
             AdminServerError: The request failed, or the response is too large or not from AdminServer.
         """
-        reply: T = await self._get(host, port, command, response_type)
+        reply: T = await self._get(host, port, command, response_type, cost=cost)
         return reply
 
     async def close(self) -> None:
@@ -171,7 +174,13 @@ class AdminServerClient:
             self._client = None
 
     async def _get(
-        self, host: str, port: int, command: str, response_type: Any, max_bytes: int = MAX_RESPONSE_BYTES
+        self,
+        host: str,
+        port: int,
+        command: str,
+        response_type: Any,
+        max_bytes: int = MAX_RESPONSE_BYTES,
+        cost: PollCost | None = None,
     ) -> Any:
         if self._client is None:
             self._client = aiohttp.ClientSession(
@@ -192,7 +201,7 @@ class AdminServerClient:
                     raise AdminServerError(
                         f"the service on port {port} is not AdminServer: it returned compressed data"
                     )
-                body = await _read_body(response, port, max_bytes, deadline)
+                body = await _read_body(response, port, max_bytes, deadline, cost or PollCost())
         except TimeoutError:
             raise AdminServerError(f"AdminServer on port {port} timed out") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
@@ -217,10 +226,13 @@ def _describe_error(error: Exception) -> str:
     return "the response is not HTTP"
 
 
-async def _read_body(response: aiohttp.ClientResponse, port: int, max_bytes: int, deadline: Deadline) -> bytes:
+async def _read_body(
+    response: aiohttp.ClientResponse, port: int, max_bytes: int, deadline: Deadline, cost: PollCost
+) -> bytes:
     body = bytearray()
     async for chunk in response.content.iter_chunked(65_536):
         deadline.note_received(len(chunk))
+        cost.add(len(chunk))
         body += chunk
         if len(body) > max_bytes:
             raise AdminServerError(f"the response of AdminServer on port {port} exceeds {_format_size(max_bytes)}")

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import re
-import time
-from collections.abc import Callable
 
-from zkbridge.model.observations import Member, parse_hex
+from zkbridge.model.observations import parse_hex
 from zkbridge.model.text import format_bytes
 from zkbridge.zookeeper.admin_server import ConnectionInfo
 from zkbridge.zookeeper.four_letter_words import (
@@ -16,13 +14,8 @@ from zkbridge.zookeeper.four_letter_words import (
     rejection_reason,
     send_word,
 )
+from zkbridge.zookeeper.poll_cost import PollCost
 from zkbridge.zookeeper.tls import TlsContext
-
-# Responses are cached, because ``cons`` is expensive for a server with many connections.
-CACHE_SECONDS = 2.5
-
-UNSUPPORTED_RETRY_SECONDS = 60.0
-
 
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 MAX_LINES = 100_000
@@ -43,14 +36,16 @@ class ListingError(Exception):
         self.is_supported = is_supported
 
 
-async def fetch_listing(host: str, port: int, word: str, timeout_seconds: float, tls: TlsContext | None = None) -> str:
+async def fetch_listing(
+    host: str, port: int, word: str, timeout_seconds: float, tls: TlsContext | None = None, cost: PollCost | None = None
+) -> str:
     """Send a four-letter word and return the response.
 
     Raises:
         ListingError: If the server does not answer or rejects the word.
     """
     try:
-        response = await send_word(host, port, word.encode(), timeout_seconds, MAX_RESPONSE_BYTES, tls=tls)
+        response = await send_word(host, port, word.encode(), timeout_seconds, MAX_RESPONSE_BYTES, tls=tls, cost=cost)
     except ForeignServiceError:  # The server has answered srvr, so it is ZooKeeper.
         raise ListingError(f"the response to '{word}' exceeds {format_bytes(MAX_RESPONSE_BYTES)}") from None
     except FourLetterWordError as error:
@@ -102,32 +97,3 @@ def parse_wchp(text: str) -> dict[str, list[int]]:
 
 def _parse_int(text: str) -> int:
     return int(text) if re.fullmatch(r"\d{1,15}", text) else 0
-
-
-class ConsCache:
-    """Cache each server's response to ``cons``, and back off if a server does not support the command."""
-
-    def __init__(
-        self, timeout_seconds: float, tls: TlsContext | None = None, monotonic: Callable[[], float] = time.monotonic
-    ) -> None:
-        self._timeout_seconds = timeout_seconds
-        self._tls = tls
-        self._monotonic = monotonic
-        # Maps (host, port) to (expiry time, connections). After a failed query, the reason is cached instead.
-        self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | str]] = {}
-
-    async def get_connections(self, member: Member) -> list[ConnectionInfo] | str:
-        """Return the client connections that have a session, or the reason why the query failed."""
-        server = (member.host, member.port)
-        expires_at, cached = self._cache.get(server, (0.0, ""))
-        if self._monotonic() < expires_at:
-            return cached
-        try:
-            text = await fetch_listing(member.host, member.port, "cons", self._timeout_seconds, self._tls)
-            connections = parse_cons(text)
-        except ListingError as error:
-            retry_seconds = CACHE_SECONDS if error.is_supported else UNSUPPORTED_RETRY_SECONDS
-            self._cache[server] = (self._monotonic() + retry_seconds, str(error))
-            return str(error)
-        self._cache[server] = (self._monotonic() + CACHE_SECONDS, connections)
-        return connections

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any, Literal
 
+from zkbridge.zookeeper.poll_cost import PollCost
 from zkbridge.zookeeper.poll_deadlines import get_slowdown, progress_timeout, record_round_trip
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -60,6 +61,7 @@ async def send_word(
     server_hostname: str = "",
     omit: bytes = b"",
     on_omitted: Callable[[bytes], None] = lambda lines: None,
+    cost: PollCost | None = None,
 ) -> bytes:
     """Send ``word`` and return the response.
 
@@ -68,6 +70,7 @@ async def send_word(
         server_hostname: The name that the TLS certificate must match. Defaults to ``host``.
         omit: Lines that contain this text are dropped as they arrive, so that they do not add up to ``max_bytes``.
         on_omitted: Receives the dropped lines, several at a time.
+        cost: Counts the received bytes, including dropped lines.
 
     Raises:
         FourLetterWordError: If the response is missing, too large or too slow.
@@ -88,6 +91,8 @@ async def send_word(
                 if sent_at is not None:
                     record_round_trip(server_hostname or host, port, time.monotonic() - sent_at)
                     sent_at = None
+                if cost is not None:
+                    cost.add(len(chunk))
                 deadline.note_received(len(chunk))
                 line_start = response.rfind(b"\n") + 1
                 response += chunk[: max_bytes - len(response)]

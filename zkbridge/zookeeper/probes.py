@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 import socket
 import time
 from collections.abc import Awaitable, Callable
@@ -13,21 +12,22 @@ import msgspec
 
 from zkbridge.model.observations import ClientConnection, Member, Probe, ProbeFailure
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
-from zkbridge.zookeeper.client_lists import ConsCache
+from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 from zkbridge.zookeeper.four_letter_words import (
     ForeignServiceError,
     FourLetterWordError,
     TlsHandshakeError,
     rejected_probes,
 )
+from zkbridge.zookeeper.poll_cost import LONG_RESPONSE_TIMEOUT_SECONDS
 from zkbridge.zookeeper.poll_deadlines import get_slowdown
+from zkbridge.zookeeper.session_lists import SessionLists
 from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
 PROBE_INTERVAL_SECONDS = 1.0
 
-# The probe interval to use while a server or client is unresponsive, or while the bridge has no live connection.
+# The probe interval to use while a server or a lab's client is unresponsive, or the bridge has no live connection.
 FAST_PROBE_INTERVAL_SECONDS = 0.5
 
 PROBE_TIMEOUT_SECONDS = 1.0
@@ -40,16 +40,6 @@ RESET_WAIT_SECONDS = 0.05
 PING_GRACE_MS = 1_500.0
 
 _SRVR_NOT_ALLOWED = "srvr is not allowed: add it to 4lw.commands.whitelist"
-_NO_ADMIN_PORT = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
-_NO_SESSION_LIST_HINT = (
-    "The list of sessions is incomplete, and expiry times are unknown: {}, and {}. Either source lists the "
-    "sessions. Expiry times need AdminServer (admin.enableServer=true and a reachable admin.serverPort)."
-)
-_NO_EXPIRY_TIMES_HINT = (
-    "Exact expiry times are unavailable: {}. Set admin.enableServer=true and make admin.serverPort reachable from "
-    "Zooscope."
-)
-
 _AT_CONNECTION_LIMIT = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
 _RESETS_CONNECTIONS = "connection reset"
 _CLOSES_CONNECTIONS = "connection closed without a response"
@@ -78,6 +68,7 @@ class ServerProbes:
         needs_fast_probes: Returns whether to use `FAST_PROBE_INTERVAL_SECONDS`.
         session: The bridge's session. A server counts as up as long as it answers requests on this session.
         confirm: Checks which server a reply came from.
+        is_lab: Whether to list the sessions in every round, and more often while a client is late.
     """
 
     def __init__(
@@ -89,6 +80,7 @@ class ServerProbes:
         tls: TlsContext | None = None,
         session: BridgeSession | None = None,
         confirm: Confirm | None = None,
+        is_lab: bool = False,
     ) -> None:
         self._members = members
         self._clock = clock
@@ -97,8 +89,9 @@ class ServerProbes:
         self._session = session
         self._confirm = confirm
         self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
-        self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
-        self._clock_offsets: dict[str, float] = {}
+        self._is_lab = is_lab
+        self._list_admin = AdminServerClient(LONG_RESPONSE_TIMEOUT_SECONDS)
+        self._lists: dict[str, SessionLists] = {}
         # Maps each server ID to (generation, reply). The reply is the server's last reply to ``srvr``, and the
         # generation identifies the connection that the bridge's session had at that time.
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
@@ -161,11 +154,11 @@ class ServerProbes:
         finally:
             for task in tasks.values():
                 task.cancel()
-        for server_id in (self._clock_offsets.keys() | self._last_replies.keys()) - {member.id for member in members}:
-            self._clock_offsets.pop(server_id, None)
+        for server_id in self._lists.keys() - {member.id for member in members}:
+            self._lists.pop(server_id).close()
             self._last_replies.pop(server_id, None)
         self._has_unresponsive_peer = any(
-            not probe.mode or any(map(self._is_overdue, probe.sessions or ())) for probe in probes
+            not probe.mode or (self._is_lab and any(map(self._is_overdue, probe.sessions or ()))) for probe in probes
         )
         return probes
 
@@ -173,6 +166,9 @@ class ServerProbes:
         for task in self._unfinished.values():
             task.cancel()
         self._unfinished.clear()
+        for lists in self._lists.values():
+            lists.close()
+        await self._list_admin.close()
         await self._admin.close()
 
     async def _probe(self, member: Member) -> Probe:
@@ -213,7 +209,8 @@ class ServerProbes:
             generation, last_reply = self._last_replies.get(member.id, (0, SrvrReply("mute")))
             last_reply = last_reply if generation == session.generation else SrvrReply("mute")
             return Probe(member, self._clock(), last_reply.mode, reason, last_reply.version, session.zxid)
-        self._clock_offsets.pop(member.id, None)
+        if member.id in self._lists:
+            self._lists[member.id].missed_probes += 1
         failure: ProbeFailure = "timeout" if error.timed_out else "refused"
         if isinstance(error, TlsHandshakeError):
             failure = "tls"
@@ -273,24 +270,15 @@ class ServerProbes:
         return None
 
     async def _build_probe(self, member: Member, reply: SrvrReply, reason: str) -> Probe:
-        """Build a probe from a reply to ``srvr`` and the server's client sessions.
-
-        The sessions are listed only after the reply has arrived. If both queries ran concurrently, ``srvr`` would count
-        the other query as a client connection.
-        """
-        connections, missing_hint = await self._list_connections(member) if reply.mode != "looking" else (None, "")
-        sessions = None
-        expiries = None
-        if connections is not None:
-            clock_offset = self._estimate_clock_offset(member, connections)
-            sessions = tuple(_to_client_connection(connection, clock_offset) for connection in connections)
-            if not missing_hint and reply.mode in ("leader", "standalone") and member.admin_port is not None:
-                try:
-                    server_expiries = await self._admin.get_expiries(member.host, member.admin_port)
-                    expiries = {session: at + clock_offset for session, at in server_expiries.items()}
-                except AdminServerError as error:
-                    missing_hint = _NO_EXPIRY_TIMES_HINT.format(error)
-        return Probe(
+        """Build a probe from a reply to ``srvr`` and the server's latest lists of sessions."""
+        lists = self._lists.get(member.id)
+        if lists is None or not lists.are_valid_for(member, reply):
+            if lists is not None:
+                lists.close()
+            lists = SessionLists(member, self._list_admin, self._clock, self._tls, is_lab=self._is_lab)
+            self._lists[member.id] = lists
+        await lists.refresh(reply)
+        probe = Probe(
             member=member,
             at=self._clock(),
             mode=reply.mode,
@@ -298,44 +286,14 @@ class ServerProbes:
             version=reply.version,
             zxid=reply.zxid,
             latency=reply.latency,
-            connections=_count_clients(reply, sessions),
+            connections=reply.connections and max(0, reply.connections - 1),  # Without the probe's own.
             outstanding=reply.outstanding,
             znodes=reply.znodes,
-            sessions=sessions,
-            expiries=expiries,
-            missing_hint=missing_hint,
             latency_min=reply.latency_min,
             latency_max=reply.latency_max,
             received=reply.received,
         )
-
-    async def _list_connections(self, member: Member) -> tuple[list[ConnectionInfo] | None, str]:
-        """Return the client connections (None if unavailable), and a hint about any missing information."""
-        admin_problem = _NO_ADMIN_PORT
-        if member.admin_port is not None:
-            try:
-                return await self._admin.get_connections(member.host, member.admin_port), ""
-            except AdminServerError as error:
-                admin_problem = str(error)
-        connections = await self._cons.get_connections(member)
-        if not isinstance(connections, str):
-            return connections, _NO_EXPIRY_TIMES_HINT.format(admin_problem)
-        return None, _NO_SESSION_LIST_HINT.format(admin_problem, connections)
-
-    def _estimate_clock_offset(self, member: Member, connections: list[ConnectionInfo]) -> float:
-        """Return the offset that converts a time on the server's clock to ours.
-
-        A server on this machine shares our monotonic clock. A remote server does not report its current time, so the
-        offset is estimated as our current time minus the server's newest timestamp. That timestamp is in the past, so
-        the estimate can only be too large. The smallest estimate from any round is therefore the best.
-        """
-        if _is_loopback(member.host):
-            return self._clock() - time.monotonic() * 1000
-        newest = max((connection.last_response_time for connection in connections), default=0.0)
-        clock_offset = min(self._clock_offsets.get(member.id, float("inf")), self._clock() - newest)
-        if newest:
-            self._clock_offsets[member.id] = clock_offset
-        return clock_offset
+        return lists.add_to(probe)
 
     def _is_overdue(self, session: ClientConnection) -> bool:
         if session.last_seen is None or not session.timeout_ms:
@@ -345,31 +303,3 @@ class ServerProbes:
 
 def _get_timeout_seconds(member: Member) -> float:
     return PROBE_TIMEOUT_SECONDS * get_slowdown(member.host, member.port)
-
-
-def _count_clients(reply: SrvrReply, sessions: tuple[ClientConnection, ...] | None) -> int | None:
-    """Return the number of client connections.
-
-    Without a session list, fall back on the count in ``srvr``, minus the probe's own connection. The result may still
-    include connections from other monitoring tools.
-    """
-    if sessions is not None:
-        return len(sessions)
-    return max(0, reply.connections - 1) if reply.connections is not None else None
-
-
-def _to_client_connection(connection: ConnectionInfo, clock_offset: float) -> ClientConnection:
-    last_seen = connection.last_response_time + clock_offset if connection.last_response_time else None
-    client = (connection.remote_socket_address or "").lstrip("/")[:100]
-    return ClientConnection(
-        connection.session_id or 0, client, connection.session_timeout, last_seen, connection.packets_received
-    )
-
-
-def _is_loopback(host: str) -> bool:
-    if host == "localhost":
-        return True
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return False

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any
 
 import msgspec
@@ -26,15 +28,21 @@ from zkbridge.zookeeper.four_letter_words import (
     rejection_reason,
     send_word,
 )
+from zkbridge.zookeeper.poll_cost import LONG_RESPONSE_TIMEOUT_SECONDS, PollCost
 from zkbridge.zookeeper.server_settings import SettingsCache
 from zkbridge.zookeeper.tls import TlsContext
 
 POLL_INTERVAL_SECONDS = 5.0
+# An expensive response extends the interval only this far, because health checks depend on the metrics.
+MAX_POLL_INTERVAL_SECONDS = 10.0
 # A change in a server's role triggers an early poll, but polls are always at least this far apart.
 MIN_POLL_INTERVAL_SECONDS = 2.0
 
-# The timeout for a single query. A poll runs up to two queries in sequence, plus any that read the server's settings.
+# The timeout for queries other than ``mntr``. It is short, because a firewalled AdminServer delays each report.
 QUERY_TIMEOUT_SECONDS = 2.0
+
+# A response that takes longer was held up before the server measured anything, for example by a pause.
+MAX_RESPONSE_TRANSIT_MS = 1_000
 
 # How long to wait before retrying ``mntr`` if it is not whitelisted. Retries are rare because each rejection is logged.
 REJECTED_RETRY_SECONDS = 60.0
@@ -65,11 +73,29 @@ class _MntrNotWhitelistedError(_MntrUnavailableError):
         super().__init__(format_not_whitelisted("mntr"))
 
 
+@dataclass
+class _Schedule:
+    """When to poll one server. ``modes`` are those of all servers when its last poll started."""
+
+    interval_seconds: float
+    started_at: float = -math.inf
+    modes: dict[str, str] | None = None
+    task: asyncio.Task[None] | None = None
+
+    def get_due_time(self, modes: dict[str, str]) -> float:
+        if modes != self.modes:
+            self.modes = None  # The change counts even if it is undone before the poll.
+        if self.task is not None and not self.task.done():
+            return math.inf
+        return self.started_at + (self.interval_seconds if self.modes else MIN_POLL_INTERVAL_SECONDS)
+
+
 class MetricsReader:
     """Poll the servers for metrics.
 
     Args:
         get_modes: Returns the mode of each server that answered its latest probe (a periodic ``srvr`` query).
+        is_lab: Whether to keep the interval, whatever a poll costs.
     """
 
     def __init__(
@@ -80,61 +106,88 @@ class MetricsReader:
         monotonic: Callable[[], float] = time.monotonic,
         tls: TlsContext | None = None,
         timeout_seconds: float = QUERY_TIMEOUT_SECONDS,
+        is_lab: bool = False,
     ) -> None:
         self._get_modes = get_modes
         self._clock = clock
         self._monotonic = monotonic
         self._tls = tls
-        self._timeout_seconds = timeout_seconds
+        self._mntr_timeout_seconds = max(timeout_seconds, LONG_RESPONSE_TIMEOUT_SECONDS)
+        self._max_interval_seconds = POLL_INTERVAL_SECONDS if is_lab else MAX_POLL_INTERVAL_SECONDS
+        self._schedules: dict[str, _Schedule] = {}
         self._admin = AdminServerClient(timeout_seconds)
         self._settings = SettingsCache(self._admin, clock, timeout_seconds, tls)
         # Maps each server's ID to the time when the server last rejected ``mntr``.
         self._mntr_rejections: dict[str, float] = {}
-        self._has_probed = asyncio.Event()
+        self._is_woken = asyncio.Event()
 
     def wake(self) -> None:
         """Poll early if a server has changed its role. Call this after each round of probes."""
-        self._has_probed.set()
+        self._is_woken.set()
 
     async def run(self, on_report: Callable[[ServerMetricsReport], None]) -> None:
         """Poll until canceled."""
         try:
-            while True:
-                started_at = self._monotonic()
-                polled_modes = self._modes_by_id()
-                await self.poll(on_report)
-                await asyncio.sleep(started_at + MIN_POLL_INTERVAL_SECONDS - self._monotonic())
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(started_at + POLL_INTERVAL_SECONDS - self._monotonic()):
-                        while self._modes_by_id() == polled_modes:
-                            self._has_probed.clear()
-                            await self._has_probed.wait()
+            async with asyncio.TaskGroup() as group:
+                while True:
+                    self._is_woken.clear()
+                    modes = self._modes_by_id()
+                    now = self._monotonic()
+                    wake_at = now + MAX_POLL_INTERVAL_SECONDS
+                    for member, schedule in self._update_schedules().items():
+                        if schedule.get_due_time(modes) <= now:
+                            schedule.started_at, schedule.modes = now, modes
+                            schedule.task = group.create_task(self._poll_server(member, schedule, on_report))
+                            schedule.task.add_done_callback(lambda task: self.wake())
+                        wake_at = min(wake_at, schedule.get_due_time(modes))
+                    with contextlib.suppress(TimeoutError):
+                        async with asyncio.timeout(wake_at - now):
+                            await self._is_woken.wait()
         finally:
             await self.close()
 
     async def poll(self, on_report: Callable[[ServerMetricsReport], None]) -> None:
         """Poll each server that is serving requests. Pass each report to ``on_report`` as soon as it arrives."""
-        members = [member for member, mode in self._get_modes().items() if mode in _SERVING_MODES]
-        for server_id in self._mntr_rejections.keys() - {member.id for member in members}:
-            # The server may restart with a different whitelist.
-            del self._mntr_rejections[server_id]
-        self._settings.retain({member.id for member in members})
+        schedules = self._update_schedules()
+        await asyncio.gather(*(self._poll_server(member, schedules[member], on_report) for member in schedules))
 
-        async def poll_server(member: Member) -> None:
-            report = await self.fetch_report(member)
-            if report is None:
-                return
-            address = (member.host, member.port)
-            on_report(
-                msgspec.structs.replace(
-                    report,
-                    rejected_probes=rejected_probes[address],
-                    certificate=self._tls.server_certificates.get(address) if self._tls else None,
-                    settings=await self._settings.get(member, report.serving_since),
-                )
+    def _update_schedules(self) -> dict[Member, _Schedule]:
+        """Return the schedules of the servers that are serving. Forget the others, which may be restarting."""
+        members = {member.id: member for member, mode in self._get_modes().items() if mode in _SERVING_MODES}
+        self._mntr_rejections = {key: at for key, at in self._mntr_rejections.items() if key in members}
+        self._settings.retain(members)
+        # A server that comes and goes must not be polled twice at once, or more often than one that changes its role.
+        self._schedules = {
+            server_id: schedule
+            for server_id, schedule in self._schedules.items()
+            if server_id in members or schedule.get_due_time({}) > self._monotonic()
+        }
+        return {
+            member: self._schedules.setdefault(member.id, _Schedule(POLL_INTERVAL_SECONDS))
+            for member in members.values()
+        }
+
+    async def _poll_server(
+        self, member: Member, schedule: _Schedule, on_report: Callable[[ServerMetricsReport], None]
+    ) -> None:
+        started_at = self._monotonic()
+        cost = PollCost()
+        report = await self.fetch_report(member, cost)
+        if report is None:
+            return
+        # A failed poll does not show that the response has become cheaper.
+        min_seconds = POLL_INTERVAL_SECONDS if report.source else schedule.interval_seconds
+        schedule.interval_seconds = max(min_seconds, min(cost.delay_seconds, self._max_interval_seconds))
+        address = (member.host, member.port)
+        on_report(
+            msgspec.structs.replace(
+                report,
+                slowdown=max(schedule.interval_seconds, self._monotonic() - started_at) / POLL_INTERVAL_SECONDS,
+                rejected_probes=rejected_probes[address],
+                certificate=self._tls.server_certificates.get(address) if self._tls else None,
+                settings=await self._settings.get(member, report.serving_since),
             )
-
-        await asyncio.gather(*map(poll_server, members))
+        )
 
     async def close(self) -> None:
         await self._admin.close()
@@ -142,11 +195,11 @@ class MetricsReader:
     def _modes_by_id(self) -> dict[str, str]:
         return {member.id: mode for member, mode in self._get_modes().items()}
 
-    async def fetch_report(self, member: Member) -> ServerMetricsReport | None:
+    async def fetch_report(self, member: Member, cost: PollCost | None = None) -> ServerMetricsReport | None:
         """Return the metrics report for one server, or None if the server is no longer serving requests."""
         try:
             report, (snapshot, missing) = await asyncio.gather(
-                self._fetch_metrics(member), self._fetch_last_snapshot(member)
+                self._fetch_metrics(member, cost or PollCost()), self._fetch_last_snapshot(member)
             )
         except _NotServingError:
             return None
@@ -158,10 +211,10 @@ class MetricsReader:
             report, snapshot_zxid=zxid, snapshot_at=at, missing_metrics=tuple(dict.fromkeys(all_missing))
         )
 
-    async def _fetch_metrics(self, member: Member) -> ServerMetricsReport:
+    async def _fetch_metrics(self, member: Member, cost: PollCost) -> ServerMetricsReport:
         """Query ``mntr``, and fall back on AdminServer."""
         try:
-            metrics, at = await self._query_mntr(member)
+            metrics, at = await self._query_mntr(member, cost)
             return mntr.build_report(member.id, at, "mntr", metrics)
         except _MntrNotWhitelistedError as error:
             missing = MissingMetrics("mntr", str(error), _WHITELIST_HINT)
@@ -170,17 +223,19 @@ class MetricsReader:
         if member.admin_port is not None:
             try:
                 started_at = self._clock()
-                response = await self._admin.get_metrics(member.host, member.admin_port)
-                return mntr.build_report(member.id, self._midpoint(started_at), "AdminServer", response)
+                cost.first_byte_at = None
+                response = await self._admin.get_metrics(member.host, member.admin_port, cost)
+                return mntr.build_report(member.id, self._midpoint(started_at, cost), "AdminServer", response)
             except AdminServerError:
                 pass  # _fetch_last_snapshot fails in the same way, and reports the reason.
         return ServerMetricsReport(member.id, self._clock(), missing_metrics=(missing,))
 
-    def _midpoint(self, started_at: Ms) -> Ms:
-        """Estimate when the server took its measurements: halfway between the request and the response."""
-        return (started_at + self._clock()) / 2
+    def _midpoint(self, started_at: Ms, cost: PollCost) -> Ms:
+        """Estimate when the server took its measurements: halfway between the request and the first byte."""
+        answered_at = max(started_at, self._clock() - cost.since_first_byte_ms)
+        return max((started_at + answered_at) / 2, answered_at - MAX_RESPONSE_TRANSIT_MS)
 
-    async def _query_mntr(self, member: Member) -> tuple[dict[str, Any], Ms]:
+    async def _query_mntr(self, member: Member, cost: PollCost) -> tuple[dict[str, Any], Ms]:
         started_at = self._clock()
         rejected_at = self._mntr_rejections.get(member.id)
         if rejected_at is not None and self._monotonic() - rejected_at < REJECTED_RETRY_SECONDS:
@@ -191,11 +246,12 @@ class MetricsReader:
                 member.host,
                 member.port,
                 b"mntr",
-                self._timeout_seconds,
+                self._mntr_timeout_seconds,
                 MAX_RESPONSE_BYTES,
                 tls=self._tls,
                 omit=mntr.PER_PATH_MARKER.encode(),
                 on_omitted=paths.add_lines,
+                cost=cost,
             )
             rejection = rejection_reason(response)
             if rejection == "not serving":
@@ -203,7 +259,7 @@ class MetricsReader:
             if rejection:
                 self._mntr_rejections[member.id] = self._monotonic()
                 raise _MntrNotWhitelistedError
-            return mntr.parse_mntr(response) | {"paths": paths.totals}, self._midpoint(started_at)
+            return mntr.parse_mntr(response) | {"paths": paths.totals}, self._midpoint(started_at, cost)
         except FourLetterWordError as error:
             raise _MntrUnavailableError(f"mntr: {error}") from None
         except mntr.InvalidMetricsError as error:

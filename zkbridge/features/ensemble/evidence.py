@@ -176,6 +176,7 @@ class _LeaderReport(msgspec.Struct, frozen=True):
     at: Ms
     is_complete: bool
     counts: dict[str, bool]
+    max_age_ms: float
 
 
 class Evidence:
@@ -241,7 +242,7 @@ class Evidence:
                 record = self.servers[server_id]
                 record.failed_tests = [*record.failed_tests, test.started_at][:2]
 
-    def add_leader_report(self, synced_followers: int, roles: Mapping[str, Role], at: Ms) -> None:
+    def add_leader_report(self, synced_followers: int, roles: Mapping[str, Role], at: Ms, slowdown: float) -> None:
         """Compare the leader's count of its followers with the current ``roles`` of the voters."""
         silent = [server_id for server_id in roles if not self.servers[server_id].probe.mode]
         missing = len(roles) - 1 - sum(role in NOT_SERVING_ROLES for role in roles.values()) - synced_followers
@@ -249,7 +250,7 @@ class Evidence:
         # Followers join one by one after an election, so a single low count proves nothing.
         are_all_missing = missing >= len(silent) and previous is not None and not previous.is_complete
         counts = dict.fromkeys(silent, missing <= 0) if missing <= 0 or are_all_missing else {}
-        self._report = _LeaderReport(self.leader, at, missing <= 0, counts)
+        self._report = _LeaderReport(self.leader, at, missing <= 0, counts, MAX_LEADER_REPORT_AGE_MS * slowdown)
 
     @property
     def has_committed(self) -> bool:
@@ -412,7 +413,7 @@ class Evidence:
 
     def _get_report(self, now: Ms) -> _LeaderReport | None:
         report = self._report
-        is_current = report is not None and report.leader == self.leader and now - report.at <= MAX_LEADER_REPORT_AGE_MS
+        is_current = report is not None and report.leader == self.leader and now - report.at <= report.max_age_ms
         return report if is_current else None
 
 

@@ -22,6 +22,7 @@ class RecentLatency(msgspec.Struct, frozen=True):
     at: Ms
     requests: int
     mean: float | None
+    slowdown: float = 1.0
 
 
 class LatencyTracker:
@@ -43,12 +44,12 @@ class LatencyTracker:
         previous_at, previous = self._totals.get(server, (now, None))
         elapsed_ms = now - previous_at
         if totals is None:
-            if previous is None or elapsed_ms > MAX_REPORT_GAP_MS:
+            if previous is None or elapsed_ms > MAX_REPORT_GAP_MS * details.slowdown:
                 self.without_totals.add(server)
             return
         self.without_totals.discard(server)
         self._totals[server] = (now, totals)
-        if previous is None or not 0 < elapsed_ms <= MAX_REPORT_GAP_MS:
+        if previous is None or not 0 < elapsed_ms <= MAX_REPORT_GAP_MS * details.slowdown:
             self._latencies.pop(server, None)
             return
         count = totals.count - previous.count
@@ -57,7 +58,7 @@ class LatencyTracker:
             # The server restarted or its statistics were reset, so everything it has counted is recent.
             count = totals.count
             total_ms = totals.total_ms
-        self._latencies[server] = RecentLatency(now, count, total_ms / count if count else None)
+        self._latencies[server] = RecentLatency(now, count, total_ms / count if count else None, details.slowdown)
 
     def retain(self, servers: Iterable[str]) -> None:
         """Discard the data of all servers except ``servers``."""
@@ -69,4 +70,6 @@ class LatencyTracker:
     def recent(self, server: str, now: Ms) -> RecentLatency | None:
         """Return the recent latency of a server, or None if it is unknown or outdated."""
         latency = self._latencies.get(server)
-        return latency if latency is not None and 0 <= now - latency.at <= MAX_LATENCY_AGE_MS else None
+        return (
+            latency if latency is not None and 0 <= now - latency.at <= MAX_LATENCY_AGE_MS * latency.slowdown else None
+        )

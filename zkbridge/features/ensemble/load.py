@@ -74,7 +74,7 @@ class LoadTracker:
         previous = self._reports.get(report.server)
         self._reports[report.server] = report
         self._traffic.pop(report.server, None)
-        if previous is None or not 0 < report.at - previous.at <= MAX_REPORT_GAP_MS:
+        if previous is None or not 0 < report.at - previous.at <= MAX_REPORT_GAP_MS * report.slowdown:
             return
         seconds = (report.at - previous.at) / 1000
         response_bytes = None
@@ -98,7 +98,7 @@ class LoadTracker:
 
     def get_traffic(self, server_id: str, now_ms: Ms) -> Traffic:
         traffic = self._traffic.get(server_id)
-        if traffic is None or not 0 <= now_ms - traffic.at <= MAX_LATENCY_AGE_MS:
+        if traffic is None or not 0 <= now_ms - traffic.at <= MAX_LATENCY_AGE_MS * self._reports[server_id].slowdown:
             return Traffic(now_ms, None, {})
         return traffic._replace(paths={path: rates for path, rates in traffic.paths.items() if self._shows_path(path)})
 

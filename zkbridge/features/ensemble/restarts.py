@@ -107,7 +107,7 @@ class RestartDetector:
         if last is None or not last.shows_rejoin(probe):
             return
         report = self._reports.get(server_id)
-        has_metrics = report is not None and last.probe.at - report.at < MAX_REPORT_AGE_MS
+        has_metrics = report is not None and last.probe.at - report.at < MAX_REPORT_AGE_MS * report.slowdown
         if last.has_refused or not has_metrics:
             self._on_rejoin(server_id)
         if has_metrics:

@@ -85,7 +85,7 @@ class ServerDetails:
 
     def _detail(self, server_id: str, latency_min: float | None, latency_max: float | None, now: Ms) -> ServerDetail:
         details = self._details.get(server_id)
-        if details is None or now - details.at > MAX_DETAILS_AGE_MS:
+        if details is None or now - details.at > MAX_DETAILS_AGE_MS * details.slowdown:
             return ServerDetail(latency_min, latency_max)
         return ServerDetail(
             min_latency_ms=latency_min,

@@ -343,7 +343,7 @@ class ReportSampler:
         self._latest = {
             server_id: entry
             for server_id, entry in self._latest.items()
-            if abs(report.at - entry[0].at) <= MAX_REPORT_GAP_MS
+            if abs(report.at - entry[0].at) <= MAX_REPORT_GAP_MS * entry[0].slowdown
         }
         values: dict[str, float | None] = {"watches": report.watches, "data_size": report.data_size}
         previous, _ = self._latest.get(report.server, (None, None))
@@ -354,7 +354,7 @@ class ReportSampler:
     def get_values(self, server_id: str, now: Ms) -> Mapping[str, float | None]:
         """Return the server's values by metric name. The result is empty if the server's last report is outdated."""
         report, values = self._latest.get(server_id, (None, {}))
-        return values if report is not None and 0 <= now - report.at <= MAX_LATENCY_AGE_MS else {}
+        return values if report is not None and 0 <= now - report.at <= MAX_LATENCY_AGE_MS * report.slowdown else {}
 
 
 def _compute_rates(previous: ServerMetricsReport, report: ServerMetricsReport) -> dict[str, float | None]:

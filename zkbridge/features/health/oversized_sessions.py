@@ -114,7 +114,7 @@ class OversizedSessionMonitor:
             # The session was assumed to have ended because its ephemeral znodes disappeared. If it turns out to be
             # alive, then a client deleted those znodes and no oversized transaction was logged.
             tracked = self._registry.sessions.get(numeric_session_id)
-            last_seen_at_ms = (tracked.last_seen_at or 0) if tracked is not None and tracked.connected else 0
+            last_seen_at_ms = (tracked.last_known_contact_at or 0) if tracked is not None and tracked.connected else 0
             is_alive = owns_znodes or last_seen_at_ms > session.at_ms + SETTLE_MS
             return None if is_alive or self._reports.have_all_started_since(session.at_ms) else session
         if not self._context.limits.close_session_txn:

@@ -154,6 +154,6 @@ class ServerReports:
         if probe.mode == "looking":
             return "Not serving requests."
         report = self.latest.get(probe.member.id)
-        if report is None or now_ms - report.at > MAX_REPORT_AGE_MS:
+        if report is None or now_ms - report.at > MAX_REPORT_AGE_MS * report.slowdown:
             return "Not polled yet."
         return explain(report)

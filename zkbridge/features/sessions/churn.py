@@ -28,6 +28,7 @@ class _Sample(NamedTuple):
     at_ms: Ms
     started_at_ms: Ms
     counters: SessionCounters
+    max_gap_ms: float
 
     def continues(self, previous: _Sample) -> bool:
         """Return whether this sample's counters can be compared with those of ``previous``.
@@ -35,7 +36,7 @@ class _Sample(NamedTuple):
         They cannot if the samples are too far apart, or if the server restarted, changed roles or reset its counters.
         """
         return (
-            0 <= self.at_ms - previous.at_ms <= MAX_SAMPLE_GAP_MS
+            0 <= self.at_ms - previous.at_ms <= previous.max_gap_ms
             and abs(self.started_at_ms - previous.started_at_ms) <= MAX_START_TIME_JITTER_MS
             and self.counters.is_leader == previous.counters.is_leader
             and self.counters.opened >= previous.counters.opened
@@ -92,7 +93,7 @@ class ChurnTracker:
     def add_counters(self, report: ServerMetricsReport) -> None:
         if report.session_counters is None or report.serving_since is None:
             return
-        sample = _Sample(report.at, report.serving_since, report.session_counters)
+        sample = _Sample(report.at, report.serving_since, report.session_counters, MAX_SAMPLE_GAP_MS * report.slowdown)
         samples = self._samples.setdefault(report.server, deque())
         if samples and not sample.continues(samples[-1]):
             samples.clear()
@@ -113,7 +114,7 @@ class ChurnTracker:
         self._samples = {
             server: samples
             for server, samples in self._samples.items()
-            if server in serving and now_ms - samples[-1].at_ms <= MAX_SAMPLE_GAP_MS
+            if server in serving and now_ms - samples[-1].at_ms <= samples[-1].max_gap_ms
         }
         while self._probe_times_ms and now_ms - self._probe_times_ms[0] > 2 * WINDOW_MS:
             self._probe_times_ms.popleft()

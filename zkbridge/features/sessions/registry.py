@@ -13,7 +13,7 @@ from zkbridge.features.applications.names import ClientNames, put_bounded
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.features.sessions.ended import EndedSessionLog
 from zkbridge.model.clock_steps import shift, shift_fields, shift_values
-from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex
+from zkbridge.model.observations import MAX_CURRENT_LIST_AGE_MS, ClientConnection, Probe, SessionStatus, format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Hex, Ms, Path
@@ -21,7 +21,7 @@ from zkbridge.protocol.ensemble import Ensemble, Role
 from zkbridge.protocol.sessions import EndedSession, SessionEndCause
 from zkbridge.runtime.signals import Signal
 
-MAX_REPORT_AGE_MS = 5_000.0  # How long a server's list of sessions remains valid.
+MAX_REPORT_AGE_MS = 5_000.0  # How long an observation remains valid if no probe repeats it.
 # An expiry request counts as the cause if the session ends within this time.
 _EXPIRY_REQUEST_WINDOW_MS = 30_000
 
@@ -38,8 +38,11 @@ CLOCK_JITTER_MS = 50.0
 # rounds.
 EXPIRY_MARGIN_MS = 1_500.0
 
-# A connection list from ``cons`` can be this old, because it is cached. AdminServer is asked in every polling round.
-_MAX_CONS_AGE_MS = 3_500.0
+# A healthy client sends a heartbeat after a third of its timeout. It is late if it has not done so this much later.
+_HEARTBEAT_GRACE_MS = 500.0
+
+# Even a cheap list from ``cons`` gets this old, so it counts as current for any timeout.
+_MIN_OLD_LIST_AGE_MS = 2_500.0
 
 _NEEDS_STREAM = "The transaction stream (`--learner`) would tell for certain."
 
@@ -54,15 +57,10 @@ class RequestRate(msgspec.Struct):
     per_second: float | None = None  # None until the first window is complete.
 
     def update(self, count: int, at: Ms) -> None:
-        """Add a sample.
-
-        The rate is normally recomputed every `RATE_WINDOW_MS`. If the count is unchanged, this method waits twice as
-        long. ``cons`` is not polled in every round, so such a sample may only be a repeat of the previous one.
-        """
+        """Add a sample from the list of time ``at``. The rate is recomputed at most every `RATE_WINDOW_MS`."""
         elapsed_ms = at - self.since
-        has_changed = count != self.last_count
         self.last_count = count
-        if elapsed_ms >= (RATE_WINDOW_MS if has_changed else 2 * RATE_WINDOW_MS):
+        if elapsed_ms >= RATE_WINDOW_MS:
             self.per_second = round((count - self.start_count) * 1_000 / elapsed_ms, 1)
             self.since = at
             self.start_count = count
@@ -77,7 +75,7 @@ class TrackedSession(msgspec.Struct):
     server: str = ""
     timeout: int = 0
     last_seen_at: Ms | None = None
-    # Unlike `last_seen_at`, this is kept while the session may be active on a server that does not list it.
+    # Unlike `last_seen_at`, this is kept while no current list would show a later contact.
     last_known_contact_at: Ms | None = None
     silence_ms: float = 0  # How long the client had been silent at the last poll, or 0 if it is not connected.
     connected: bool | None = None
@@ -85,13 +83,27 @@ class TrackedSession(msgspec.Struct):
     is_expiry_exact: bool = False
     has_ephemerals: bool = False  # As of the last polling round.
     deleted_at: Ms | None = None  # When one of its ephemeral znodes was last deleted.
-    confirmed_at: Ms = 0  # The last polling round in which a server or the live tree showed that it exists.
+    confirmed_at: Ms = 0  # The last time at which a list or the live tree showed that it exists.
+    listed_at: Ms | None = None  # The time of the last list that had its connection.
+    unlisted_since: Ms | None = None  # The first polling round since then.
     rate: RequestRate | None = None
 
     @property
     def requests(self) -> float | None:
         """Requests per second."""
         return None if self.rate is None else self.rate.per_second
+
+    @property
+    def was_late(self) -> bool:
+        """Whether the client had missed a heartbeat when its connection was last listed."""
+        if self.listed_at is None or self.last_known_contact_at is None:
+            return False
+        return self.listed_at - self.last_known_contact_at >= self.timeout / 3 + _HEARTBEAT_GRACE_MS
+
+    def is_list_old(self, age_ms: float) -> bool:
+        """Return whether a list of this age could make the client look late although it is healthy."""
+        heartbeat_ms = self.timeout / 3 or math.inf
+        return age_ms > min(max(_MIN_OLD_LIST_AGE_MS, heartbeat_ms), MAX_CURRENT_LIST_AGE_MS)
 
 
 class _ReportedConnection(msgspec.Struct, frozen=True):
@@ -107,6 +119,9 @@ class SessionRegistry:
 
     A session is discovered when a server reports it or when it owns an ephemeral znode. `SessionTopics` combines this
     state with each session's ephemeral znodes and group roles.
+
+    An expensive list can be a minute old. Its sessions stay visible, but it yields no last contact, and so no
+    countdown, late client or cause of a session's end.
 
     Attributes:
         lists_connections: Whether every server that may have clients lists its connections.
@@ -133,6 +148,8 @@ class SessionRegistry:
         # The expiry time of each session according to the leader, or None without a recent report.
         self._expiries: dict[int, Ms] | None = None
         self._expiries_reported_at: Ms = 0
+        self._round_at: Ms = 0
+        self._oldest_connections_at: Ms = 0
         self._own_session = 0
         self._is_tree_live = False
         self.has_responded = False
@@ -176,6 +193,17 @@ class SessionRegistry:
         """The servers' tickTime in ms, or 0 if it is unknown."""
         return self._ensemble.tick
 
+    @property
+    def has_current_expiries(self) -> bool:
+        """Whether the leader has just listed all sessions."""
+        return self.lists_expiries and self._round_at - self._expiries_reported_at <= MAX_CURRENT_LIST_AGE_MS
+
+    @property
+    def old_list_at(self) -> Ms | None:
+        """The time of the oldest list of connections, or None if all of them are current."""
+        at = self._oldest_connections_at
+        return round(at) if self._round_at - at > MAX_CURRENT_LIST_AGE_MS else None
+
     def host(self, session: int) -> str:
         """Return the host of a session's client, or '' if it is unknown or a loopback address."""
         tracked = self.sessions.get(session)
@@ -193,7 +221,8 @@ class SessionRegistry:
         """
         if not self.has_quorum:
             return None, False
-        if self._expiries is not None and tracked.session in self._expiries:
+        is_old = tracked.is_list_old(self._round_at - self._expiries_reported_at)
+        if self._expiries is not None and tracked.session in self._expiries and not is_old:
             return self._expiries[tracked.session], True
         process = self._names.get_managed(format_hex(tracked.session))
         timeout = process.timeout_ms or tracked.timeout
@@ -227,21 +256,31 @@ class SessionRegistry:
 
     def add_probes(self, probes: tuple[Probe, ...], owners: Iterable[int], now: Ms) -> None:
         """Apply one polling round. ``owners`` are the sessions that own ephemeral znodes."""
+        had_listed = set(self._connections_by_server)
+        had_expiries = self.lists_expiries
         self._store_reports(probes, now)
         connected = self._merge_connections()
-        expiries = self._expiries
+        known_to_leader = self._list_known_to_leader()
         owner_set = set(owners)
-        alive = connected.keys() | owner_set | (expiries.keys() if expiries is not None else set())
+        alive = connected.keys() | owner_set | known_to_leader
         if self._own_session:
             alive = alive | {self._own_session}
         for session in alive:
+            report = connected.get(session)
+            is_first_list = not had_expiries if report is None else report.server_id not in had_listed
+            is_start_unknown = is_first_list and session not in self.sessions and session not in owner_set
             tracked = self.track(session, now)
+            if is_start_unknown:
+                tracked.since = None
             tracked.has_ephemerals = session in owner_set
-            if self._is_tree_live or session in connected or session in (expiries or ()):
-                tracked.confirmed_at = now
-            self._update_session(tracked, connected.get(session))
+            tracked.confirmed_at = max(
+                now if self._is_tree_live and tracked.has_ephemerals else tracked.confirmed_at,
+                report.at if report is not None else 0,
+                self._expiries_reported_at if session in known_to_leader else 0,
+            )
+            self._update_session(tracked, report)
         for session in self.sessions.keys() - alive:
-            self._handle_unlisted(self.sessions[session], expiries, now)
+            self._handle_unlisted(self.sessions[session], now)
         self.has_responded = self.has_responded or any(probe.mode for probe in probes)
 
     def track(self, session: int, now: Ms) -> TrackedSession:
@@ -276,12 +315,16 @@ class SessionRegistry:
             tracked.expires_at = shift(tracked.expires_at, step_ms)
             tracked.deleted_at = shift(tracked.deleted_at, step_ms)
             tracked.confirmed_at = shift(tracked.confirmed_at, step_ms)
+            tracked.listed_at = shift(tracked.listed_at, step_ms)
+            tracked.unlisted_since = shift(tracked.unlisted_since, step_ms)
             tracked.rate = tracked.rate and shift_fields(tracked.rate, step_ms, "since")
         for server_id, (at, connections) in self._connections_by_server.items():
             shifted = tuple(shift_fields(connection, step_ms, "last_seen") for connection in connections)
             self._connections_by_server[server_id] = (at + step_ms, shifted)
         self._expiries = self._expiries and shift_values(self._expiries, step_ms)
         self._expiries_reported_at = shift(self._expiries_reported_at, step_ms)
+        self._round_at = shift(self._round_at, step_ms)
+        self._oldest_connections_at = shift(self._oldest_connections_at, step_ms)
         self._expiry_requests = {key: (user, at + step_ms) for key, (user, at) in self._expiry_requests.items()}
 
     def _store_reports(self, probes: tuple[Probe, ...], now: Ms) -> None:
@@ -300,7 +343,7 @@ class SessionRegistry:
             server_id = probe.member.id
             is_serving = probe.mode not in ("", "looking")
             if probe.sessions is not None and probe.mode:
-                self._connections_by_server[server_id] = (probe.at, probe.sessions)
+                self._connections_by_server[server_id] = (probe.at - probe.sessions_age_ms, probe.sessions)
             elif server_id in self._connections_by_server:
                 reported_at, _ = self._connections_by_server[server_id]
                 if not is_serving or now - reported_at > MAX_REPORT_AGE_MS:
@@ -314,10 +357,27 @@ class SessionRegistry:
                 serving_count += 1  # A server that Zooscope cannot reach may still have clients.
             if probe.expiries is not None and probe.mode in ("leader", "standalone"):
                 self._expiries = probe.expiries
-                self._expiries_reported_at = now
+                self._expiries_reported_at = probe.at - probe.expiries_age_ms
+        self._round_at = now
+        self._oldest_connections_at = min((at for at, _ in self._connections_by_server.values()), default=now)
         self.lists_connections = reporting_count == serving_count
         self.lists_expiries = self._expiries is not None
         self.missing = "" if self.lists_connections and self.lists_expiries else missing
+
+    def _list_known_to_leader(self) -> set[int]:
+        """Return the sessions in the leader's list. If that is old, omit those about which there is newer evidence."""
+        if self._expiries is None or self.has_current_expiries:
+            return set(self._expiries or ())
+        return {
+            session
+            for session in self._expiries.keys() & self.sessions.keys()
+            if self.sessions[session].confirmed_at <= self._expiries_reported_at + CLOCK_JITTER_MS
+            and not self._has_certainly_ended(session)
+        }
+
+    def _has_certainly_ended(self, session: int) -> bool:
+        ended = self.ended.get(format_hex(session))
+        return ended is not None and _is_final(ended)
 
     def _merge_connections(self) -> dict[int, _ReportedConnection]:
         """Map each connected session to its connection.
@@ -326,7 +386,10 @@ class SessionRegistry:
         """
         reports: dict[int, _ReportedConnection] = {}
         for server_id, (reported_at, connections) in self._connections_by_server.items():
+            is_old = self._round_at - reported_at > MAX_CURRENT_LIST_AGE_MS
             for connection in connections:
+                if is_old and self._has_certainly_ended(connection.session):
+                    continue
                 other = reports.get(connection.session)
                 if other is None or (other.connection.last_seen or 0) <= (connection.last_seen or 0):
                     reports[connection.session] = _ReportedConnection(connection, server_id, reported_at)
@@ -337,38 +400,51 @@ class SessionRegistry:
         if report is not None:
             connection = report.connection
             tracked.server = report.server_id
-            if connection.last_seen is not None:
-                tracked.silence_ms = report.at - connection.last_seen
             tracked.client = connection.client
             tracked.timeout = connection.timeout_ms or tracked.timeout
-            tracked.last_seen_at = _suppress_jitter(tracked.last_seen_at, connection.last_seen)
-            tracked.last_known_contact_at = tracked.last_seen_at
+            tracked.last_known_contact_at = _suppress_jitter(tracked.last_known_contact_at, connection.last_seen)
+            tracked.last_seen_at = None
+            if connection.last_seen is not None and not tracked.is_list_old(self._round_at - report.at):
+                tracked.last_seen_at = tracked.last_known_contact_at
+                tracked.silence_ms = report.at - connection.last_seen
+            tracked.listed_at = report.at
+            tracked.unlisted_since = None
             tracked.connected = True
             tracked.rate = _update_rate(tracked.rate, connection.requests, tracked.server, report.at)
         elif tracked.session != self._own_session:
-            tracked.connected = False if self.lists_connections else None
+            self._mark_unlisted(tracked)
             tracked.rate = None
-            if not self.lists_connections:
-                # The session may be active on a server that does not list its connections.
+            if tracked.connected is None:
+                # The session may be active on a server that has no current list of its connections.
                 tracked.last_seen_at = None
         self._update_expiry(tracked)
+
+    def _mark_unlisted(self, tracked: TrackedSession) -> None:
+        tracked.unlisted_since = tracked.unlisted_since or self._round_at
+        # Lists from after the session went missing would have had its connection, however old they are by now.
+        were_lists_later = self._oldest_connections_at > tracked.unlisted_since
+        is_known = self.lists_connections and (self.old_list_at is None or were_lists_later)
+        may_have_ended = self.lists_expiries and not self.has_current_expiries and not tracked.has_ephemerals
+        tracked.connected = False if is_known and not may_have_ended else None
+        if self.old_list_at is not None:
+            tracked.last_seen_at = None
 
     def _update_expiry(self, tracked: TrackedSession) -> None:
         expires_at, tracked.is_expiry_exact = self.expiry(tracked)
         tracked.expires_at = _suppress_jitter(tracked.expires_at, expires_at)
 
-    def _handle_unlisted(self, tracked: TrackedSession, expiries: dict[int, Ms] | None, now: Ms) -> None:
+    def _handle_unlisted(self, tracked: TrackedSession, now: Ms) -> None:
         """Decide whether a session has ended, now that no server lists it and it owns no ephemeral znodes."""
-        if expiries is None and self._may_be_alive(tracked, now):
-            tracked.connected = False if self.lists_connections else None
+        if not self.has_current_expiries and self._may_be_alive(tracked, now):
+            self._mark_unlisted(tracked)
             self._update_expiry(tracked)
             return
         del self.sessions[tracked.session]
         application = self.applications.pop(tracked.session, "")
-        if tracked.connected is None and not tracked.has_ephemerals:
+        if tracked.connected is None and not tracked.has_ephemerals and not self.lists_connections:
             return  # The server stopped listing its connections, so there is no evidence that the session ended.
         hex_id = format_hex(tracked.session)
-        if (ended := self.ended.get(hex_id)) is not None and _is_final(ended):
+        if self._has_certainly_ended(tracked.session):
             return  # The transaction stream has already reported it.
         earliest = max(tracked.last_seen_at or 0, tracked.confirmed_at - MAX_REPORT_AGE_MS)
         ended = self._build_ended(tracked, min(earliest, now), now, observed_at=tracked.confirmed_at)
@@ -444,6 +520,9 @@ class SessionRegistry:
             return False  # The session's ephemeral znodes have been deleted since the previous round.
         if not self.has_quorum:
             return True
+        if tracked.expires_at is None and tracked.listed_at is not None:
+            # It has its timeout to reconnect, and only lists from after that time can show that it did not.
+            return self._oldest_connections_at <= (tracked.unlisted_since or now) + tracked.timeout
         return tracked.expires_at is not None and now <= tracked.expires_at + MAX_REPORT_AGE_MS
 
     def _infer_end_cause(self, tracked: TrackedSession, now: Ms) -> tuple[SessionEndCause, str]:
@@ -456,7 +535,9 @@ class SessionRegistry:
         if not tracked.connected and tracked.expires_at is not None:
             if ended_at < tracked.expires_at - EXPIRY_MARGIN_MS:
                 return "closed", "It ended before its timeout ran out."
-            if deleted_at or (self.lists_expiries and tracked.is_expiry_exact):
+            # A closed session also seems to have no connection, for as long as the leader's list lags behind.
+            was_abandoned = tracked.was_late or tracked.confirmed_at >= (tracked.unlisted_since or 0)
+            if was_abandoned and (deleted_at or (self.has_current_expiries and tracked.is_expiry_exact)):
                 return "expired", "It had no connection, and ended when its timeout ran out."
             return "", "Zooscope did not see exactly when it ended, so it may have been closed or have expired."
         if not tracked.connected or tracked.last_seen_at is None or not tracked.timeout:
@@ -468,11 +549,10 @@ class SessionRegistry:
             )
         silence_ms = ended_at - tracked.last_seen_at
         if silence_ms < tracked.timeout - CLOCK_JITTER_MS:
-            if self.lists_expiries or deleted_at or tracked.has_ephemerals:
+            if self.has_current_expiries or deleted_at or tracked.has_ephemerals:
                 return "closed", "It ended before its timeout ran out."
             return "disconnected", "Its connection closed. The session may have been closed, or may still exist."
-        # A healthy client sends a heartbeat after a third of its timeout, and Zooscope may have missed the last one.
-        if silence_ms < tracked.timeout / 3 + (EXPIRY_MARGIN_MS if self.lists_expiries else _MAX_CONS_AGE_MS):
+        if not tracked.was_late:  # Zooscope may have missed its last heartbeat.
             return "", "Its timeout is too short to tell by polling."
         return "expired", "It was still connected, but had been silent for its whole timeout."
 

@@ -200,7 +200,7 @@ class SessionTopics:
     @property
     def coverage(self) -> SessionCoverage:
         """Which sessions the servers list: "all", only the "connected" ones, or none ("")."""
-        if self._registry.lists_expiries:
+        if self._registry.has_current_expiries:
             return "all"
         if self._registry.lists_connections and self._registry.has_responded:
             return "connected"
@@ -240,6 +240,7 @@ class SessionTopics:
             limitations=registry.missing,
             watches_counted_at=self._watches.at,
             churn=self.churn.value,
+            listed_at=registry.old_list_at,
         )
 
     def expiry_preview(self, hex_id: str) -> ExpiryPreview:

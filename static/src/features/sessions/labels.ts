@@ -3,7 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import type { SessionActivity } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
-import { formatPointInTime } from "../../format/times";
+import { formatPointInTime, formatTimeAgo } from "../../format/times";
 import type { EndedSession, SessionChurn, Sessions } from "../../live/protocol";
 import type { Selection, ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
@@ -56,6 +56,11 @@ export function formatSessionTotals(sessions: Sessions): string {
   // Only the leader expires sessions, so no session expires while the ensemble has no leader.
   const outcome = sessions.has_leader === false ? "" : " and will expire";
   return `${totals}; ${pluralize(unconnected, "session has", "sessions have")} no connection${outcome}.`;
+}
+
+/** Gives the age of an old list of connections, which explains why it has no countdowns. */
+export function formatListAge({ listed_at: listedAt }: Sessions, now: number): string {
+  return listedAt === undefined ? "" : `Listed ${formatTimeAgo(now - listedAt)}, too old for countdowns.`;
 }
 
 /** Describes the session churn, which is the number of sessions that ended in the last minute. */

@@ -193,6 +193,7 @@ export class SessionList {
     const { lists_connections: allServersListConnections } = sessions;
     if (subset === "unconnected" && allServersListConnections === false)
       return "Unknown: not every server lists its connections.";
+    if (subset === "unconnected" && sessions.listed_at !== undefined) return "None found, but the list is not current.";
     return EMPTY_MESSAGES[subset];
   }
 

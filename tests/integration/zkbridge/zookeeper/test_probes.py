@@ -30,7 +30,9 @@ async def test_probes_report_modes_sessions_and_expiries(ensemble: RunningEnsemb
             probes = await server_probes.probe_all()
             deadline = time.monotonic() + TIMEOUT_SECONDS
             # Retry, because a newly started AdminServer is slow to answer its first request.
-            while any(probe.missing_hint for probe in probes):
+            while any(probe.missing_hint or probe.sessions is None for probe in probes) or not any(
+                probe.expiries for probe in probes
+            ):
                 assert time.monotonic() < deadline, probes
                 probes = await server_probes.probe_all()
             assert sorted(probe.mode for probe in probes) == ["follower", "follower", "leader"]

@@ -12,7 +12,7 @@ from tests.unit.zkbridge.zookeeper.fakes import fake_server, never_respond, resp
 from zkbridge.model.observations import Member
 from zkbridge.zookeeper import client_lists
 from zkbridge.zookeeper.admin_server import AdminServerClient
-from zkbridge.zookeeper.client_lists import ConsCache, ListingError, fetch_listing, parse_cons, parse_wchp
+from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_cons, parse_wchp
 from zkbridge.zookeeper.watches import WatchReader
 
 # Recorded from ZooKeeper 3.8.0.
@@ -67,38 +67,6 @@ async def test_large_listing_is_not_blamed_on_another_service() -> None:
             await fetch_listing("127.0.0.1", port, "wchp", 20)
 
 
-async def test_rejected_cons_is_retried_only_after_a_minute() -> None:
-    request_count = 0
-
-    async def reject(reader: object, writer: object) -> None:
-        nonlocal request_count
-        request_count += 1
-        await respond_with(b"cons is not executed because it is not in the whitelist.")(reader, writer)  # type: ignore[arg-type]
-
-    now = 0.0
-    async with fake_server(reject) as port:
-        cons = ConsCache(0.5, monotonic=lambda: now)
-        for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the cache's clock reads `now`
-            assert "whitelist" in await cons.get_connections(Member("1", "127.0.0.1", port))
-    assert request_count == 2
-
-
-async def test_cons_is_retried_soon_after_an_election() -> None:
-    responses = [b"This ZooKeeper instance is not currently serving requests\n", CONS.encode()]
-
-    async def respond(reader: object, writer: object) -> None:
-        await respond_with(responses.pop(0))(reader, writer)  # type: ignore[arg-type]
-
-    now = 0.0
-    async with fake_server(respond) as port:
-        cons = ConsCache(0.5, monotonic=lambda: now)
-        member = Member("1", "127.0.0.1", port)
-        assert "no leader" in await cons.get_connections(member)
-        now = 3.0
-        assert isinstance(listed := await cons.get_connections(member), list)
-        assert listed
-
-
 async def test_watches_are_not_listed_if_the_server_has_too_many() -> None:
     received_words: list[bytes] = []
 
@@ -112,6 +80,17 @@ async def test_watches_are_not_listed_if_the_server_has_too_many() -> None:
     assert received_words == [b"wchs"]
     assert server_watches.watchers is None
     assert "2,000,000 watches" in server_watches.problem
+
+
+async def test_long_list_of_watches_is_cached_for_longer() -> None:
+    now_ms = 0.0
+    async with fake_server(respond_with(WCHP.encode() * 15_000)) as port:
+        watch_reader = WatchReader(lambda: (Member("1", "127.0.0.1", port),), lambda: now_ms)
+        listing = await watch_reader.get_listing()
+        now_ms = 20_000
+        assert await watch_reader.get_listing() is listing
+        now_ms = 60_000 + listing.duration_ms
+        assert (await watch_reader.get_listing()).at == now_ms
 
 
 async def test_null_address_of_a_closing_connection_is_tolerated() -> None:

@@ -16,6 +16,7 @@ from tests.unit.zkbridge.zookeeper import hostile
 from tests.unit.zkbridge.zookeeper.fakes import SRVR, Handler, fake_server, never_respond, respond_with, stream_forever
 from zkbridge.model.observations import Member, Probe
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError, rejection_reason
+from zkbridge.zookeeper.poll_cost import LONG_RESPONSE_TIMEOUT_SECONDS
 from zkbridge.zookeeper.probes import PROBE_TIMEOUT_SECONDS, ServerProbes
 from zkbridge.zookeeper.srvr import SrvrReply, parse_srvr
 
@@ -59,6 +60,10 @@ def test_invalid_fields_are_ignored(field: str, value: str) -> None:
 async def probe(port: int, admin: int | None) -> Probe:
     server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port, admin_port=admin),), clock)
     try:
+        if admin is not None:  # A probe does not wait for a slow list, so take the outcome from a later one.
+            for _ in range(2):
+                await server_probes.probe_all()
+                await asyncio.sleep(LONG_RESPONSE_TIMEOUT_SECONDS + 1)
         (result,) = await asyncio.wait_for(server_probes.probe_all(), 15 * PROBE_TIMEOUT_SECONDS)
         return result
     finally:

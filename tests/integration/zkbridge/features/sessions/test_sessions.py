@@ -196,6 +196,9 @@ async def test_connection_list_falls_back_to_cons_if_there_is_no_admin_server(en
     try:
         with clients(ensemble, "2") as (target,):
             probes = {probe.member.id: probe for probe in await server_probes.probe_all()}
+            async with asyncio.timeout(TIMEOUT_SECONDS):
+                while probes["2"].sessions is None:  # A slow list arrives with a later probe.
+                    probes = {probe.member.id: probe for probe in await server_probes.probe_all()}
             (connection,) = [
                 connection for connection in probes["2"].sessions or () if connection.session == target.session
             ]

@@ -48,7 +48,9 @@ class ObservedCluster:
         harness.mirror.on_changes = self._on_changes
         members = {(member.host, member.port): member for member in ensemble.plan.members}
         self.server_probes = ServerProbes(
-            lambda: tuple(members.get((member.host, member.port), member) for member in harness.mirror.members), clock
+            lambda: tuple(members.get((member.host, member.port), member) for member in harness.mirror.members),
+            clock,
+            is_lab=True,
         )
 
     def _on_changes(self, changes: list) -> None:  # type: ignore[type-arg]

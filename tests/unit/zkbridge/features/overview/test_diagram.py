@@ -130,7 +130,9 @@ def test_cause_changes_to_session_expired_when_a_probe_confirms_the_expiry() -> 
 
     started_at = cluster.now
     assert probe_and_get_cause(7, 8) == ""
-    cluster.advance(SESSION_TIMEOUT_MS + 500).delete(first)
+    cluster.advance(SESSION_TIMEOUT_MS - 500)
+    assert probe_and_get_cause(7, 8) == "unresponsive"
+    cluster.advance(1_000).delete(first)
     assert cluster.value("diagram?group=%2Flocks").nodes["0x7"].cause == "znode deleted"
     assert probe_and_get_cause(8) == "session probably expired"
 

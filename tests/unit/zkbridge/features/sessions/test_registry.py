@@ -126,8 +126,6 @@ def test_disconnected_session_stays_listed() -> None:
         (-1_700.0, True, (), "closed"),
         # The leader lists no expiry times and the session owns no ephemeral znodes, so the session may still exist.
         (900.0, False, (), "disconnected"),
-        # With a cached connection list, a healthy client can appear to have been silent for this long.
-        (-3_500.0, False, (A,), ""),
         # The session's ephemeral znodes were deleted.
         (900.0, False, (A,), "closed"),
     ],
@@ -430,16 +428,16 @@ def test_preview_reports_that_an_unknown_session_does_not_exist() -> None:
 
 
 def test_request_rate_is_averaged_over_a_window() -> None:
-    """``cons`` is polled only every 2.5 s, so some samples repeat the previous count."""
+    """Probes repeat a list, with its time, until the next poll."""
     rate = RequestRate("1", since=START_MS, start_count=1_000, last_count=1_000)
-    for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
+    for second, count in ((1, 1_000), (2, 1_250), (2, 1_250)):
         rate.update(count, START_MS + second * 1_000)
         assert rate.per_second is None
     rate.update(1_600, START_MS + 6_000)
     assert rate.per_second == 100
-    rate.update(1_600, START_MS + 12_000)
-    assert rate.per_second == 100, "the rate must not drop to zero while the sample could still be a repeat"
-    rate.update(1_600, START_MS + 16_000)
+    rate.update(1_600, START_MS + 6_000)
+    assert rate.per_second == 100, "a repeated list must not make the rate drop to zero"
+    rate.update(1_600, START_MS + 66_000)
     assert rate.per_second == 0
 
 
