@@ -77,13 +77,16 @@ class _MntrNotWhitelistedError(_MntrUnavailableError):
 class _Schedule:
     """When to poll one server. ``modes`` are those of all servers when its last poll started."""
 
+    server_id: str
     interval_seconds: float
     started_at: float = -math.inf
     modes: dict[str, str] | None = None
     task: asyncio.Task[None] | None = None
 
     def get_due_time(self, modes: dict[str, str]) -> float:
-        if modes != self.modes:
+        # Another server that comes and goes must not multiply an expensive poll.
+        has_new_role = modes.get(self.server_id) != (self.modes or {}).get(self.server_id)
+        if has_new_role or (modes != self.modes and self.interval_seconds <= POLL_INTERVAL_SECONDS):
             self.modes = None  # The change counts even if it is undone before the poll.
         if self.task is not None and not self.task.done():
             return math.inf
@@ -163,7 +166,7 @@ class MetricsReader:
             if server_id in members or schedule.get_due_time({}) > self._monotonic()
         }
         return {
-            member: self._schedules.setdefault(member.id, _Schedule(POLL_INTERVAL_SECONDS))
+            member: self._schedules.setdefault(member.id, _Schedule(member.id, POLL_INTERVAL_SECONDS))
             for member in members.values()
         }
 
