@@ -115,8 +115,8 @@ class PageReader:
                 results[path] = reply[1] if isinstance(reply, tuple) else reply
         return Revisions([_to_revision(results[path]) for path in request.paths])
 
-    def _get_page_znodes(self, request: ReadSubtreePage) -> int:
-        return min(request.znodes, self._client.bulk.budget.step_count)
+    def _fit_to_budget(self, request: ReadSubtreePage) -> ReadSubtreePage:
+        return msgspec.structs.replace(request, znodes=min(request.znodes, self._client.bulk.budget.step_count))
 
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
         """Read the ACLs if they were requested, and return how many of the items fit into the page."""
@@ -369,7 +369,6 @@ class SubtreeReadCommands(PageReader):
             walk = self._order.parents_first(request.path, request.after, request.depth)
         items: list[PageItem] = []
         size_bytes = 0
-        max_count = self._get_page_znodes(request)
         for path in walk:
             if path is None:
                 await asyncio.sleep(0)
@@ -378,14 +377,14 @@ class SubtreeReadCommands(PageReader):
             if znode is None:
                 continue
             size_bytes += count_page_bytes(path, znode, request)
-            if items and (size_bytes > request.bytes or len(items) >= max_count):
+            if items and (size_bytes > request.bytes or len(items) >= request.znodes):
                 return items, True
             items.append(PageItem(path, znode, mirrored=znode))
         return items, False
 
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
-        items, has_more = await self._select_page(request)
+        items, has_more = await self._select_page(self._fit_to_budget(request))
         if request.data or request.stat:
             await self._read_znodes(items, request.data)
         else:  # The mirror gets no events for these, so their child counts may be outdated.

@@ -94,7 +94,7 @@ class OnDemandSubtrees(PageReader):
             await self._reader.sync()
             walk, unsent = self._start_walk(request), deque()
         zxid = format_hex(self._client.session.zxid)
-        items = await _fill_page(replace(request, znodes=self._get_page_znodes(request)), walk, unsent)
+        items = await _fill_page(self._fit_to_budget(request), walk, unsent)
         count = await self._read_page_acls(items, request)
         cursor = items[count - 1].path if count < len(items) or unsent else ""
         if cursor and count == len(items):
