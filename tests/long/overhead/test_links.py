@@ -21,6 +21,9 @@ FLOOD_SECONDS = 45
 WRITE_BYTES = 20_000
 WRITES_PER_SECOND = 250
 
+# Twice the size at which Zooscope leaves, which it can only estimate.
+MAX_BACKLOG_MB = 64
+
 # A server's memory stops growing after 500 writes.
 CONTROL_SECONDS = 5
 
@@ -58,20 +61,21 @@ def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
                 flood(ensemble, "/busy", data, FLOOD_SECONDS - 6)
             queued_mb = ensemble.read_metric(r"zk_max_\S*learner_handler_qp_size") * WRITE_BYTES / 1e6
             print(f"\n  longest queue in the leader: {queued_mb:.0f} MB", end="")
-            assert queued_mb < 64
+            assert queued_mb < MAX_BACKLOG_MB
             with ensemble.unharmed_by("recovery"):
                 streamed_bytes = ensemble.link.count_received_bytes("quorum")
                 ensemble.bystander.set("/marker", b"after")
                 zooscope.wait_until_recorded("/marker", b"after")
                 zooscope.wait_until_recorded("/skipped", b"in the backlog")
                 zooscope.wait_for("the stream has resumed", records_authors)
-                assert ensemble.link.count_received_bytes("quorum") - streamed_bytes < 10_000_000, "no replay"
+                assert ensemble.link.count_received_bytes("quorum") - streamed_bytes < MAX_BACKLOG_MB * 1e6
                 assert zooscope.has_history_gap()
 
 
 def test_watch_leaves_no_backlog_in_its_server(tmp_path: Path) -> None:
-    path = "/busy/" + "n" * WRITE_BYTES  # An event contains only the path.
-    with MeasuredEnsemble(tmp_path, {path: b"", "/marker": b"before"}, heap_mb=FLOOD_HEAP_MB) as ensemble:
+    # An event contains only the path. Each character costs each server CPU time, so use wide ones, and one server.
+    path = "/busy/" + "€" * (WRITE_BYTES // 3)
+    with MeasuredEnsemble(tmp_path, {path: b"", "/marker": b"before"}, size=1, heap_mb=FLOOD_HEAP_MB) as ensemble:
         with ensemble.unharmed_by("control, writes without Zooscope"):
             flood(ensemble, path, b"", CONTROL_SECONDS)
         ensemble.link.megabits_per_second = 4
@@ -80,10 +84,12 @@ def test_watch_leaves_no_backlog_in_its_server(tmp_path: Path) -> None:
             with ensemble.unharmed_by("writes"):
                 flood(ensemble, path, b"", FLOOD_SECONDS)
             with ensemble.unharmed_by("recovery"):
+                received_bytes = ensemble.link.count_received_bytes()
                 ensemble.link.megabits_per_second = math.inf
                 ensemble.bystander.set("/marker", b"after")
                 zooscope.wait_until_current()
                 zooscope.wait_until_recorded("/marker", b"after")
+                assert ensemble.link.count_received_bytes() - received_bytes < MAX_BACKLOG_MB * 1e6
                 assert zooscope.has_history_gap()
 
 

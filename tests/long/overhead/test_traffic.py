@@ -20,7 +20,7 @@ from zkbridge.lab.servers import HOST
 # What 1.0.0rc4 received in these tests. Each test allows a fifth of it.
 RC4_PAUSES_MB = 67.0
 RC4_CHURN_MB = 201.0
-RC4_IDLE_MB = 100.0
+RC4_IDLE_MB = 102.0  # 3.4 MB/s. On an overloaded machine, it polled less often.
 
 
 @contextlib.contextmanager
