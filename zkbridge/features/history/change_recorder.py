@@ -165,11 +165,19 @@ class _StreamCoverage:
         after_zxid: The stream delivers only transactions with a zxid higher than this.
         last_zxid: The zxid of the last transaction that the stream has delivered.
         since_ms: Every transaction after this time has been delivered, or will be when the stream reconnects.
+        last_ms: The time of the last transaction that the stream has delivered.
+        awaited_zxid: The last change from watches that was ignored because the stream is about to deliver it, or 0.
     """
 
     after_zxid: int = 0
     last_zxid: int = 0
     since_ms: int = 0
+    last_ms: int = 0
+    awaited_zxid: int = 0
+
+    @property
+    def is_behind(self) -> bool:
+        return self.awaited_zxid > self.last_zxid
 
     def includes(self, zxid: int, is_streaming: bool) -> bool:
         """Return whether the stream has delivered a transaction, or is about to."""
@@ -330,6 +338,7 @@ class ChangeRecorder:
                 continue
             self._switch_to_stream()
             self._coverage.last_zxid = transaction.zxid
+            self._coverage.last_ms = int(transaction.at)
             if transaction.closes_session or transaction.opened_timeout_ms is not None:
                 self._record_session_event(transaction)
             for row in build_transaction_rows(transaction, chroot, can_read, self._explain_withheld):
@@ -346,7 +355,7 @@ class ChangeRecorder:
             since_ms = self._resume_info.since_ms
             if self._stored_end_zxid is not None:
                 self._stored_end_zxid = 0
-        elif not self._mirror.is_live or self._reconciled_zxid > gap.until_zxid:
+        elif not self._mirror.is_live or self._coverage.is_behind or self._reconciled_zxid > gap.until_zxid:
             # Watches do not cover the gap, or the stream is about to replace the reconciled rows that did.
             self._state = RecordingState.HAS_GAP
         self._coverage = _StreamCoverage(after_zxid=gap.until_zxid, last_zxid=gap.until_zxid, since_ms=since_ms)
@@ -377,11 +386,24 @@ class ChangeRecorder:
         if self._complete_until_ms > self._coverage.since_ms:  # The replay fills any gap that the watches left.
             self._state = RecordingState.COMPLETE
 
+    def _switch_to_watches(self) -> None:
+        self._row_source = RowSource.WATCHES
+        if self._coverage.is_behind:  # If the stream replays these changes after all, that removes the gap.
+            self._state = RecordingState.HAS_GAP
+        self._coverage.awaited_zxid = 0
+
+    def _await_from_stream(self, changes: Sequence[Change]) -> None:
+        zxids = (parse_hex(change.gap_end_zxid or change.zxid) for change in changes)
+        # No transaction has the first zxid of an epoch.
+        self._coverage.awaited_zxid = max([self._coverage.awaited_zxid, *(zxid for zxid in zxids if zxid & 0xFFFFFFFF)])
+
     def on_changes(self, changes: Sequence[Change]) -> None:
         """Record changes that the mirror has already applied to the tree."""
         is_streaming = self._is_streaming
-        if not is_streaming:
-            self._row_source = RowSource.WATCHES
+        if is_streaming:
+            self._await_from_stream(changes)
+        else:
+            self._switch_to_watches()
         for gap in (change for change in changes if change.kind == "gap"):
             if self._is_data_loss_accepted and parse_hex(gap.gap_end_zxid) < parse_hex(gap.zxid):
                 self._on_restore(parse_hex(gap.zxid))
@@ -725,6 +747,9 @@ class ChangeRecorder:
                 self._overwrite_from_zxid = max(self._overwrite_from_zxid, end_zxid + 1)
         is_complete = self._state is RecordingState.COMPLETE
         complete_until_ms = self._observed_until_ms if is_complete else 0
+        if self._coverage.is_behind or (self._is_streaming and not self._mirror.is_live):
+            # The stream may never deliver the rest. The gap then starts at its last transaction.
+            complete_until_ms = min(complete_until_ms, max(self._complete_until_ms, self._coverage.last_ms))
         resume_state = self._resume_state() if is_complete else None
         # Dropped rows and unsent metadata would be lost if the next run resumed from this position. Store an empty
         # position instead, which makes the leader send a full ZooKeeper snapshot to the next run.
@@ -799,6 +824,8 @@ class ChangeRecorder:
 
     async def _reconcile_when_needed(self) -> None:
         while True:
+            if self._coverage.is_behind and not self._is_streaming:
+                self._switch_to_watches()
             has_tree = self._tree.generation > 0
             if has_tree and self._state is RecordingState.HAS_GAP:
                 is_tree_behind_stream = self._is_streaming and not self._mirror.is_live

@@ -309,6 +309,29 @@ async def test_transaction_stream_replaces_rows_recorded_in_watch_mode(tmp_path:
     await harness.stop()
 
 
+@pytest.mark.parametrize("ending", ["disconnects", "skips"])
+async def test_changes_that_a_trailing_stream_never_delivers_follow_a_gap(tmp_path: Path, ending: str) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    harness.is_streaming = True
+    recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(harness.is_complete)
+    harness.create("/b", 3, b"new")
+    harness.tree.apply({}, 3)
+    harness.now = 9_000.0
+    recorder.on_transactions([Transaction(2, 1_000.0, 7)], "", lambda acl: True)
+    await harness.read_changes()
+    if ending == "skips":
+        recorder.on_transactions([TransactionGap(2, 3)], "", lambda acl: True)
+    else:
+        harness.is_streaming = False
+    await until(lambda: recorder._reconciled_zxid == 3 and harness.is_complete())
+    *_, gap, created = (await recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
+    assert (gap.kind, gap.since_ms, gap.time_ms) == ("gap", 1_000, 9_000)
+    assert (created.name, created.data) == ("b", b"new")
+    await harness.stop()
+
+
 async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     """Replayed transactions fill a gap that was recorded in watch mode, even if the bridge has restarted since."""
 
