@@ -158,6 +158,7 @@ class Probe(msgspec.Struct, frozen=True):
         duration_ms: How long the probe took. It ended at ``at``.
         received: The packets that the server has received since its role last changed.
         slowdown: The factor by which a slow link extends the timeouts, and so the time until the next probe.
+        proposal_bytes: The size of a leader's last proposal, or 0 if it is unknown.
     """
 
     member: Member
@@ -181,6 +182,7 @@ class Probe(msgspec.Struct, frozen=True):
     slowdown: float = 1.0
     sessions_age_ms: float = 0
     expiries_age_ms: float = 0
+    proposal_bytes: int = 0
 
     @property
     def sent_at(self) -> Ms:

@@ -33,6 +33,7 @@ from zkbridge.zookeeper.connection import OnSilence
 from zkbridge.zookeeper.discovery import Discovery
 from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
+from zkbridge.zookeeper.learner_backlog import LeaderProgress
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.server_metrics import MetricsReader
@@ -300,6 +301,14 @@ class Connection:
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
         self.mirror.on_server_zxid(max((probe.zxid or 0 for probe in probes), default=0))
+        if self.learner is not None:
+            leaders = [
+                LeaderProgress(probe.zxid, probe.proposal_bytes)
+                for probe in probes
+                if probe.zxid and probe.mode == "leader"
+            ]
+            known_zxid = max((probe.zxid for probe in probes if probe.zxid), default=self.session.zxid)
+            self.learner.leader_progress = max(leaders, default=LeaderProgress(known_zxid))
         if counts := [probe.znodes for probe in probes if probe.znodes]:
             is_all_mirrored = not (self._context.chroot or self._context.hidden.hidden)
             self.mirror.policy.on_server_znode_count(max(counts), is_all_mirrored=is_all_mirrored)

@@ -30,6 +30,7 @@ from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.status import ON_DEMAND
+from zkbridge.zookeeper.learner_backlog import LeaderProgress, LearnerBacklog
 from zkbridge.zookeeper.quorum_packets import (
     AUTH_HEADER,
     AUTH_MAGIC,
@@ -57,6 +58,20 @@ MAX_RECORD_BYTES = 64 * 1024 * 1024
 
 # If the backlog of unprocessed transactions exceeds this size, the learner reconnects and requests a snapshot.
 MAX_PENDING_BYTES = 256 * 1024 * 1024
+
+# If the leader holds an estimated backlog of this size for the learner, the learner leaves, and later requests a
+# snapshot. The delay doubles whichever server leads, until a connection has lasted as long as the longest delay.
+MAX_BACKLOG_BYTES = 32_000_000
+MIN_BACKLOG_DELAY_SECONDS = 30.0
+MAX_BACKLOG_DELAY_SECONDS = 600.0
+
+# The leader gives up on a synchronization after initLimit, usually 10 or 20 s, however well it progresses. One that
+# breaks off after this long counts as a backlog, because repeating it at once would keep the link full.
+SLOW_SYNC_SECONDS = 10.0
+
+# The leader drops a learner that is silent for syncLimit, but its pings wait behind the commits. While those arrive,
+# the learner therefore pings by itself.
+PING_INTERVAL_SECONDS = 2.0
 
 # Processing yields to the event loop after this long.
 TIME_SLICE_SECONDS = 0.005
@@ -127,6 +142,10 @@ class _SnapshotTooLargeError(LearnerError):
         )
 
 
+class _BacklogError(Exception):
+    """The connection is too slow for what the leader has to send. The message gives the evidence."""
+
+
 class Learner:
     """Follow the current leader and deliver its transactions in zxid order.
 
@@ -146,6 +165,7 @@ class Learner:
             epoch, even though no transaction has that zxid.
         is_streaming: Whether a leader is sending commits. While this is true, the leader includes the learner in its
             count of observers.
+        leader_progress: How far the leader is. The caller keeps it current, because the stream does not tell.
     """
 
     def __init__(
@@ -168,6 +188,7 @@ class Learner:
         self.last_zxid = 0
         self.complete_zxid = 0
         self.is_streaming = False
+        self.leader_progress = LeaderProgress()
         self.tracker = ZnodeTracker(may_read)
         # The zxid of the transaction before the last one. A new connection resumes from here, so that the leader sends
         # the last transaction again. If the header of that transaction has changed, the ensemble has lost transactions.
@@ -213,6 +234,7 @@ class Learner:
                 A decrease means that a data loss was accepted, and ends the delay between attempts.
         """
         backoff = Backoff(MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+        backlog_backoff = Backoff(MIN_BACKLOG_DELAY_SECONDS, MAX_BACKLOG_DELAY_SECONDS)
         previous_leader = None
         min_zxid = 0
         while True:
@@ -226,8 +248,11 @@ class Learner:
             if leader != previous_leader or get_min_zxid() < min_zxid:
                 backoff.reset()
             previous_leader, min_zxid = leader, get_min_zxid()
+            backlog_evidence = ""
             try:
                 await self._follow(leader, self._create_connection(max_snapshot_bytes, min_zxid))
+            except _BacklogError as error:
+                backlog_evidence = str(error)
             except _SnapshotTooLargeError as error:  # Each retry would make the leader send another snapshot.
                 logger.warning("%s %s", error.info.message, error.info.hint)
                 self._on_error(error.info)
@@ -245,9 +270,25 @@ class Learner:
                 )
             if time.monotonic() - started_at > MAX_BACKOFF_SECONDS:
                 backoff.reset()
+            if time.monotonic() - started_at > MAX_BACKLOG_DELAY_SECONDS:
+                backlog_backoff.reset()
+            if backlog_evidence:
+                await self._skip_backlog(backlog_evidence, backlog_backoff.fail())
+                continue
             retry_at = time.monotonic() + backoff.fail()
             while get_min_zxid() >= min_zxid and time.monotonic() < retry_at:  # noqa: ASYNC110 - There is no event.
                 await asyncio.sleep(min(LEADER_POLL_SECONDS, retry_at - time.monotonic()))
+
+    async def _skip_backlog(self, evidence: str, delay_seconds: float) -> None:
+        self.request_snapshot()
+        self._set_error(
+            ErrorInfo(
+                "learner-backlog",
+                f"Zooscope paused the transaction stream for {delay_seconds:g} s to protect the leader: {evidence}.",
+                "It uses watches meanwhile. If this recurs, give it a faster link, or remove the 'learner' setting.",
+            )
+        )
+        await asyncio.sleep(delay_seconds)
 
     @classmethod
     async def download(
@@ -287,7 +328,12 @@ class Learner:
         return _Connection(self, after_zxid, self._create_sasl_exchange(), max_snapshot_bytes, min_zxid)
 
     async def _follow(self, leader: LeaderAddress, connection: _Connection) -> None:
-        """Stream transactions until the leader changes or the connection breaks. Raise `LearnerError` on failure."""
+        """Stream transactions until the leader changes or the connection breaks.
+
+        Raises:
+            LearnerError: If the connection fails.
+            _BacklogError: If it is too slow.
+        """
         tls_options: dict[str, Any] = (
             {} if self._tls is None else {"ssl": self._tls.context, "server_hostname": leader.host}
         )
@@ -298,6 +344,7 @@ class Learner:
                 transport, _ = await loop.create_connection(lambda: connection, leader.host, leader.port, **tls_options)
             while not connection.closed.done():
                 await asyncio.wait([connection.closed], timeout=aligned_delay(LEADER_POLL_SECONDS))
+                connection.check_backlog()
                 silent_seconds = time.monotonic() - connection.last_received_at
                 if self._should_leave(leader) or silent_seconds > READ_TIMEOUT_SECONDS:
                     break
@@ -352,9 +399,11 @@ class Learner:
             hint += ' If they have sslQuorum=true, set learner = "tls" for this cluster.'
         return LearnerError("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
 
-    def _report_error(self, error: ErrorInfo | None) -> None:
-        if error is not None and time.monotonic() - self._last_received_at < PROBLEM_GRACE_SECONDS:
-            return
+    def _report_error(self, error: ErrorInfo) -> None:
+        if time.monotonic() - self._last_received_at >= PROBLEM_GRACE_SECONDS:
+            self._set_error(error)
+
+    def _set_error(self, error: ErrorInfo | None) -> None:
         if error != self._error:
             self._error = error
             if error is not None:
@@ -406,7 +455,7 @@ class Learner:
                 items = [TransactionGap(last_zxid, snapshot.zxid, is_restore, custom_acls, snapshot.owners)]
         self._resume_gap = None
         self._on_items(items)
-        self._report_error(None)
+        self._set_error(None)
 
     def process_commits(self, records: deque[bytes]) -> int:
         """Deliver transactions from ``records`` for up to `TIME_SLICE_SECONDS`.
@@ -516,7 +565,9 @@ class _Connection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._buffer = bytearray()
         self._read_next = self._read_packet if sasl_exchange is None else self._read_login
+        self._opened_at = self._last_sent_at = time.monotonic()
         self._epoch = 0
+        self._backlog: LearnerBacklog | None = None  # The leader queues nothing before the synchronization.
         self._snapshot: _SnapshotParseState | None = None
         self._proposed: dict[int, bytes] = {}
         self._committed: deque[bytes] = deque()
@@ -550,8 +601,23 @@ class _Connection(asyncio.Protocol):
             self._learner.request_snapshot()
             self._abort(LearnerError("learner-failed", f"The leader sent invalid data: {error}."))
         del buffer[:offset]
-        if self.is_synced and self._scheduled_processing is None and not self.closed.done():
-            self._process_commits()
+        if self.is_synced and not self.closed.done():
+            if self.last_received_at - self._last_sent_at > PING_INTERVAL_SECONDS:
+                self._send(PacketType.PING, self._learner.last_zxid, b"")
+            if self._scheduled_processing is None:
+                self._process_commits()
+
+    def check_backlog(self) -> None:
+        """Raise `_BacklogError` if the connection is too slow."""
+        if self._backlog is None or self.error is not None:
+            return
+        if (size_bytes := self._backlog.estimate_bytes()) > MAX_BACKLOG_BYTES:
+            raise _BacklogError(f"an estimated {size_bytes / 1e6:,.0f} MB were waiting in its memory")
+        transfer_seconds = self.last_received_at - self._opened_at
+        if self.closed.done() and not self.is_synced and transfer_seconds > SLOW_SYNC_SECONDS:
+            raise _BacklogError(f"the synchronization broke off after {transfer_seconds:.0f} s")
+        # This counts only from the next check, so that commits which already wait in our own socket are read first.
+        self._backlog.on_progress(self._learner.leader_progress)
 
     def close(self) -> None:
         """Discard the undelivered commits. The next connection requests them again."""
@@ -567,6 +633,7 @@ class _Connection(asyncio.Protocol):
 
     def _send(self, kind: int, zxid: int, data: bytes | None = None) -> None:
         assert self._transport is not None
+        self._last_sent_at = time.monotonic()
         length = -1 if data is None else len(data)
         self._transport.write(PACKET_HEADER.pack(kind, zxid, length) + (data or b"") + _INT.pack(-1))
 
@@ -631,9 +698,11 @@ class _Connection(asyncio.Protocol):
             # The payload is the learner's epoch. Send -1 so that the leader does not count the learner toward a quorum.
             self._send(PacketType.ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == PacketType.SNAP:
+            self._backlog = LearnerBacklog(self._epoch, zxid)
             self._start_snapshot(zxid)
             self._read_next = self._read_snapshot
         elif kind == PacketType.DIFF:
+            self._backlog = LearnerBacklog(self._epoch, zxid)  # The leader limits the replay itself.
             if not self._after_zxid:  # The ensemble has no transactions at all.
                 self._start_snapshot(0)
         elif kind == PacketType.TRUNC:
@@ -657,6 +726,8 @@ class _Connection(asyncio.Protocol):
 
     def _add_commit(self, record: bytes) -> None:
         self._committed.append(record)
+        if self._backlog is not None:
+            self._backlog.on_received(zxid_of(record), len(record))
         if self._snapshot is not None:
             self._snapshot.add_concurrent_commit(record)
 
@@ -716,6 +787,9 @@ class _Download(_Connection):
             super().data_received(data)
         except OSError as error:  # asyncio would mistake a full disk for a broken connection.
             self._abort(error)
+
+    def check_backlog(self) -> None:
+        """Do nothing, because a backup needs every commit. docs/operations/backups.md describes the risk."""
 
     def _handle_packet(self, kind: int, zxid: int, data: bytes) -> None:
         super()._handle_packet(kind, zxid, data)

@@ -285,6 +285,7 @@ class ServerProbes:
             reason=reason,
             version=reply.version,
             zxid=reply.zxid,
+            proposal_bytes=reply.proposal_bytes,
             latency=reply.latency,
             connections=reply.connections and max(0, reply.connections - 1),  # Without the probe's own.
             outstanding=reply.outstanding,

@@ -51,6 +51,7 @@ class SrvrReply(msgspec.Struct, frozen=True):
     latency_min: float | None = None
     latency_max: float | None = None
     received: int | None = None  # The number of packets received.
+    proposal_bytes: int = 0  # The size of a leader's last proposal.
 
     def continues(self, previous: SrvrReply) -> bool:
         """Return False if this reply shows a restart, an election or a different server since ``previous``."""
@@ -103,6 +104,7 @@ def parse_srvr(response: bytes) -> SrvrReply:
         outstanding=_parse_int(fields.get("Outstanding", "")),
         znodes=_parse_int(fields.get("Node count", "")),
         received=_parse_int(fields.get("Received", "")),
+        proposal_bytes=max(0, _parse_int(fields.get("Proposal sizes last/min/max", "").partition("/")[0]) or 0),
     )
 
 

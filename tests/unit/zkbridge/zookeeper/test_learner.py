@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import struct
+import time
 from collections.abc import Sequence
 from enum import IntEnum
 from typing import Any
@@ -20,6 +22,7 @@ from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as learner_module
 from zkbridge.zookeeper.errors import NO_NODE, NODE_EXISTS
 from zkbridge.zookeeper.learner import LeaderAddress, Learner
+from zkbridge.zookeeper.learner_backlog import LeaderProgress, LearnerBacklog
 from zkbridge.zookeeper.requests import MalformedReplyError, encode_acl, encode_string
 from zkbridge.zookeeper.transactions import parse_transaction
 
@@ -32,6 +35,7 @@ UNKNOWN_OPCODE = 99
 class PacketType(IntEnum):
     """Quorum packet types, from ZooKeeper's ``Leader``."""
 
+    PING = 5
     INFORM = 8
     NEWLEADER = 10
     UPTODATE = 12
@@ -314,3 +318,83 @@ async def test_accepting_a_data_loss_ends_the_backoff(monkeypatch: pytest.Monkey
         min_zxid = 3
         assert (await errors.get(), learner.last_zxid) == (None, 3)
         running.cancel()
+
+
+@pytest.mark.parametrize(
+    ("received_sizes", "polls", "expected_mb"),
+    [
+        pytest.param([], [(100, 350_000)], 35, id="behind a snapshot"),
+        pytest.param([70] * 500, [(20_000, 70), (100, 350_000)], 38, id="large after small"),
+        pytest.param([350_000, *[70] * 9] * 20, [(1_000, 70)], 35, id="polls miss the large values"),
+        pytest.param([350_000] * 200 + [70] * 100, [(100_000, 70)], 15, id="mass deletion"),
+        pytest.param([1_000_000], [(500, 70)], 5, id="small after one large"),
+        pytest.param([350_000] * 500, [(-100, 350_000)], 0, id="already received"),
+        pytest.param([70], [(1 << 32, 70)], 0, id="next epoch"),
+    ],
+)
+def test_backlog_is_estimated(received_sizes: list[int], polls: list[tuple[int, int]], expected_mb: int) -> None:
+    backlog = LearnerBacklog(epoch=2, start_zxid=1 << 32 | 7)
+    zxid = 2 << 32
+    for size_bytes in received_sizes:
+        zxid += 1
+        backlog.on_received(zxid, size_bytes)
+    for count, proposal_bytes in polls:
+        zxid += count
+        backlog.on_progress(LeaderProgress(zxid, proposal_bytes))
+    assert round(backlog.estimate_bytes() / 1e6) == expected_mb
+
+
+@pytest.mark.usefixtures("virtual_time")
+@pytest.mark.parametrize("phase", ["snapshot", "stream"])
+async def test_backlog_is_skipped_after_a_delay_that_grows_across_leaders(phase: str) -> None:
+    snapshot = encode_snapshot(1 << 32 | 5)
+    resume_zxids: list[int] = []
+    leader = fake_leader(snapshot[:-20] if phase == "snapshot" else snapshot + finish_sync(), resume_zxids=resume_zxids)
+    errors: asyncio.Queue[ErrorInfo | None] = asyncio.Queue()
+    left_at: list[float] = []
+    async with fake_server(leader) as first, fake_server(leader) as second, asyncio.timeout(600):
+        learner = Learner(
+            lambda: LeaderAddress("127.0.0.1", (first, second)[len(left_at) % 2]),
+            lambda items: None,
+            lambda acl: True,
+            on_error=errors.put_nowait,
+        )
+        learner.leader_progress = LeaderProgress(1 << 32 | 105, 350_000)
+        running = asyncio.create_task(learner.run())
+        while len(left_at) < 3:
+            if error := await errors.get():
+                assert (error.code, learner.is_streaming) == ("learner-backlog", False)
+                left_at.append(time.monotonic())
+        running.cancel()
+    assert [later - earlier for earlier, later in itertools.pairwise(left_at)] == pytest.approx([30, 60], abs=5)
+    assert resume_zxids == [0, 0, 0]
+
+
+@pytest.mark.usefixtures("virtual_time")
+async def test_slow_commit_outlasts_the_deadlines_of_both_sides() -> None:
+    record = encode_record(6, OpCode.SET_DATA, encode_set_data("/a", 1))
+
+    async def leader(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        packet = encode_packet(PacketType.INFORM, 6, record)
+        writer.write(encode_snapshot(5) + finish_sync())
+        await reader.readexactly(80)  # OBSERVERINFO and two ACKs.
+        for start in range(0, len(packet), 6):
+            await asyncio.sleep(3)
+            writer.write(packet[start : start + 6])
+            assert (await reader.readexactly(20))[3] == PacketType.PING
+
+    items, errors = await collect_stream(leader, 2)
+    assert (items[1:], errors) == ([parse_transaction(record)], [])
+
+
+@pytest.mark.usefixtures("virtual_time")
+async def test_slow_synchronization_that_breaks_off_counts_as_a_backlog() -> None:
+    async def leader(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readexactly(40)
+        writer.write(encode_snapshot(5)[:-1])
+        await asyncio.sleep(20)
+        writer.write(encode_snapshot(5)[-1:])
+        writer.close()
+
+    _, errors = await collect_stream(leader, 1)
+    assert [error and error.code for error in errors] == ["learner-backlog"]

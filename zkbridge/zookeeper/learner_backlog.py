@@ -1,0 +1,56 @@
+"""Estimate how much memory the leader uses for commits that the learner has not received yet.
+
+The leader queues them without a limit (``LearnerHandler.queuedPackets``). Their number follows from its zxid, but their
+sizes can only be sampled: at the head of the queue from the commits that arrive, and at its tail from the last proposal
+size in ``srvr``. The head is blind behind a snapshot, and to large values that follow small ones. The tail has only one
+sample per poll. The larger estimate therefore counts.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from statistics import fmean
+from typing import NamedTuple
+
+# A QuorumPacket, its array's header and its node in the queue.
+PACKET_OVERHEAD_BYTES = 80
+
+# Enough that a few large values do not stand for the many small ones that wait behind them.
+HEAD_SAMPLE_COUNT = 100
+MAX_TAIL_SAMPLE_COUNT = 1_000
+
+
+class LeaderProgress(NamedTuple):
+    """The leader's zxid, and the size of its last proposal at that time, or 0 if that is unknown."""
+
+    zxid: int = 0
+    proposal_bytes: int = 0
+
+
+class LearnerBacklog:
+    """The commits of one epoch after ``start_zxid``, the end of the snapshot or replay that opens a connection."""
+
+    def __init__(self, epoch: int, start_zxid: int) -> None:
+        self._epoch = epoch
+        self._received_zxid = self._leader_zxid = max(start_zxid, epoch << 32)
+        self._head_sizes = deque([0] * HEAD_SAMPLE_COUNT, maxlen=HEAD_SAMPLE_COUNT)
+        self._tail_samples = deque[LeaderProgress](maxlen=MAX_TAIL_SAMPLE_COUNT)
+
+    def on_received(self, zxid: int, size_bytes: int) -> None:
+        self._received_zxid = max(self._received_zxid, zxid)
+        self._head_sizes.append(size_bytes)
+
+    def on_progress(self, progress: LeaderProgress) -> None:
+        if progress.zxid >> 32 == self._epoch and progress.zxid > self._leader_zxid:
+            self._leader_zxid = progress.zxid
+            self._tail_samples.append(progress)
+
+    def estimate_bytes(self) -> float:
+        while self._tail_samples and self._tail_samples[0].zxid <= self._received_zxid:
+            self._tail_samples.popleft()
+        zxid, tail_bytes = self._received_zxid, 0
+        for sample in self._tail_samples:
+            tail_bytes += (sample.zxid - zxid) * sample.proposal_bytes
+            zxid = sample.zxid
+        count = zxid - self._received_zxid
+        return count * PACKET_OVERHEAD_BYTES + max(tail_bytes, count * fmean(self._head_sizes))
