@@ -35,7 +35,7 @@ class Zooscope:
 
     def has_history_gap(self) -> bool:
         """Return whether the history has a gap other than the time before it began."""
-        return any(change["kind"] == "gap" and change.get("since") for change in self.list_changes("/"))
+        return any(change["kind"] == "gap" and change["from"] for change in self.list_changes("/"))
 
     def wait_for(self, description: str, condition: Callable[[], object]) -> None:
         def check() -> object:
