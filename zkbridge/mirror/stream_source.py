@@ -26,6 +26,8 @@ LAG_CHECKS_PER_SECOND = 5
 
 # How long the stream may be unavailable, or behind the server, before the mirror falls back to watches.
 STREAM_GRACE_SECONDS = 1.0
+# That costs a reload, so a transaction that is still arriving gets longer.
+TRANSFER_GRACE_SECONDS = 10.0
 
 
 class StreamLag(Enum):
@@ -158,7 +160,10 @@ class StreamSource:
             self._failed_lag_checks = 0
             return StreamLag.NONE
         self._failed_lag_checks += 1
-        is_tolerable = self._failed_lag_checks <= STREAM_GRACE_SECONDS * LAG_CHECKS_PER_SECOND
+        is_transferring = self._stream is not None and self._stream.is_transferring
+        grace_seconds = TRANSFER_GRACE_SECONDS if is_transferring else STREAM_GRACE_SECONDS
+        grace_seconds += self._session.latency_seconds  # A pause or a full link would delay the watches just as much.
+        is_tolerable = self._failed_lag_checks <= grace_seconds * LAG_CHECKS_PER_SECOND
         return StreamLag.TOLERABLE if is_tolerable else StreamLag.EXCESSIVE
 
     def _forget_oldest_time(self) -> None:

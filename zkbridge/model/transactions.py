@@ -87,5 +87,9 @@ class TransactionStream(Protocol):
         """Whether new transactions are being delivered. If not, the consumers rely on watches."""
 
     @property
+    def is_transferring(self) -> bool:
+        """Whether a part of a transaction has arrived. A large one can take seconds."""
+
+    @property
     def complete_zxid(self) -> int:
         """The zxid up to which everything has been delivered."""

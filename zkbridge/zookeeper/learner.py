@@ -188,6 +188,7 @@ class Learner:
         self.last_zxid = 0
         self.complete_zxid = 0
         self.is_streaming = False
+        self.is_transferring = False
         self.leader_progress = LeaderProgress()
         self.tracker = ZnodeTracker(may_read)
         # The zxid of the transaction before the last one. A new connection resumes from here, so that the leader sends
@@ -354,7 +355,7 @@ class Learner:
             if transport is not None:
                 transport.abort()
             connection.close()
-            self.is_streaming = False
+            self.is_streaming = self.is_transferring = False
             if connection.is_synced:
                 self._last_received_at = connection.last_received_at
         if connection.error is not None:
@@ -602,6 +603,7 @@ class _Connection(asyncio.Protocol):
             self._abort(LearnerError("learner-failed", f"The leader sent invalid data: {error}."))
         del buffer[:offset]
         if self.is_synced and not self.closed.done():
+            self._learner.is_transferring = bool(buffer)
             if self.last_received_at - self._last_sent_at > PING_INTERVAL_SECONDS:
                 self._send(PacketType.PING, self._learner.last_zxid, b"")
             if self._scheduled_processing is None:

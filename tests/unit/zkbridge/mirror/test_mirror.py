@@ -15,6 +15,7 @@ from tests.support.fake_session import FakeSession, wait_for_requests
 from tests.support.polling import until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
+from zkbridge.mirror.stream_source import LAG_CHECKS_PER_SECOND, StreamLag, StreamSource
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
@@ -24,6 +25,7 @@ from zkbridge.zookeeper.requests import MultiRead
 
 class FakeStream:
     is_streaming = True
+    is_transferring = False
     complete_zxid = 0
 
     def deliver(self, mirror: Mirror, item: Transaction | TransactionGap) -> None:
@@ -400,6 +402,19 @@ async def test_lag_that_the_link_explains_counts_as_live(
     monkeypatch.setattr(FakeSession, attribute, seconds)
     session.listener.on_error_changed()
     assert statuses[-1].state == "live"
+
+
+@pytest.mark.parametrize(
+    ("is_transferring", "latency_seconds", "grace_seconds"), [(False, 0, 1), (True, 0, 10), (False, 3, 4)]
+)
+def test_stream_is_kept_during_a_transfer_or_a_pause(
+    is_transferring: bool, latency_seconds: int, grace_seconds: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(FakeSession, "latency_seconds", latency_seconds)
+    monkeypatch.setattr(FakeStream, "is_transferring", is_transferring)
+    source = StreamSource(FakeStream(), FakeSession(), Tree(), lambda: 0)
+    lags = [source.check_lag() for _ in range(100)]
+    assert lags.index(StreamLag.EXCESSIVE) == grace_seconds * LAG_CHECKS_PER_SECOND
 
 
 async def test_values_that_arrived_before_a_disconnection_are_returned() -> None:
