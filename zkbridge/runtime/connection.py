@@ -300,15 +300,12 @@ class Connection:
         probes = tuple(probe.shift(self._context.clock_steps_ms) for probe in probes)
         self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
         self._metrics_reader.wake()
-        self.mirror.on_server_zxid(max((probe.zxid or 0 for probe in probes), default=0))
+        # Any server's zxid will do, because the leader's own probe may be stuck behind its backlog.
+        zxid = max((probe.zxid or 0 for probe in probes), default=0)
+        self.mirror.on_server_zxid(zxid)
         if self.learner is not None:
-            leaders = [
-                LeaderProgress(probe.zxid, probe.proposal_bytes)
-                for probe in probes
-                if probe.zxid and probe.mode == "leader"
-            ]
-            known_zxid = max((probe.zxid for probe in probes if probe.zxid), default=self.session.zxid)
-            self.learner.leader_progress = max(leaders, default=LeaderProgress(known_zxid))
+            proposal_bytes = max((probe.proposal_bytes for probe in probes), default=0)
+            self.learner.leader_progress = LeaderProgress(zxid or self.session.zxid, proposal_bytes)
         if counts := [probe.znodes for probe in probes if probe.znodes]:
             is_all_mirrored = not (self._context.chroot or self._context.hidden.hidden)
             self.mirror.policy.on_server_znode_count(max(counts), is_all_mirrored=is_all_mirrored)
