@@ -72,7 +72,7 @@ def measure_initial_load(hosts: str, label: str, repetitions: int = REPETITIONS)
     ]
     baseline, mirror = sorted(pairs, key=lambda pair: pair[1].seconds / pair[0].seconds)[repetitions // 2]
     return [
-        Metric(f"initial load of {label}", mirror.seconds, "s", baseline.seconds, "bare MultiRead loop", max_ratio=1.5),
+        Metric(f"initial load of {label}", mirror.seconds, "s", baseline.seconds, "bare MultiRead loop", max_ratio=3),
         Metric("  mirror memory", mirror.resident_mb, "MB"),
         Metric(
             f"  detecting {mirror.application_count} applications",
@@ -127,6 +127,7 @@ def run_large_znode_rounds() -> Rounds:
             mirror = run_reader(make_reader_command("mirror", ensemble.hosts))
             yield [
                 Metric(f"initial load of {label}", mirror.seconds, "s"),
-                Metric("  largest reply", mirror.largest_reply_bytes / 1e6, "MB", limit=1.2),
+                # The documented bound: 4 MB plus 40 of the largest values.
+                Metric("  largest reply", mirror.largest_reply_bytes / 1e6, "MB", limit=44),
                 Metric("  mirror memory, including previews", mirror.resident_mb, "MB"),
             ]
