@@ -66,7 +66,7 @@ class Waits:
         self._load_count += 1
         if not (self._limits_reloads and is_frequent and was_large):
             return None
-        hint = "Check why the connection keeps breaking, or the changes outrun Zooscope. On-demand mode loads nothing."
+        hint = "Its log lists the lost connections. Bursts of changes cause reloads too."
         return self._wait(self._reload_backoff, "frequent-reloads", "The whole tree was reloaded too often", hint)
 
     def check_backlog(self, estimated_bytes: float) -> Wait | None:

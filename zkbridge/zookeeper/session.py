@@ -616,7 +616,7 @@ def build_session_status(
     error = session.error
     if session.is_silent:
         state = "connecting" if state == "connecting" else "stale"
-        hint = "It may only have paused. Zooscope waits a few seconds before it tries another server."
+        hint = "It may only have paused. Zooscope waits a few seconds before it reconnects."
         error = error or ErrorInfo("no-answer", f"{session.server} has stopped answering.", hint)
     elif on_demand is not None and session.connected:
         state = "read-only" if session.read_only else "on-demand"

@@ -65,7 +65,7 @@ function describeStatus(status: Status): string {
     case "catching-up":
       return status.znodes_read
         ? `Reloading the tree after a burst of changes: ${formatCount(status.znodes_read)} znodes so far.`
-        : "Changes are arriving faster than Zooscope can process them.";
+        : "The server is answering slowly, or there are more changes than Zooscope can process.";
     case "stale":
       return "Zooscope has lost its connection to the ensemble.";
     case "read-only":
