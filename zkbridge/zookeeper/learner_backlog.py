@@ -49,8 +49,10 @@ class LearnerBacklog:
         while self._tail_samples and self._tail_samples[0].zxid <= self._received_zxid:
             self._tail_samples.popleft()
         zxid, tail_bytes = self._received_zxid, 0
+        # A single large sample may be a rare value, which must not stand for all the commits since the previous poll.
+        max_bytes = sorted([0, 0, *(sample.proposal_bytes for sample in self._tail_samples)])[-2]
         for sample in self._tail_samples:
-            tail_bytes += (sample.zxid - zxid) * sample.proposal_bytes
+            tail_bytes += (sample.zxid - zxid) * min(sample.proposal_bytes, max_bytes)
             zxid = sample.zxid
         count = zxid - self._received_zxid
         return count * PACKET_OVERHEAD_BYTES + max(tail_bytes, count * fmean(self._head_sizes))

@@ -323,10 +323,11 @@ async def test_accepting_a_data_loss_ends_the_backoff(monkeypatch: pytest.Monkey
 @pytest.mark.parametrize(
     ("received_sizes", "polls", "expected_mb"),
     [
-        pytest.param([], [(100, 350_000)], 35, id="behind a snapshot"),
-        pytest.param([70] * 500, [(20_000, 70), (100, 350_000)], 38, id="large after small"),
+        pytest.param([], [(50, 350_000), (50, 350_000)], 35, id="behind a snapshot"),
+        pytest.param([70] * 500, [(20_000, 70), (50, 350_000), (50, 350_000)], 38, id="large after small"),
         pytest.param([350_000, *[70] * 9] * 20, [(1_000, 70)], 35, id="polls miss the large values"),
         pytest.param([350_000] * 200 + [70] * 100, [(100_000, 70)], 15, id="mass deletion"),
+        pytest.param([], [(200, 800_000)], 0, id="one large after small"),
         pytest.param([1_000_000], [(500, 70)], 5, id="small after one large"),
         pytest.param([350_000] * 500, [(-100, 350_000)], 0, id="already received"),
         pytest.param([70], [(1 << 32, 70)], 0, id="next epoch"),
@@ -359,7 +360,7 @@ async def test_backlog_is_skipped_after_a_delay_that_grows_across_leaders(phase:
             lambda acl: True,
             on_error=errors.put_nowait,
         )
-        learner.leader_progress = LeaderProgress(1 << 32 | 105, 350_000)
+        learner.leader_progress = LeaderProgress(1 << 32 | 500_000, 70)
         running = asyncio.create_task(learner.run())
         while len(left_at) < 3:
             if error := await errors.get():
