@@ -333,7 +333,7 @@ class WireConnection(asyncio.Protocol):
             return partial(self._handshake.set_result, granted)
         xid, zxid, error = _REPLY_HEADER.unpack_from(frame, 0)
         if xid == _EVENT_XID:
-            self.backlog.add_event(len(frame))
+            self.backlog.add_event(len(frame), zxid)
             return self._parse_event(frame, zxid)
         self.backlog.add_reply(zxid)
         self.zxid = max(self.zxid, zxid)

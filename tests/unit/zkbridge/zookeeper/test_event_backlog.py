@@ -15,7 +15,7 @@ def receive(*spans: tuple[int, int]) -> tuple[EventBacklog, int]:
     backlog.add_reply(zxid)
     for transaction_count, event_count in spans:
         for _ in range(event_count):
-            backlog.add_event(1_000 - EVENT_OVERHEAD_BYTES)
+            backlog.add_event(1_000 - EVENT_OVERHEAD_BYTES, -1)
         zxid += transaction_count
         backlog.add_reply(zxid)
     return backlog, zxid
@@ -25,7 +25,7 @@ def receive(*spans: tuple[int, int]) -> tuple[EventBacklog, int]:
     ("spans", "expected_bytes"),
     [
         pytest.param([(10, 10), (10, 10)], 1_000_000, id="one event each"),
-        pytest.param([(10, 500), (10, 500)], 50_000_000, id="multi"),
+        pytest.param([(10, 0), (10, 500)], 50_000_000, id="multi"),
         pytest.param([(10, 0), (10, 0)], 0, id="outside the chroot"),
         pytest.param([(10, 10), (1, 20_000)], 1_000_000, id="after one mass deletion"),
         pytest.param([(10, 0), (0, 100)], 900_000, id="burst before any reply"),
@@ -34,6 +34,15 @@ def receive(*spans: tuple[int, int]) -> tuple[EventBacklog, int]:
 def test_estimate_follows_the_unanswered_transactions(spans: list[tuple[int, int]], expected_bytes: int) -> None:
     backlog, zxid = receive(*spans)
     assert backlog.estimate_bytes(zxid + 1_000) == expected_bytes
+
+
+@pytest.mark.parametrize(("event_counts", "expected_mb"), [([30] * 10, 29.7), ([1] * 9 + [4_991], 5)])
+def test_zxids_of_events_tell_a_flood_from_one_mass_deletion(event_counts: list[int], expected_mb: float) -> None:
+    backlog, zxid = receive()
+    for event_zxid, count in enumerate(event_counts, zxid + 1):
+        for _ in range(count):
+            backlog.add_event(1_000 - EVENT_OVERHEAD_BYTES, event_zxid)
+    assert backlog.estimate_bytes(zxid + 1_000) / 1e6 == expected_mb
 
 
 def test_new_epoch_is_no_backlog() -> None:
