@@ -75,7 +75,10 @@ def check_queries(ensemble: MeasuredEnsemble, zooscope: Zooscope) -> None:
         assert sorted(hit["path"] for hit in found.get("hits", ())) == matches, found | {"hits": ...}
     with ensemble.unharmed_by("usage"):
         subtrees = api.get("/api/usage", scan="true")["subtrees"]
-        assert {subtree["path"]: subtree.get("znodes") for subtree in subtrees}["/tree"] == len(tree)
+        # A parent is omitted if its children explain its size.
+        counts = {subtree["path"]: subtree["znodes"] for subtree in subtrees if subtree["path"] in tree}
+        assert counts
+        assert counts == {root: sum(f"{path}/".startswith(f"{root}/") for path in tree) for root in counts}
     with ensemble.unharmed_by("watches"):
         leaves = [path for path in tree if path.endswith("/leaf")]
         for path in leaves:
