@@ -46,7 +46,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.operation import PlanSummary, SubtreeOperation
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
-from dashboard.jobs.transfer import FallbackAcl, Transfer, TransferRules
+from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
 from dashboard.live.hub import Hub
@@ -229,10 +229,16 @@ class TransferRequest(JobRequest, frozen=True):
     acl: bool = True
     # What a new znode gets if its ACL cannot be copied. With 'open', any client can read and modify it.
     fallback_acl: FallbackAcl = "fail"
+    # Whether existing znodes get the source's ACL or keep theirs. By default they get it, but none may grant more.
+    existing_acls: ExistingAcls = "fail"
+    # Allow writing private data under an ACL that has more readers than the source's.
+    expose_data: bool = False
 
     @property
     def rules(self) -> TransferRules:
-        return TransferRules(self.existing, self.ephemerals, self.acl, self.fallback_acl)
+        return TransferRules(
+            self.existing, self.ephemerals, self.acl, self.fallback_acl, self.existing_acls, self.expose_data
+        )
 
 
 class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
@@ -351,7 +357,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
         return Transfer(
             context,
-            LiveSource(source_client, body.path, acl=body.acl, is_partial=bool(cluster.hidden)),
+            LiveSource(source_client, body.path, is_partial=bool(cluster.hidden)),
             body.to,
             body.rules,
             "Copied",
@@ -427,6 +433,8 @@ async def import_(
     ephemerals: EphemeralPolicy = "skip",
     acl: bool = True,
     fallback_acl: FallbackAcl = "fail",
+    existing_acls: ExistingAcls = "fail",
+    expose_data: bool = False,
     parents: bool = False,
     delete_extra: bool = False,
     dry_run: bool = False,
@@ -447,7 +455,7 @@ async def import_(
         if path is None:
             path = await _get_original_path(source)
             await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
-        rules = TransferRules(existing, ephemerals, acl, fallback_acl)
+        rules = TransferRules(existing, ephemerals, acl, fallback_acl, existing_acls, expose_data)
         parameters = {
             "path": path,
             **msgspec.structs.asdict(rules),
@@ -576,8 +584,8 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     def create_work(context: JobContext) -> SubtreeDiff:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
         context.client.allows_stale = other is None
-        left = LiveSource(context.client, body.left, acl=True)
-        right = LiveSource(context.client if other is None else other.connect(), body.right, acl=True)
+        left = LiveSource(context.client, body.left)
+        right = LiveSource(context.client if other is None else other.connect(), body.right)
         return SubtreeDiff(context, left, right)
 
     return await start_job(request, "subtree.diff", body.left, parameters, create_work, audited=False)
@@ -590,7 +598,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
 
         def create_work(context: JobContext) -> SubtreeDiff:
             context.client.allows_stale = True
-            left = LiveSource(context.client, path, acl=True)
+            left = LiveSource(context.client, path)
             right = FileSource(upload.file, acl=True)
             return SubtreeDiff(context, left, right)
 

@@ -15,6 +15,13 @@ from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol import CLI_COMMAND, prefixes
 from zkbridge.protocol.status import EARLIER_LOSS_NOTE
 
+# The parameter, question and answers for each status that blocks a restore. An answer can lead to a later status.
+_ACL_CHOICES = {
+    "no-acl": ("fallback_acl", "Fallback ACL", jobs.FALLBACK_ACLS),
+    "wider-acl": ("existing_acls", "ACLs of existing znodes", jobs.EXISTING_ACLS),
+    "exposed": ("expose_data", "Expose the data (y, n)", click.BOOL),
+}
+
 
 @options.command("zooscope accept --export lost.ndjson")
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
@@ -107,16 +114,19 @@ def _restore(api: Api, znode: Znode, content: BinaryIO, command: str) -> None:
         )
         if not is_interactive:
             note(f"To overwrite them too, run: {command} --existing overwrite")
-        elif click.confirm("Overwrite them?", default=False, err=True):
+        if not is_interactive or click.confirm("Overwrite them?", default=False, err=True):
             request["existing"] = "overwrite"
             dry_run = jobs.run(api, "/import", request | {"dry_run": True}, content)
-    if dry_run["report"]["counts"].get("no-acl"):
-        jobs.write_differences(dry_run, sys.stderr, jobs.PREVIEW_ROWS, only="no-acl")
+    for status, (parameter, question, choices) in _ACL_CHOICES.items():
+        if not dry_run["report"]["counts"].get(status):
+            continue
+        jobs.write_differences(dry_run, sys.stderr, jobs.PREVIEW_ROWS, only=status)
+        if not is_interactive:
+            note(jobs.OBSTACLES[status])
+            continue
         obstacle = dry_run["plan"]["obstacle"]
         note(f"{obstacle['message']} {obstacle['hint']}")
-        if is_interactive:
-            request["fallback_acl"] = click.prompt("Fallback ACL", type=jobs.FALLBACK_ACLS, err=True)
-        else:
-            note("Add --fallback-acl inherit or --fallback-acl open to the command.")
+        request[parameter] = click.prompt(question, type=choices, err=True)
+        dry_run = jobs.run(api, "/import", request | {"dry_run": True}, content)
     if is_interactive:
         jobs.review_and_run(api, "/import", request, znode, content)

@@ -49,6 +49,9 @@ WRITE_STATUSES = ("create", "overwrite", "delete")
 OBSTACLES = {
     "conflict": "Some znodes are in conflict. To keep them as they are, use --existing skip.",
     "no-acl": "Some ACLs cannot be copied. To choose one for those znodes, use --fallback-acl inherit or open.",
+    "wider-acl": "Some existing znodes may grant more afterward. Use --existing-acls apply to give them the source's "
+    "ACLs, or --existing-acls keep.",
+    "exposed": "Some private data would get more readers. Protect the destination first, or use --expose-data.",
 }
 
 INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."
@@ -59,6 +62,7 @@ DETAIL_LABELS = {"secret": "acl-unknown", "withheld": "acl-withheld"}
 # The counts in an export's last line that make it incomplete.
 EXPORT_GAPS = {"omitted_count": "Unreadable znodes", "hidden_acls": "Hidden ACLs", "missing_acls": "Unknown ACLs"}
 
+EXISTING_ACLS = click.Choice(["apply", "keep"])
 FALLBACK_ACLS = click.Choice(["inherit", "open"])
 
 ANY_LOCATION = Location(allows_file=True)
@@ -139,6 +143,7 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
             note(f"To apply it until {format_time(plan['expires_at'])}, run: {command}")
     elif obstacles:
         write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
+        _write_warnings(dry_run)
         note(dry_run["message"])
     else:
         if not flags.yes:
@@ -294,6 +299,10 @@ def transfer_options(existing: str) -> Callable[[Callable[..., None]], Callable[
         ):
             summary = f"What to do with {subject}.  [default: {default}]"
             function = click.option(flag, type=click.Choice(choices), default=default, help=summary)(function)
+        summary = "Write private data even under an ACL that has more readers than the source's."
+        function = click.option("--expose-data", is_flag=True, help=summary)(function)
+        summary = "For existing znodes: apply the source's ACL even if it grants more, or keep theirs."
+        function = click.option("--existing-acls", type=EXISTING_ACLS, help=summary)(function)
         summary = "For new znodes whose ACL cannot be copied: the parent's, or one that lets anyone read and modify."
         function = click.option("--fallback-acl", type=FALLBACK_ACLS, help=summary)(function)
         summary = "Copy ACLs (the default). Without them, new znodes inherit their parent's."

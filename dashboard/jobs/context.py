@@ -180,8 +180,9 @@ class BridgeClient:
             )
             items = list[ZnodeItem]()
             entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
+            restricted = set(page.restricted)
             for entry in entries:
-                item = subtree.from_entry(entry, path)
+                item = msgspec.structs.replace(subtree.from_entry(entry, path), is_restricted=entry.path in restricted)
                 # When the order of changes is uncertain, a znode can appear to outlive its parent. Skip such orphans.
                 is_attached = item.path == "" if last_path is None else has_parent(item.path, last_path)
                 if is_attached:
@@ -362,7 +363,10 @@ MAX_TEXT_LENGTH = 2_000
 
 # A report lists these statuses first, in this order. Each is a section, and all others share the last section.
 _SECTIONS = {
-    status: rank for rank, status in enumerate(("conflict", "no-acl", "refused", "delete", "overwrite", "different"))
+    status: rank
+    for rank, status in enumerate(
+        ("conflict", "no-acl", "wider-acl", "exposed", "refused", "delete", "overwrite", "different")
+    )
 }
 
 # The number of rows of a section that earlier sections cannot displace.

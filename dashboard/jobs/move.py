@@ -14,7 +14,7 @@ from dashboard.jobs.context import JobContext, JobFailedError, format_size, form
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import is_below, merge_by_path
-from dashboard.jobs.transfer import Decision, Transfer, TransferRules
+from dashboard.jobs.transfer import EXPOSURE_HINTS, Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Revision
 
@@ -28,7 +28,7 @@ class Move(Transfer):
     def __init__(
         self, context: JobContext, path: str, destination: str, rules: TransferRules, topmost_parent: str | None = None
     ) -> None:
-        source = LiveSource(context.client, path, acl=rules.acl)
+        source = LiveSource(context.client, path)
         super().__init__(context, source, destination, rules, "Copied", topmost_parent=topmost_parent)
         self._report.counts["delete"] = 0
         self._origin = self._deleted_side = Side(context.client, path, is_source=True)
@@ -42,7 +42,7 @@ class Move(Transfer):
         branch = self._deletable_branch
         while branch and not is_below(decision.path, branch[-1].path):
             await self._plan_delete(self._origin, branch.pop())
-        if decision.action in ("create", "overwrite", "same"):
+        if decision.action in ("create", "overwrite", "same", *EXPOSURE_HINTS):
             branch.append(Step("delete", decision.path, decision.znode.revision, copy_version=decision.final_version))
         else:
             branch.clear()
@@ -124,8 +124,8 @@ class Move(Transfer):
                 continue
             elif change := find_change(step.source, decision.znode.revision if decision else None):
                 self._applier.add_conflict(self._origin, step.path, change)
-            elif decision and decision.acl_origin == "unchanged" and decision.differs == ["acl"]:
-                continue  # The copy has the fallback ACL.
+            elif decision and decision.acl_origin in ("unchanged", "kept") and decision.differs == ["acl"]:
+                continue  # The copy has the fallback ACL, or has kept its own.
             elif decision and decision.action != "same":
                 self._applier.add_conflict(self._target, step.path, "changed")
             elif step.revision:  # The copy existed before the move.

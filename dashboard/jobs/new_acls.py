@@ -1,4 +1,4 @@
-"""Describe the ACLs that a transfer would set, and warn about those that grant more than the user may expect."""
+"""Decide what the ACLs of a transfer would expose, and describe them."""
 
 from __future__ import annotations
 
@@ -8,21 +8,25 @@ from typing import Literal, NamedTuple
 
 from dashboard.core.acl import mask_digest
 from dashboard.jobs.context import BridgeClient
-from dashboard.jobs.subtree import has_hidden_digests, has_masked_digests, is_unknown_acl
+from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, has_masked_digests, is_unknown_acl
 from zkbridge.common.abbreviation import abbreviate
-from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, AclEntry
+from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, OPEN_ACL, AclEntry
 
 MAX_LISTED_ACLS = 10
 MAX_QUOTED_CHARACTERS = 300
 
-Concern = Literal["open", "wider", "widened", "unchanged"]
+# - "wider-acl": An existing znode may grant more than it does now.
+# - "exposed": A client that cannot read the source's data can read the copy.
+# - "exceeds-parent": A new znode grants more than its parent.
+Exposure = Literal["wider-acl", "exposed", "exceeds-parent"]
+
+Concern = Literal["open", "unchanged", Exposure]
 
 _WARNINGS: dict[Concern, str] = {
     "open": "Any client will be able to read and modify {znodes}.",
-    "wider": "The recorded ACL of {znodes} grants more than that of the nearest existing ancestor. Check that this is "
-    "still intended: {acl}.",
-    "widened": "Overwriting {znodes} sets an ACL that grants more than the current one: {acl}. To keep "
-    "existing ACLs, exclude ACLs (--no-acl).",
+    "exceeds-parent": "The ACL of {znodes} grants more than the parent's. Check that this is intended: {acl}.",
+    "wider-acl": "Overwriting {znodes} sets an ACL that may grant more than the current one: {acl}.",
+    "exposed": "The data of {znodes} is private at the source, and would be written under a wider ACL: {acl}.",
     "unchanged": "The current ACL of {znodes} stays, and may be less strict than the source's, which is unavailable.",
 }
 
@@ -37,25 +41,62 @@ class ParentAcl(NamedTuple):
 
     Attributes:
         identity: The czxid and aversion of the existing znode that it comes from. Empty if the job sets it.
-        surviving: The current ACL of the nearest znode that exists already.
     """
 
     acl: list[AclEntry]
     identity: tuple[int, ...]
-    surviving: list[AclEntry]
 
 
-def grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry]) -> bool:
+def find_exposures(
+    source: ZnodeItem,
+    target: ZnodeItem | None,
+    new_acl: Sequence[AclEntry] | None,
+    parent_acl: Sequence[AclEntry],
+    *,
+    writes_data: bool,
+) -> list[Exposure]:
+    """Compare the ACL that a written znode ends up with to the destination's and the source's.
+
+    Args:
+        new_acl: None if ``target`` keeps its ACL.
+    """
+    exposures: list[Exposure] = []
+    if new_acl and target and _may_grant_more(new_acl, target.acl or ()):
+        exposures.append("wider-acl")
+    if new_acl and not target and _grants_more(new_acl, parent_acl):
+        exposures.append("exceeds-parent")
+    resulting_acl = new_acl or (target.acl if target else None) or OPEN_ACL
+    adds_reader = source.acl and _grants_more(resulting_acl, source.acl, "r")
+    if writes_data and source.data and (adds_reader or source.is_restricted):
+        exposures.append("exposed")
+    return exposures
+
+
+def _grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str = "cdrwa") -> bool:
     """Return whether ``acl`` is known to grant what ``other`` does not. Digests count only if both show theirs."""
     if acl == other or is_unknown_acl(other):
         return False
-    if any(has_hidden_digests(side) or has_masked_digests(side) for side in (acl, other)):
+    if _lacks_digests([*acl, *other]):
         acl, other = (list(map(mask_digest, side)) for side in (acl, other))
+    return _exceeds(acl, other, perms)
+
+
+def _may_grant_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str = "cdrwa") -> bool:
+    """Like `_grants_more`, but a digest that is hidden or masked matches no other."""
+    return _exceeds(acl, [ace for ace in other if not _lacks_digests([ace])], perms)
+
+
+def _lacks_digests(acl: Sequence[AclEntry]) -> bool:
+    return has_hidden_digests(acl) or has_masked_digests(acl)
+
+
+def _exceeds(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str) -> bool:
     granted = {(ace.scheme, ace.id, permission) for ace in other for permission in ace.perms}
     return any(
         granted.isdisjoint({(ace.scheme, ace.id, permission), ("world", "anyone", permission)})
         for ace in acl
         for permission in ace.perms
+        if permission in perms
     )
 
 
@@ -100,9 +141,7 @@ class AclReview:
         has_capacity = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
         self._inherited.add(key if has_capacity else "other ACLs", path)
 
-    def add_recorded(self, path: str, acl: Sequence[AclEntry], parent: ParentAcl) -> None:
-        if grants_more(acl, parent.surviving):
-            self.add_concern("wider", path, acl)
+    def add_recorded(self, acl: Sequence[AclEntry]) -> None:
         for ace in acl:
             has_capacity = len(self._digests) < MAX_CHECKED_DIGESTS and len(ace.id) <= MAX_QUOTED_CHARACTERS
             if ace.scheme == "digest" and has_capacity:
@@ -111,10 +150,11 @@ class AclReview:
     def list_inherited(self) -> list[str]:
         return [f"{self._inherited.format(key)} will inherit {key}." for key in self._inherited.counts]
 
+    def describe(self, concern: Concern) -> str:
+        return _WARNINGS[concern].format(znodes=self._concerns.format(concern), acl=self._first_acls[concern])
+
     async def list_warnings(self, client: BridgeClient) -> list[str]:
-        warnings = [
-            _WARNINGS[key].format(znodes=self._concerns.format(key), acl=acl) for key, acl in self._first_acls.items()
-        ]
+        warnings = list(map(self.describe, self._first_acls))
         # Without the permission for the whole tree, an import could test guesses of Zooscope's password.
         if self._digests and await client.can_export("/") and await client.has_outdated_digest(self._digests):
             warnings.append(OUTDATED_DIGEST_WARNING)

@@ -63,16 +63,16 @@ class Source(Protocol):
 class LiveSource:
     """The current state of a subtree. ``is_partial`` says whether its cluster hides any znodes."""
 
+    acl = True
     hidden_acl_reason = "password digests are hidden from Zooscope"
 
-    def __init__(self, client: BridgeClient, path: str, *, acl: bool, is_partial: bool = False) -> None:
+    def __init__(self, client: BridgeClient, path: str, *, is_partial: bool = False) -> None:
         self.client = client
         self.path = path
-        self.acl = acl
         self.is_partial = is_partial
 
     def items(self) -> AsyncIterator[ZnodeItem]:
-        return self.client.iterate_items(self.path, acl=self.acl)
+        return self.client.iterate_items(self.path)
 
     def close(self) -> None:
         pass

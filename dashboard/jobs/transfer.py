@@ -28,7 +28,7 @@ from dashboard.jobs.context import (
     format_znodes,
     is_system_path,
 )
-from dashboard.jobs.new_acls import AclReview, ParentAcl, grants_more
+from dashboard.jobs.new_acls import AclReview, Exposure, ParentAcl, find_exposures
 from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
@@ -64,9 +64,11 @@ Difference = Literal[
 
 FallbackAcl = Literal["fail", "inherit", "open"]
 
-AclOrigin = Literal["source", "inherit", "open", "unchanged"]
+ExistingAcls = Literal["fail", "apply", "keep"]
 
-UNKNOWN_PARENT = ParentAcl(list(UNKNOWN_ACL), (), list(UNKNOWN_ACL))
+AclOrigin = Literal["source", "inherit", "open", "unchanged", "kept"]
+
+UNKNOWN_PARENT = ParentAcl(list(UNKNOWN_ACL), ())
 
 _NON_EPHEMERAL_KINDS: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
 
@@ -88,33 +90,40 @@ class TransferRules(msgspec.Struct, frozen=True):
     Attributes:
         existing: How to handle existing znodes that differ.
         ephemerals: Ephemeral znodes belong to other sessions, so they can only be skipped or made persistent.
-        acl: Whether to copy ACLs. If false, the source counts as having none.
+        acl: Whether to copy ACLs. If false, they only tell which data is private.
         fallback_acl: What a new znode gets if its ACL cannot be copied. If the source has no ACLs by design, "fail"
             means "inherit".
+        existing_acls: Whether existing znodes get the source's ACL. With "fail", they do, but none may grant more.
+        expose_data: Whether private data may be written under a wider ACL.
     """
 
     existing: Literal["fail", "skip", "overwrite"] = "fail"
     ephemerals: Literal["skip", "persistent"] = "skip"
     acl: bool = True
     fallback_acl: FallbackAcl = "fail"
+    existing_acls: ExistingAcls = "fail"
+    expose_data: bool = False
 
 
 class Decision(msgspec.Struct, frozen=True):
     """What to do with one znode, and how it differs from the existing one.
 
     The action "no-acl" means that the znode cannot be written because its ACL is not fully known. "different" means
-    that an existing znode differs, and is kept as it is.
+    that an existing znode differs, and is kept as it is. "wider-acl" and "exposed" are writes with an `Exposure` that
+    the user has not chosen.
 
     Attributes:
-        acl_origin: Where the ACL of ``znode`` comes from. "unchanged" is an existing znode's, instead of the source's.
+        acl_origin: Where the ACL of ``znode`` comes from. An existing znode's ACL is "unchanged" if the source's is
+            unavailable, and "kept" if the user chose that.
     """
 
-    action: Literal["create", "overwrite", "same", "skip", "different", "conflict", "no-acl"]
+    action: Literal["create", "overwrite", "same", "skip", "different", "conflict", "no-acl", "wider-acl", "exposed"]
     znode: ZnodeItem
     target: ZnodeItem | None
     differs: list[Difference] = []
     acl_origin: AclOrigin = "source"
     parent: ParentAcl = UNKNOWN_PARENT
+    exposures: list[Exposure] = []
 
     @property
     def sets_acl(self) -> bool:
@@ -153,15 +162,29 @@ class Planner:
         parent = self._parents[-1]
         origin, acl = self._choose_acl(source, target, parent)
         decision = replace(self._compare(replace(source, acl=acl), target), acl_origin=origin, parent=parent)
-        surviving = parent.surviving if target is None else target.acl or list(UNKNOWN_ACL)
-        is_comparable = origin == "unchanged" and not is_unknown_acl(source.acl)
-        if decision.action == "same" and is_comparable and not is_same_acl(source.acl or [], surviving):
+        current_acl = (target.acl if target else None) or list(UNKNOWN_ACL)
+        is_comparable = origin in ("unchanged", "kept") and not is_unknown_acl(source.acl)
+        if decision.action == "same" and is_comparable and not is_same_acl(source.acl or [], current_acl):
             decision = replace(decision, action="different", differs=["acl"])
         if target is not None and not decision.sets_acl:
-            self._parents.append(ParentAcl(surviving, (target.czxid, target.aversion), surviving))
+            self._parents.append(ParentAcl(current_acl, (target.czxid, target.aversion)))
         else:
-            self._parents.append(parent if origin == "inherit" else ParentAcl(acl or list(UNKNOWN_ACL), (), surviving))
-        return decision
+            self._parents.append(parent if origin == "inherit" else ParentAcl(acl or list(UNKNOWN_ACL), ()))
+        return self._check_exposure(source, decision) if decision.action in ("create", "overwrite") else decision
+
+    def _check_exposure(self, source: ZnodeItem, decision: Decision) -> Decision:
+        """Block a write that exposes more than the user has chosen to."""
+        rules = self._rules
+        new_acl = decision.znode.acl if decision.sets_acl else None
+        writes_data = decision.action == "create" or "data" in decision.differs
+        exposures = find_exposures(source, decision.target, new_acl, decision.parent.acl, writes_data=writes_data)
+        has_chosen_acl = decision.acl_origin == rules.fallback_acl
+        action = decision.action
+        if "wider-acl" in exposures and rules.existing_acls != "apply":
+            action = "wider-acl"
+        elif "exposed" in exposures and not (rules.expose_data or has_chosen_acl):
+            action = "exposed"
+        return replace(decision, action=action, exposures=exposures)
 
     def _choose_acl(
         self, source: ZnodeItem, target: ZnodeItem | None, parent: ParentAcl
@@ -170,6 +193,8 @@ class Planner:
         fallback = self._rules.fallback_acl
         if self._rules.acl and source.acl is not None:
             acl = source.acl or list(UNKNOWN_ACL)
+            if target is not None and self._rules.existing_acls == "keep":
+                return "kept", None
             if not _find_digest_problems(acl):
                 return "source", acl
             if target is not None and (fallback != "fail" or is_unknown_acl(acl)):
@@ -267,6 +292,11 @@ def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
 
 
 PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
+
+EXPOSURE_HINTS: dict[Exposure, str] = {
+    "wider-acl": "Choose whether to apply the source's ACLs, or to keep those of existing znodes (existing_acls).",
+    "exposed": "Protect the destination first, or choose to expose the data (expose_data).",
+}
 
 FALLBACK_ACL_HINT = (
     "Choose a fallback ACL: inherit the parent's, which may be less strict than the original, or open, which lets any "
@@ -396,7 +426,7 @@ class Transfer(SubtreeOperation):
                 self._on_checked(1)
                 if source is not None:
                     decision = planner.decide(source, target)
-                    is_created = decision.action in ("create", "no-acl") and target is None
+                    is_created = decision.action in ("create", "no-acl", "exposed") and target is None
                     counters.add(join_path(self._root, source.path), decision.znode, target, is_created=is_created)
                     await self._plan_znode(decision)
                 elif target is not None:
@@ -449,7 +479,7 @@ class Transfer(SubtreeOperation):
             self._first_different_paths.append(abbreviate(join_path(self._root, znode.path), MAX_NAMED_PATH_CHARACTERS))
         mtimes = (znode.mtime_ms, decision.target.mtime_ms) if decision.target and self._stale_since else ()
         self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same", mtimes=mtimes)
-        if decision.action in ("create", "overwrite", "same"):
+        if decision.action in ("create", "overwrite", "same") or decision.exposures:
             self._review_acl(decision)
         self._first_decisions.setdefault(decision.action, decision)
         step = self._build_step(decision)
@@ -461,21 +491,22 @@ class Transfer(SubtreeOperation):
 
     def _review_acl(self, decision: Decision) -> None:
         path = join_path(self._root, decision.path)
-        acl = decision.znode.acl or []
-        if decision.sets_acl and decision.target and grants_more(acl, decision.target.acl or UNKNOWN_ACL):
-            self._acls.add_concern("widened", path, acl)
+        acl = decision.znode.acl or (decision.target.acl if decision.target else None) or []
+        if decision.acl_origin != "open":  # That has a stronger warning.
+            for exposure in decision.exposures:
+                self._acls.add_concern(exposure, path, acl)
         if decision.acl_origin == "inherit":
             self._acls.add_inherited(path, decision.parent.acl)
             if decision.parent is self._parent:
                 self._summary.inherited_from = self._parent.identity
-        elif decision.acl_origin != "source":
+        elif decision.acl_origin in ("open", "unchanged"):
             self._acls.add_concern(decision.acl_origin, path)
         elif decision.sets_acl and self._live_source is None:
-            self._acls.add_recorded(path, acl, decision.parent)
+            self._acls.add_recorded(acl)
 
     def _build_step(self, decision: Decision) -> Step:
         action = decision.action
-        if action == "skip" or action == "different" or action == "conflict" or action == "no-acl":  # noqa: PLR1714
+        if action not in ("create", "overwrite", "same"):
             return Step("skip", decision.path)
         revision = decision.target.revision if decision.target else None
         if revision and not self._delete_extra:
@@ -640,8 +671,7 @@ class Transfer(SubtreeOperation):
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again."""
-        needs_acls = self._rules.acl or self._rules.fallback_acl != "open"
-        target_items = self._context.client.iterate_items(self._root, acl=needs_acls)
+        target_items = self._context.client.iterate_items(self._root)
         async for source, target in merge_by_path(self._source.items(), target_items):
             if source is None or self._root != "/" or not is_system_path(join_path("/", source.path)):
                 yield source, target
@@ -693,7 +723,7 @@ class Transfer(SubtreeOperation):
                 "which requires the subtree.export permission there."
             )
             raise JobFailedError(ErrorInfo("not-permitted", message, "Create it first."))
-        self._parent = ParentAcl(acl, (ancestor.czxid, ancestor.aversion), acl)
+        self._parent = ParentAcl(acl, (ancestor.czxid, ancestor.aversion))
         return [Operation("create", path, acl=acl) for path in missing]
 
     def _check_can_create_parent(self, path: str) -> None:
@@ -730,7 +760,13 @@ class Transfer(SubtreeOperation):
             raise JobFailedError(ErrorInfo("too-large", message, error.info.hint)) from None
 
     def _find_obstacle(self) -> ErrorInfo | None:
-        return self._get_conflict_error() or self._get_acl_error()
+        return self._get_conflict_error() or self._get_acl_error() or self._get_exposure_error()
+
+    def _get_exposure_error(self) -> ErrorInfo | None:
+        for exposure, hint in EXPOSURE_HINTS.items():
+            if self._report.counts[exposure]:
+                return ErrorInfo("bad-acl", self._acls.describe(exposure), hint)
+        return None
 
     def _get_conflict_error(self) -> ErrorInfo | None:
         if (first := self._first_decisions.get("conflict")) is None:
@@ -784,6 +820,8 @@ class Transfer(SubtreeOperation):
             message += f" First new znodes: {', '.join(self._first_new_paths)}."
         if error := self._get_acl_error():
             message += f" {error.message} {error.hint}"
+        if blocked_count := sum(self._report.counts[exposure] for exposure in EXPOSURE_HINTS):
+            message += f" {format_znodes(blocked_count, 'needs', 'need')} a choice about ACLs."
         # The root itself does not count, because it is common to any source and destination.
         common_count = self._source_count - self._report.counts["create"] - 1
         if self._delete_extra and self._report.counts["delete"] and not common_count:

@@ -157,7 +157,9 @@ def test_import_reports_acl_that_cannot_be_restored(api: ApiClient, client: Kazo
 def test_copy_repairs_an_acl_if_nothing_else_differs(api: ApiClient, client: KazooClient) -> None:
     client.create("/good")
     client.create("/bad", acl=[*OPEN_ACL, *BOB_ONLY_ACL])
-    job = api.apply("/api/jobs/copy", {"path": "/good", "to": "/bad", "existing": "overwrite"})
+    job = api.apply(
+        "/api/jobs/copy", {"path": "/good", "to": "/bad", "existing": "overwrite", "existing_acls": "apply"}
+    )
     assert job["state"] == "done", job
     assert read_subtree(client, "/bad") == read_subtree(client, "/good"), job
 

@@ -153,7 +153,7 @@ class PlanMachine(RuleBasedStateMachine):
         self.replenish()
         for change in earlier:
             self.change(*change)
-        transfer = {"path": self.source, "to": self.target, "existing": existing}
+        transfer = {"path": self.source, "to": self.target, "existing": existing, "existing_acls": "apply"}
         in_place = {"path": self.target, "confirm": self.target}
         after_setup = hex(max(znode.mzxid for znode in self.original.values()) + 1)
         request: Any = {
@@ -161,9 +161,14 @@ class PlanMachine(RuleBasedStateMachine):
             "move": {**transfer, "confirm": self.source},
             "delete": {**in_place, "include_changes": include_changes},
             "delete-filtered": {**in_place, "pattern": "*", "recursive": True},
-            "import": {"path": self.target, "existing": existing, "delete_extra": delete_extra},
+            "import": {
+                "path": self.target,
+                "existing": existing,
+                "existing_acls": "apply",
+                "delete_extra": delete_extra,
+            },
             "upload": {"path": self.target, "delete_extra": delete_extra},
-            "restore": {"path": self.target, "before": after_setup, "existing": existing},
+            "restore": {"path": self.target, "before": after_setup, "existing": existing, "existing_acls": "apply"},
             "acl": {**in_place, "mode": "replace", "acl": [{"scheme": "ip", "id": "127.0.0.1", "perms": "cdrwa"}]},
         }[operation]
         tree = self.site.read_tree(self.root)

@@ -105,6 +105,7 @@ export class DestinationField {
 }
 
 type FallbackAcl = "fail" | "inherit" | "open";
+type ExistingAcls = "fail" | "apply" | "keep";
 
 /** How a job handles existing znodes, ephemeral znodes and ACLs. The field names are those of the API. */
 interface WriteOptionValues {
@@ -113,6 +114,8 @@ interface WriteOptionValues {
   acl: boolean;
   /** What a new znode gets if its ACL cannot be copied. It is absent until the user has chosen. */
   fallback_acl?: FallbackAcl;
+  existing_acls?: ExistingAcls;
+  expose_data?: boolean;
 }
 
 const EXISTING_CHOICES: readonly Choice<WriteOptionValues["existing"]>[] = [
@@ -131,10 +134,18 @@ const FALLBACK_ACL_CHOICES: readonly Choice<FallbackAcl>[] = [
   { value: "open", label: "open", description: "Any client can read and modify them." },
 ];
 
+const EXISTING_ACL_CHOICES: readonly Choice<ExistingAcls>[] = [
+  { value: "keep", label: "keep", description: "Overwrite only the data." },
+  { value: "apply", label: "apply", description: "Set the source’s ACLs, although they may grant more." },
+];
+
+/** The statuses that block a job until the user has made a choice about ACLs. */
+const ACL_CHOICE_STATUSES = ["no-acl", "wider-acl", "exposed"] as const;
+
 /** The form fields that are common to copying, moving, importing and restoring a subtree. */
 export class WriteOptions {
   values: Readonly<WriteOptionValues> = { existing: "fail", ephemerals: "skip", acl: true };
-  private offersFallbackAcl = false;
+  private readonly offered = new Set<(typeof ACL_CHOICE_STATUSES)[number]>();
 
   constructor(private readonly host: ReactiveControllerHost) {}
 
@@ -143,14 +154,36 @@ export class WriteOptions {
     this.host.requestUpdate();
   }
 
-  /** Offers the choice of a fallback ACL from now on, if this dry run needs one. */
-  review(dryRun: Job): void {
-    this.offersFallbackAcl ||= needsFallbackAcl(dryRun);
+  /** Offers the choices about ACLs that this dry run needs from now on. */
+  review({ report }: Job): void {
+    for (const status of ACL_CHOICE_STATUSES) if (report?.counts[status]) this.offered.add(status);
     this.host.requestUpdate();
   }
 
-  renderFallbackAcl(): TemplateResult | typeof nothing {
-    if (!this.offersFallbackAcl) return nothing;
+  renderAclChoices(): TemplateResult {
+    return html`${this.renderFallbackAcl()} ${this.renderExistingAcls()} ${this.renderExposeData()}`;
+  }
+
+  private renderExistingAcls(): TemplateResult | typeof nothing {
+    if (!this.offered.has("wider-acl") && !this.values.existing_acls) return nothing;
+    const selected = this.values.existing_acls ?? "fail";
+    return radioGroup("existing-acls", "ACLs of existing znodes", selected, EXISTING_ACL_CHOICES, (choice) =>
+      this.set({ existing_acls: choice }),
+    );
+  }
+
+  private renderExposeData(): TemplateResult | typeof nothing {
+    const { expose_data: isChosen } = this.values;
+    if (!this.offered.has("exposed") && isChosen === undefined) return nothing;
+    const description = "Clients that cannot read it at the source will be able to read it here.";
+    return html`<fieldset class="choices">
+      <legend>Private data</legend>
+      ${checkbox("Expose data", description, isChosen ?? false, (value) => this.set({ expose_data: value }))}
+    </fieldset>`;
+  }
+
+  private renderFallbackAcl(): TemplateResult | typeof nothing {
+    if (!this.offered.has("no-acl") && !this.values.fallback_acl) return nothing;
     const selected = this.values.fallback_acl ?? "fail";
     return radioGroup("fallback-acl", "New znodes whose ACL is unavailable", selected, FALLBACK_ACL_CHOICES, (choice) =>
       this.set({ fallback_acl: choice }),
@@ -185,8 +218,8 @@ export class WriteOptions {
   }
 }
 
-export function needsFallbackAcl({ report }: Job): boolean {
-  return Boolean(report?.counts["no-acl"]);
+export function needsAclChoice({ report }: Job): boolean {
+  return ACL_CHOICE_STATUSES.some((status) => report?.counts[status]);
 }
 
 /** The fields that make a request a dry run, or the application of one. */
@@ -235,7 +268,7 @@ export function showDryRun(
     // The report has replaced the form's dialog, so both buttons open that dialog again.
     const back: FollowUp = { label: "Change options…", variant: "quiet", onClick: () => dialogs.open(host) };
     if (!isDryRun(job)) return job.report?.counts["conflict"] ? [{ ...back, label: "Review again…" }] : [];
-    if (writeOptions && needsFallbackAcl(job)) {
+    if (writeOptions && needsAclChoice(job)) {
       const choose = (): void => {
         writeOptions.review(job);
         dialogs.open(host);
@@ -261,7 +294,7 @@ export function describeApplyButton(job: Job): Omit<FollowUp, "onClick"> | null 
     delete: deleteCount = 0,
     conflict: conflictCount = 0,
   } = counts;
-  const isBlocked = job.state !== "done" || conflictCount > 0 || needsFallbackAcl(job);
+  const isBlocked = job.state !== "done" || conflictCount > 0 || needsAclChoice(job);
   const isDestructive = overwriteCount + deleteCount > 0;
   const hasChanges = createCount > 0 || isDestructive;
   if (isBlocked || !hasChanges) return null;

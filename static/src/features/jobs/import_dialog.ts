@@ -51,7 +51,7 @@ export class ImportDialog extends Dialog {
     const destinationField = this.file
       ? this.destination.render({ hint: this.renderOrigin() })
       : note("plain", "Accepts exports from Zooscope, zkui and ZooNavigator.");
-    const fields = html`${pathHeading("Import into", this.path)} ${this.writeOptions.renderFallbackAcl()}
+    const fields = html`${pathHeading("Import into", this.path)} ${this.writeOptions.renderAclChoices()}
       <fieldset class="payload">
         <legend>File</legend>
         ${fileField("Export file to import", this.file, (file) => void this.selectFile(file))}

@@ -32,6 +32,8 @@ interface DifferenceRow {
 const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; appliedLabel?: string }> = {
   conflict: { sign: "!", label: "in conflict" },
   "no-acl": { sign: "!", label: "with an unavailable ACL" },
+  "wider-acl": { sign: "!", label: "with a wider ACL" },
+  exposed: { sign: "!", label: "with private data" },
   refused: { sign: "!", label: "rejected" },
   differs: { sign: "≠", label: "differ" },
   unreadable: { sign: "?", label: "unreadable" },
@@ -77,7 +79,16 @@ const DETAIL_LABELS: Record<string, string> = {
 };
 
 /** The backend lists each of these statuses in a section of its own, before all others. */
-const SECTION_STATUSES = new Set(["conflict", "no-acl", "refused", "delete", "overwrite", "different"]);
+const SECTION_STATUSES = new Set([
+  "conflict",
+  "no-acl",
+  "wider-acl",
+  "exposed",
+  "refused",
+  "delete",
+  "overwrite",
+  "different",
+]);
 
 /** The number of rows that each section shows at first. */
 const INITIAL_ROW_COUNT = 100;

@@ -13,7 +13,7 @@ import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { ZnodeSubscription } from "../../ui/topic_controller";
-import { type JobPhase, needsFallbackAcl, WriteOptions } from "./dry_run_form";
+import { type JobPhase, needsAclChoice, WriteOptions } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
 import { renderCounterWarning, renderWriteWarnings } from "./job_summary";
 
@@ -58,7 +58,7 @@ export class RestoreDialog extends Dialog {
   });
   private readonly form: FormController<JobResponse> = new FormController(this, {
     describe: () => `Restore ${truncateName(this.path)}`,
-    isValid: () => this.writeCount > 0 && !this.report?.counts["conflict"] && !needsFallbackAcl(this.dryRun!),
+    isValid: () => this.writeCount > 0 && !this.report?.counts["conflict"] && !needsAclChoice(this.dryRun!),
     send: () => this.services.jobs.start("/api/jobs/restore", this.buildRequest({ dry_run_id: this.dryRun!.id })),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
   });
@@ -96,7 +96,7 @@ export class RestoreDialog extends Dialog {
   protected override render(): TemplateResult {
     const { dryRun, report, writeCount } = this;
     const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()}
-      ${this.writeOptions.renderFallbackAcl()} ${renderCounterWarning(report)}
+      ${this.writeOptions.renderAclChoices()} ${renderCounterWarning(report)}
       ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
       <details ?open=${this.areOptionsOpen}>
         <summary>Options</summary>
@@ -104,7 +104,7 @@ export class RestoreDialog extends Dialog {
       </details>
       ${dryRun ? html`<zs-job-report .job=${dryRun}></zs-job-report>` : nothing}`;
     return this.form.render(fields, {
-      label: writeCount > 0 && !needsFallbackAcl(dryRun!) ? `Restore ${pluralize(writeCount, "znode")}` : "Restore",
+      label: writeCount > 0 && !needsAclChoice(dryRun!) ? `Restore ${pluralize(writeCount, "znode")}` : "Restore",
       destructive: Boolean(report?.counts["overwrite"]),
       focus: "submit",
       pendingLabel: this.isLoading ? "Loading…" : "",

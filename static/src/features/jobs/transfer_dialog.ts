@@ -129,7 +129,7 @@ export class TransferDialog extends Dialog {
     // The page cannot check a path in another cluster, so znodes may exist there.
     const mayExist = destination.exists || destination.cluster !== CURRENT_CLUSTER;
     const fields = html`${pathHeading(VERBS[operation], this.path)} ${this.counter.render()} ${this.hiddenAcls.render()}
-    ${writeOptions.renderFallbackAcl()} ${this.renderClusterField()}
+    ${writeOptions.renderAclChoices()} ${this.renderClusterField()}
     ${operation === "rename" ? this.renderNameField() : destination.render({ autofocus: true })}
     ${mayExist ? writeOptions.renderExisting() : nothing} ${this.renderEphemerals()} ${writeOptions.renderAcl()}
     ${this.isCopy ? this.renderCopyOptions(this.deletesExtra || mayExist) : nothing} ${note("plain", NOTES[operation])}

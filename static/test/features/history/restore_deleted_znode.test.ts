@@ -83,3 +83,23 @@ it("previews the same deletion again after a conflict", async () => {
   await page.click("Review again…");
   await waitFor(() => expect(requests[0]).toMatchObject({ before: deletion.id, dry_run: true }));
 });
+
+it("asks separately before it widens an ACL and before it exposes data", async () => {
+  const { page } = await openRestoreDialog();
+  page.server.handlers.unshift(({ pathname, body }) => {
+    if (pathname !== "/api/jobs/restore") return undefined;
+    const request = body as { existing_acls?: string; expose_data?: boolean };
+    const statusIfKept = request.expose_data ? "overwrite" : "exposed";
+    const status = request.existing_acls === "keep" ? statusIfKept : "wider-acl";
+    const report = { counts: { create: 1, [status]: 1 }, differences: [], truncated: false };
+    return { job: createJob({ id: status, report }) };
+  });
+  page.fakeTree.create("/app");
+  await waitFor(() => expect(page.text(".dialog")).toContain("ACLs of existing znodes"));
+  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+  page.find<HTMLInputElement>('[value="keep"]').click();
+  await waitFor(() => expect(page.text(".dialog")).toContain("Expose data"));
+  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+  page.find<HTMLInputElement>('.dialog [type="checkbox"]').click();
+  await waitFor(() => expect(page.text(".dialog")).toContain("Restore 2 znodes"));
+});

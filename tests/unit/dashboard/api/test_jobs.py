@@ -445,7 +445,7 @@ async def test_import_does_not_reveal_password_digests(
         hub.add("/guess", acl=[guess])
         hub.nodes["/a/e"].acl = [correct_entry]
         text = await download_export(operator, "/guess")
-        url = f"/api/jobs/import?path=/a/e&existing={existing}"
+        url = f"/api/jobs/import?path=/a/e&existing={existing}&existing_acls=apply"
         dry_run = await wait_for_job(viewer, (await upload(viewer, f"{url}&dry_run=true", text)).json()["job"]["id"])
         for job in (dry_run, await apply_job(viewer, url, text)):
             results.append((job["state"], job["message"], job.get("problem"), job.get("report", {}) | {"zxid": ""}))

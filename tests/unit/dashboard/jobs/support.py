@@ -72,7 +72,7 @@ class PlannedJob:
 def make_copy(tree: FakeTree, destination: str = "/copy", *, source: str = "/a", **options: Any) -> PlannedJob:
     """``options`` are the fields of `TransferRules` and the keyword arguments of `Transfer`."""
     rules = TransferRules(**{name: options.pop(name) for name in TransferRules.__struct_fields__ if name in options})
-    live_source = LiveSource(BridgeClient(tree), source, acl=rules.acl)
+    live_source = LiveSource(BridgeClient(tree), source)
     return PlannedJob(tree, Transfer, live_source, destination, rules, "Copied", **options)
 
 

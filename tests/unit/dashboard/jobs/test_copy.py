@@ -103,7 +103,7 @@ async def test_existing_option_controls_how_conflicts_are_handled() -> None:
     }
     assert tree.nodes["/copy/e"].data == b"mine"
     assert "/copy/b/c" in tree.nodes
-    outcome = await make_copy(tree, existing="overwrite").run()
+    outcome = await make_copy(tree, existing="overwrite", existing_acls="apply").run()
     assert outcome.message.startswith("Copied 2 of 2 znodes")
     copied = {path: znode for path, znode in tree.contents("/copy").items() if path != "/extra"}
     assert copied == tree.contents("/a")
@@ -293,6 +293,6 @@ async def test_acl_that_denies_a_write_is_replaced_first(changed_paths: tuple[st
     for path in ("/copy/b", "/copy/e", "/a/b/d"):
         tree.nodes[path].acl = [AclEntry("world", "anyone", "ra")]
     tree.is_denied = lambda op: op.action == "set" and "w" not in tree.nodes[op.path].acl[0].perms
-    outcome = await make_copy(tree, existing="overwrite").run()
+    outcome = await make_copy(tree, existing="overwrite", existing_acls="apply").run()
     assert nonzero_counts(outcome.report) == {"create": 1, "overwrite": 3, "same": 4}
     assert tree.contents("/copy") == tree.contents("/a")

@@ -112,11 +112,66 @@ async def test_recovery_names_what_remains_different_with_both_times() -> None:
     ]
 
 
-async def test_overwrite_that_widens_an_acl_warns() -> None:
+@pytest.mark.parametrize(("choice", "expected"), [("apply", OPEN), ("keep", LOCAL)])
+async def test_overwrite_that_widens_an_acl_needs_a_choice(choice: str, expected: list[AclEntry]) -> None:
     tree = make_tree(LOCAL)
-    tree.add("/a")
-    (warning,) = (await make_copy(tree, "/p", existing="overwrite").plan()).report["warnings"]
-    assert "world:anyone:cdrwa" in warning
+    tree.add("/a", b"new")
+    tree.add("/a/child")
+    assert await failure_code(make_copy(tree, "/p", existing="overwrite").run()) == "bad-acl"
+    assert tree.batches == []
+    outcome = await make_copy(tree, "/p", existing="overwrite", existing_acls=choice).run()
+    assert [(data, acl) for data, _, acl in tree.contents("/p").values()] == [(b"new", expected), (b"", OPEN)]
+    (warning,) = outcome.report["warnings"]
+    assert ("/p/child" in warning) == (choice == "keep")
+
+
+@pytest.mark.parametrize(
+    ("acl", "destination", "rules"),
+    [
+        (LOCAL, "/p", {"acl": False}),
+        (LOCAL, "/p/new", {"acl": False}),
+        (LOCAL, "/p", {"existing_acls": "keep"}),
+        (HIDDEN, "/p", {"fallback_acl": "inherit", "existing_acls": "apply"}),
+    ],
+)
+async def test_private_data_under_a_wider_acl_needs_a_choice(
+    acl: list[AclEntry], destination: str, rules: dict[str, Any]
+) -> None:
+    tree = make_tree(OPEN)
+    tree.add("/a", b"lost", acl=acl)
+    for job in (
+        make_copy(tree, destination, existing="overwrite", **rules),
+        make_import(tree, make_file({"": acl}), destination, existing="overwrite", **rules),
+    ):
+        assert await failure_code(job.run()) == "bad-acl"
+        assert (job.report["counts"]["exposed"], tree.batches) == (1, [])
+    await make_copy(tree, destination, existing="overwrite", expose_data=True, **rules).run()
+    assert tree.nodes[destination].data == b"lost"
+
+
+@pytest.mark.parametrize(("before", "after", "copies_acls"), [(LOCAL, OPEN, True), (OPEN, LOCAL, False)])
+async def test_exposure_is_checked_again_when_applying(
+    before: list[AclEntry], after: list[AclEntry], copies_acls: bool
+) -> None:
+    tree = make_tree(before)
+    tree.add("/a", b"new", acl=before)
+    job = make_copy(tree, "/p", existing="overwrite", include_changes=True, acl=copies_acls)
+    await job.plan()
+    tree.nodes["/a"].acl = after
+    assert await failure_code(job.run()) == "wrong-version"
+    assert tree.batches == []
+
+
+@pytest.mark.parametrize("choice", ["fail", "apply", "keep"])
+async def test_exposure_does_not_reveal_whether_digests_are_equal(choice: str) -> None:
+    tree = make_tree(NEW)
+    tree.allows_export = False
+    wrong, right = [
+        await make_import(tree, make_file({"": guess}), "/p", existing="overwrite", existing_acls=choice).plan()
+        for guess in (OLD, NEW)
+    ]
+    assert wrong == right
+    assert ("wider-acl" in right.report["counts"]) == (choice == "fail")
 
 
 async def test_fallback_does_not_make_another_acl_identical() -> None:

@@ -45,11 +45,12 @@ async def test_change_that_is_recorded_after_the_dry_run_is_a_conflict(later: Su
 
 
 @pytest.mark.parametrize(
-    ("restricted", "is_withheld", "count"), [(["/a"], False, 1), (["/a"], True, 0), ([], False, 0)]
+    ("restricted", "is_withheld", "count"), [(["/a"], False, 2), (["/a"], True, 0), ([], False, 0)]
 )
 async def test_dry_run_warns_about_data_that_is_for_admins_only(
     restricted: list[str], is_withheld: bool, count: int
 ) -> None:
     tree = TreeWithHistory()
     tree.past = replace(tree.past, entries=[replace(ENTRY, unreadable=is_withheld)], restricted=restricted)
-    assert len((await make_restore(tree).plan()).report.get("warnings", ())) == count
+    report = (await make_restore(tree).plan()).report
+    assert (len(report.get("warnings", ())), "exposed" in report["counts"]) == (count, count > 0)

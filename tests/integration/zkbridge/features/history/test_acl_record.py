@@ -50,7 +50,7 @@ class Zooscope:
         wait_for("the ACL is noticed", lambda: (self.user.get(url)["unreadable"] == 0) is is_readable)
 
     def restore(self, path: str, before: str) -> None:
-        request = {"path": path, "before": before, "acl": False}
+        request = {"path": path, "before": before, "acl": False, "expose_data": True}
         dry_run_id = self._run_restore({**request, "dry_run": True})
         self._run_restore({**request, "dry_run_id": dry_run_id})
 

@@ -134,5 +134,5 @@ def test_preview_warns_about_a_rotated_password(ensemble: RunningEnsemble, zk: K
         wider, outdated = cli.json("restore /app --dry-run")["report"]["warnings"]
         assert "grants more" in wider
         assert "outdated password digest" in outdated
-        cli.text("restore /app --no-acl -y")
+        cli.text("restore /app --no-acl --expose-data -y")
         assert [acl for _, acl in read_subtree(zk, "/solr/app").values()] == [rotated, rotated]
