@@ -91,8 +91,8 @@ class Applier:
     Attributes:
         last_zxid: That of the latest write, or 0.
         conflict_hint: What to do after a conflict.
-        temporary_acls: The znodes that may have a temporary ACL entry (see `Operation.retain_access`). Each path maps
-            to the write that created the znode, and to an upper bound for its czxid.
+        temporary_acls: The znodes that may have a temporary ACL entry (see `Operation.temporary_perms`). Each path
+            maps to the write that added the entry, and to an upper bound for the znode's czxid.
     """
 
     def __init__(
@@ -219,7 +219,9 @@ class Applier:
             ResultLostError: The result of the batch is unknown.
         """
         while writes := await self._select_unchanged(writes):
-            self._context.raise_if_canceled()
+            # A znode that already has its new ACL gets its data too, because that ACL may forbid a second attempt.
+            if any(write.op.path not in self.temporary_acls for write in writes):
+                self._context.raise_if_canceled()
             result = await self._context.client.apply([write.op for write in writes], atomic=atomic)
             self._record(writes, result)
             rejected = []
@@ -238,7 +240,7 @@ class Applier:
         return []
 
     async def remove_temporary_acls(self, paths: Sequence[str]) -> None:
-        """Give new znodes their final ACLs, even if the job was canceled or the user has lost the permission."""
+        """Give znodes their final ACLs, even if the job was canceled or the user has lost the permission."""
         client = self._context.client.unchecked
         writes = []
         for path, current in zip(paths, await client.read_revisions(paths), strict=True):
@@ -247,7 +249,8 @@ class Applier:
                 self.add_conflict(write.side, write.step.path, "recreated")
             elif current is not None:
                 writes.append(write)
-        ops = [Operation("acl", write.op.path, acl=write.op.acl, version=0) for write in writes]
+        # A creation has the version -1, and results in the ACL version 0.
+        ops = [Operation("acl", write.op.path, acl=write.op.acl, version=write.op.version + 1) for write in writes]
         result = await client.apply(ops, atomic=False) if ops else BatchResult(0)
         if result.lost:
             raise ResultLostError(result.lost)
@@ -286,14 +289,14 @@ class Applier:
         self.last_zxid = max(self.last_zxid, int(result.zxid or "0", 16))
         for index in get_applied_indexes(result, len(writes)):
             write = writes[index]
-            if write.op.retain_access:
+            if write.op.temporary_perms:
                 self.temporary_acls[write.op.path] = (write, int(result.zxid, 16))
             if write.status:
                 self._report.add(write.status, write.step.path, write.differs, is_source=write.side.is_source)
         self._on_progress()
         if result.lost:
             lost = writes[-result.lost :]
-            self.temporary_acls |= {write.op.path: (write, math.inf) for write in lost if write.op.retain_access}
+            self.temporary_acls |= {write.op.path: (write, math.inf) for write in lost if write.op.temporary_perms}
             raise ResultLostError(sum(write.op.action != "check" for write in lost))
 
 

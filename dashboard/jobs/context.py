@@ -352,7 +352,7 @@ class JobContext:
             raise JobCanceledError
 
 
-TEMPORARY_ACL_ENTRY = "a temporary ACL entry that grants Zooscope 'create' and 'admin'"
+TEMPORARY_ACL_ENTRY = "a temporary ACL entry that grants Zooscope access"
 
 MAX_LISTED_DIFFERENCES = 1_000
 

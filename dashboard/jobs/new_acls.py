@@ -72,6 +72,10 @@ def find_exposures(
     return exposures
 
 
+def may_remove_reader(current_acl: Sequence[AclEntry] | None, new_acl: Sequence[AclEntry]) -> bool:
+    return _may_grant_more(current_acl or OPEN_ACL, new_acl, "r")
+
+
 def _grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str = "cdrwa") -> bool:
     """Return whether ``acl`` is known to grant what ``other`` does not. Digests count only if both show theirs."""
     if acl == other or is_unknown_acl(other):

@@ -199,7 +199,7 @@ def _try_mark_abandoned(job: Job) -> bool:
     problem = msgspec.to_builtins(ABANDONED)
     # Only the process knew which znodes it had not finished.
     if job.kind != "subtree.acl" and job.parameters.get("acl") and job.parameters.get("dry_run_id"):
-        problem["hint"] += f" New znodes with a restrictive ACL may still have {TEMPORARY_ACL_ENTRY}."
+        problem["hint"] += f" Znodes with a restrictive ACL may still have {TEMPORARY_ACL_ENTRY}."
     return unchanged.update(state=Job.State.UNKNOWN, problem=problem, ended_at=timezone.now()) == 1
 
 

@@ -28,7 +28,7 @@ from dashboard.jobs.context import (
     format_znodes,
     is_system_path,
 )
-from dashboard.jobs.new_acls import AclReview, Exposure, ParentAcl, find_exposures
+from dashboard.jobs.new_acls import AclReview, Exposure, ParentAcl, find_exposures, may_remove_reader
 from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
@@ -128,6 +128,11 @@ class Decision(msgspec.Struct, frozen=True):
     @property
     def sets_acl(self) -> bool:
         return self.action == "create" or (self.action == "overwrite" and "acl" in self.differs)
+
+    @property
+    def sets_acl_first(self) -> bool:
+        """Whether the existing ACL may have a reader who must not see the new data or the new children."""
+        return self.target is not None and self.sets_acl and may_remove_reader(self.target.acl, self.znode.acl or ())
 
     @property
     def path(self) -> str:
@@ -599,7 +604,8 @@ class Transfer(SubtreeOperation):
         async with self._writer:
             async for (step, decision), following in with_next(self._iterate_approved()):
                 has_children = following is not None and is_below(following[0].path, step.path)
-                await self._writer.add(step.path, self._build_writes(step, decision), has_children=has_children)
+                writes = self._build_writes(step, decision)
+                await self._writer.add(step.path, writes, has_children=has_children, acl_first=decision.sets_acl_first)
 
     async def _check_ancestors(self) -> None:
         operations = await self._read_ancestors()

@@ -1,4 +1,4 @@
-"""Batch the writes of a transfer, in an order in which no ACL blocks a later write."""
+"""Batch the writes of a transfer, in an order in which no ACL blocks a later write or exposes its data."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from zkbridge.protocol.editing import AclEntry
 
 
 class TreeWriter:
-    """Write znodes parents first, and set each ACL after the znode's descendants have been written.
+    """Write znodes parents first, and set each final ACL after the znode's descendants have been written.
 
-    An existing ACL is replaced earlier only if ZooKeeper denies a write because of it.
+    An existing ACL is replaced earlier if the new one may remove a reader, or if ZooKeeper denies a write.
 
-    If a new znode's ACL could prevent the bridge from creating its children, the znode gets an additional temporary
+    If a new ACL could prevent the bridge from writing the znode or its children, it gets an additional temporary
     entry. Use the writer as a context manager, which sends the last batch, and removes those entries after an error.
 
     Attributes:
-        has_unfinished_parents: Whether an error left znodes whose final ACL may forbid creating their other children.
+        has_unfinished_parents: Whether an error left new znodes whose final ACL may forbid creating more children.
     """
 
     def __init__(self, applier: Applier) -> None:
@@ -31,7 +31,10 @@ class TreeWriter:
         self._applier = applier
         self._batch: list[Write] = []
         self._batch_bytes = 0
-        # ACL changes, and creations with a temporary entry. They wait until the traversal has left their subtree.
+        # ACL changes with a temporary entry, and the data that they protect. Both precede the batch.
+        self._early_acls: list[Write] = []
+        self._protected_data: list[Write] = []
+        # ACL changes, and writes with a temporary entry. They wait until the traversal has left their subtree.
         self._waiting_acls: list[Write] = []
         self._due_acls: list[Write] = []
 
@@ -47,15 +50,20 @@ class TreeWriter:
             error_type = ResultLostError
             raise
         finally:
-            self.has_unfinished_parents = bool(self._applier.temporary_acls)
+            self.has_unfinished_parents = any(
+                write.op.action == "create" for write, _ in self._applier.temporary_acls.values()
+            )
             # After a lost result, the job reports the entries that may remain.
             with contextlib.suppress(*((ResultLostError, CallError) if error_type is ResultLostError else ())):
                 while paths := list(self._applier.temporary_acls)[:MAX_BATCH_OPERATIONS]:
                     await self._applier.remove_temporary_acls(paths)
 
-    async def add(self, path: str, writes: Sequence[Write], *, has_children: bool) -> None:
-        """Queue the writes of the znode at the relative ``path``. Call this in traversal order."""
+    async def add(self, path: str, writes: Sequence[Write], *, has_children: bool, acl_first: bool) -> None:
+        """Queue the writes of the znode at the relative ``path``: its data, then its ACL. Call in traversal order."""
         await self._leave_subtrees(path)
+        if acl_first and (has_children or len(writes) > 1):
+            await self._add_acl_first(writes, has_children=has_children)
+            return
         for write in writes:
             op = write.op
             if op.action == "acl":
@@ -63,10 +71,21 @@ class TreeWriter:
                 continue
             await self._reserve(write)
             if op.action == "create" and has_children and op.acl and not _allows_anyone_to_create(op.acl):
-                self._batch.append(replace(write, op=replace(op, retain_access=True)))
-                self._waiting_acls.append(write)
+                self._batch.append(replace(write, op=replace(op, temporary_perms="ca")))
+                self._waiting_acls.append(self._batch[-1])
             else:
                 self._batch.append(write)
+
+    async def _add_acl_first(self, writes: Sequence[Write], *, has_children: bool) -> None:
+        await self._reserve(*writes)
+        change = writes[-1]
+        if len(writes) > 1:
+            change, data = _swap(*writes)
+            self._protected_data.append(data)
+        # The entry may match every client at the bridge's address, so it grants READ only to list children.
+        change = replace(change, op=replace(change.op, temporary_perms="crwa" if has_children else "wa"))
+        self._early_acls.append(change)
+        self._waiting_acls.append(change)
 
     async def _leave_subtrees(self, path: str) -> None:
         while self._waiting_acls and not is_below(path, self._waiting_acls[-1].step.path):
@@ -75,26 +94,30 @@ class TreeWriter:
             if write in self._waiting_acls[-1:]:  # Otherwise, it was needed for the batch that has just been sent.
                 self._due_acls.append(self._waiting_acls.pop())
 
-    async def _reserve(self, write: Write) -> None:
-        size_bytes = estimate_size(write.op)
-        if is_full(len(self._batch) + len(self._due_acls), self._batch_bytes + size_bytes):
+    async def _reserve(self, *writes: Write) -> None:
+        size_bytes = sum(estimate_size(write.op) for write in writes)
+        if is_full(len(self._early_acls) + len(self._batch) + len(self._due_acls), self._batch_bytes + size_bytes):
             await self._flush()
         self._batch_bytes += size_bytes
 
     async def _flush(self) -> None:
+        await self._applier.write(self._early_acls)
+        await self._applier.write(self._protected_data)
         if not self._list_acl_changes():
             await self._applier.write(self._batch)
         elif await self._applier.send(self._batch, atomic=True):
             for write in self._batch:
                 await self._write_unblocking(write)
-        await self._applier.remove_temporary_acls([due.op.path for due in self._due_acls if due.op.action == "create"])
-        await self._applier.write([due for due in self._due_acls if due.op.action == "acl"])
+        await self._applier.remove_temporary_acls([due.op.path for due in self._due_acls if due.op.temporary_perms])
+        await self._applier.write([due for due in self._due_acls if not due.op.temporary_perms])
+        self._early_acls = []
+        self._protected_data = []
         self._batch = []
         self._due_acls = []
         self._batch_bytes = 0
 
     def _list_acl_changes(self) -> list[Write]:
-        return [write for write in (*self._waiting_acls, *self._due_acls) if write.op.action == "acl"]
+        return [write for write in (*self._waiting_acls, *self._due_acls) if not write.op.temporary_perms]
 
     async def _write_unblocking(self, write: Write) -> None:
         """Apply one write. If it is denied by an ACL that the plan replaces, replace that first."""
@@ -105,12 +128,18 @@ class TreeWriter:
         change = next((change for change in self._list_acl_changes() if change.op.path == path), None)
         if change is not None and error.code == "acl-denied":
             (self._due_acls if change in self._due_acls else self._waiting_acls).remove(change)
-            if revision := write.step.revision:  # The two writes to this znode trade places.
-                change = replace(write, op=change.op)
-                step = replace(write.step, revision=replace(revision, aversion=revision.aversion + 1))
-                write = replace(write, step=step, status="")
+            if write.op.action == "set":
+                change, write = _swap(write, change)
             await self._applier.write([change])
         await self._applier.write([write])
+
+
+def _swap(data: Write, acl: Write) -> tuple[Write, Write]:
+    """Return the two writes to one znode in the opposite order, each with the revision that it will then find."""
+    revision = data.step.revision
+    assert revision is not None
+    step = replace(data.step, revision=replace(revision, aversion=revision.aversion + 1))
+    return replace(data, op=acl.op), replace(data, step=step, status="")
 
 
 def _allows_anyone_to_create(acl: Sequence[AclEntry]) -> bool:

@@ -357,8 +357,8 @@ class Operation(Request, frozen=True):
     acl: list[AclEntry] = []
     version: int = -1
     """The expected data version, or the expected ACL version if the action is ``acl``. -1 matches any version."""
-    retain_access: bool = False
-    """Add a temporary entry to the new znode's ACL, so that the bridge can create children and set the final ACL."""
+    temporary_perms: Literal["", "ca", "wa", "crwa"] = ""
+    """Add an entry to ``acl`` that grants these to the bridge, so that it can finish writing and set the final ACL."""
 
 
 class ApplyBatch(Request, frozen=True):

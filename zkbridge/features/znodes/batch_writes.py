@@ -76,9 +76,9 @@ class BatchWriteCommands:
     async def apply(self, batch: ApplyBatch) -> BatchResult:
         """Apply the batch. Writes are never retried."""
         self._on_job_step()
-        if any(op.retain_access for op in batch.ops):
+        if any(op.temporary_perms for op in batch.ops):
             own_entries = await self._own_acl_entries()
-            ops = [with_own_access(op, own_entries) if op.retain_access else op for op in batch.ops]
+            ops = [with_own_access(op, own_entries) if op.temporary_perms else op for op in batch.ops]
             batch = ApplyBatch(ops, batch.atomic)
         requests = build_requests(batch, self._client.session.hosts.to_absolute)
         if batch.atomic:
@@ -132,18 +132,17 @@ class BatchWriteCommands:
         return BatchResult(done, lost, failed, format_hex(zxid) if done else "")
 
     async def _own_acl_entries(self) -> list[AclEntry]:
-        """Return ACL entries that grant the bridge the CREATE and ADMIN permissions.
+        """Return ACL entries for the bridge, without permissions.
 
-        The bridge needs these permissions to create a new znode's children and then set its final ACL. The entries
-        match the bridge's authenticated identity, or its IP address if it is not authenticated.
+        The entries match the bridge's authenticated identity, or its IP address if it is not authenticated.
         """
         (whoami,) = await self._client.read(WhoAmI())
         if not isinstance(whoami, Reply):
-            return self._client.session.infer_own_acl("ca")
+            return self._client.session.infer_own_acl("")
         identities = whoami.value
         if any(scheme != "ip" for scheme, _ in identities):
-            return [AclEntry("auth", "", "ca")]
-        return [AclEntry(scheme, name, "ca") for scheme, name in identities]
+            return [AclEntry("auth", "", "")]
+        return [AclEntry(scheme, name, "") for scheme, name in identities]
 
     async def _describe_failures(
         self, ops: Sequence[Operation], error_codes: ErrorCodesByIndex
@@ -162,7 +161,8 @@ class BatchWriteCommands:
 
 
 def with_own_access(op: Operation, own_entries: Sequence[AclEntry]) -> Operation:
-    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN_ACL), *own_entries])
+    entries = [AclEntry(ace.scheme, ace.id, op.temporary_perms) for ace in own_entries]
+    return msgspec.structs.replace(op, acl=[*(op.acl or OPEN_ACL), *entries])
 
 
 def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[ZooKeeperRequest]:

@@ -157,7 +157,7 @@ async def test_temporary_acl_entry_is_removed_after_revocation(operator: SignedI
     run_during_batch(hub, 1, remove_groups)
     assert (await start_approved(operator, "/api/jobs/copy", {"path": "/a", "to": "/copy"})).status_code == 202
     assert (await wait_for_last_job())["state"] == "failed"
-    assert any(op.retain_access for op in operations)
+    assert any(op.temporary_perms for op in operations)
     assert hub.nodes["/copy/b"].acl == restrictive_acl
 
 

@@ -230,6 +230,7 @@ class FakeTree(ScriptedHub):
     def _apply_operation(self, op: Operation) -> ErrorInfo | None:
         node = self.nodes.get(op.path)
         parent = self.nodes.get(op.path.rpartition("/")[0] or "/")
+        temporary_entries = [AclEntry("ip", "127.0.0.1", op.temporary_perms)] if op.temporary_perms else []
         if self.is_denied(op):
             return ErrorInfo("acl-denied", f"{op.path} is denied.")
         if op.action == "create":
@@ -239,7 +240,6 @@ class FakeTree(ScriptedHub):
                 return ErrorInfo("no-znode", f"The parent of {op.path} does not exist.")
             if not any("c" in ace.perms for ace in parent.acl if ace.scheme in ("world", "ip")):
                 return ErrorInfo("acl-denied", f"The parent of {op.path} does not allow creating children.")
-            temporary_entries = [AclEntry("ip", "127.0.0.1", "ca")] if op.retain_access else []
             self.add(op.path, op.data, kind=op.kind, ttl=op.ttl, acl=[*(op.acl or OPEN_ACL), *temporary_entries])
             return None
         if node is None:
@@ -256,6 +256,6 @@ class FakeTree(ScriptedHub):
         elif op.action == "set":
             self.set(op.path, op.data)
         elif op.action == "acl":
-            node.acl = list(op.acl)
+            node.acl = [*op.acl, *temporary_entries]
             node.aversion += 1
         return None

@@ -9,6 +9,7 @@ import msgspec
 import pytest
 
 from dashboard.jobs.compare import HistoryDiff
+from dashboard.jobs.context import JobCanceledError
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.sources import FileSource
 from dashboard.jobs.subtree import ZnodeItem
@@ -188,3 +189,23 @@ async def test_lost_parents_need_a_choice() -> None:
 
     assert await failure_code(recover(TransferRules()).run()) == "bad-acl"
     assert (await recover(TransferRules(fallback_acl="inherit")).run()).state == "done"
+
+
+@pytest.mark.parametrize("batch_count", [1, 2, 3])
+async def test_canceled_overwrite_leaves_no_private_data_open_and_no_temporary_entry(batch_count: int) -> None:
+    tree = FakeTree(*(f"/p/{number:03}" for number in range(600)), page_size=1_000)
+    file = make_file({path[3:]: LOCAL for path in tree.list_subtree("/p")})
+    job = make_import(tree, file, "/p", existing="overwrite")
+    tree.before_batch = lambda ops: setattr(job.context, "canceling", len(tree.batches) >= batch_count)
+    with pytest.raises(JobCanceledError):
+        await job.run()
+    assert {(data, *acl) for data, _, acl in tree.contents("/p").values()} == {(b"lost", *LOCAL), (b"", *OPEN)}
+
+
+async def test_private_data_is_not_written_if_its_acl_is_rejected() -> None:
+    tree = make_tree(OPEN)
+    tree.is_denied = lambda op: op.action == "acl"
+    assert (
+        await failure_code(make_import(tree, make_file({"": LOCAL}), "/p", existing="overwrite").run()) == "acl-denied"
+    )
+    assert tree.nodes["/p"].data == b""
