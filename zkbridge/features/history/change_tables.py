@@ -338,6 +338,33 @@ def find_zxid_at(database: duckdb.DuckDBPyConnection, time_ms: int) -> int:
     return query_int(database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND {until}")
 
 
+def count_dead_rows(database: duckdb.DuckDBPyConnection, table: str) -> int:
+    """Count the deleted rows that still take space. DuckDB frees them only if that saves a group of 122,880 rows."""
+    query = f"SELECT estimated_size - (SELECT count(*) FROM {table}) FROM duckdb_tables() WHERE table_name = '{table}'"
+    return query_int(database, query)
+
+
+def compact(database: duckdb.DuckDBPyConnection, table: str) -> None:
+    """Rewrite ``sorted`` or ``archive`` without its dead rows, in one transaction.
+
+    The write-ahead log would hold a third, uncompressed copy of the rows. DuckDB skips it if the commit triggers a
+    checkpoint, which requires that no other transaction is open.
+    """
+    columns = {"sorted": _CHANGE_COLUMNS, "archive": _ARCHIVE_COLUMNS}[table]
+    ((threshold,),) = database.execute("SELECT current_setting('checkpoint_threshold')").fetchall()
+    database.execute("SET checkpoint_threshold = '1KB'")
+    try:
+        with transaction(database):
+            database.execute(
+                f"""CREATE TABLE {format_table("compacted", columns)};
+                INSERT INTO compacted BY NAME FROM {table};
+                DROP TABLE {table};
+                ALTER TABLE compacted RENAME TO {table}"""
+            )
+    finally:
+        database.execute(f"SET checkpoint_threshold = '{threshold}'")
+
+
 def query_int(database: duckdb.DuckDBPyConnection, query: str) -> int:
     """Return the single value of a query, or 0 for NULL."""
     return int(database.execute(query).fetchall()[0][0] or 0)

@@ -12,7 +12,8 @@ import queue
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import BinaryIO, NoReturn
@@ -96,9 +97,10 @@ class Worker:
         self._store = store
         self._setup = setup
         self._slow_reads: RequestQueue = queue.SimpleQueue()
-        self._slow_read_lock = threading.Lock()
-        self._request_lock = threading.Lock()
+        # Take these in this order. A retry of the maintenance holds all of them, and may pause the requests again.
         self._maintenance_lock = threading.Lock()
+        self._slow_read_lock = threading.RLock()
+        self._request_lock = threading.RLock()
         self._maintenance_wakeup = threading.Event()
         self._stopped = threading.Event()
 
@@ -120,7 +122,7 @@ class Worker:
             if isinstance(request, messages.SlowRequest):
                 self._slow_reads.put(request)
             elif isinstance(request, SetAside):
-                with self._slow_read_lock, self._maintenance_lock, self._request_lock:
+                with self._maintenance_lock, self._pause_requests():
                     set_aside(self._store, self._setup)
                 _respond(Done())
             elif isinstance(request, messages.WriteRequest):
@@ -132,7 +134,12 @@ class Worker:
                 with self._request_lock:
                     _respond(self._read(request))
 
-    def _write(self, operation: Callable[[], object], thread_lock: threading.Lock) -> None:
+    @contextmanager
+    def _pause_requests(self) -> Iterator[None]:
+        with self._slow_read_lock, self._request_lock:
+            yield
+
+    def _write(self, operation: Callable[[], object], thread_lock: AbstractContextManager[object]) -> None:
         """Run a write, and retry it once if it fails.
 
         All threads share DuckDB's memory limit, so the other threads are paused during the retry.
@@ -144,7 +151,7 @@ class Worker:
             if _is_fatal(error):
                 raise
             logger.warning("retrying a write to the history: %s", error)
-            with self._slow_read_lock, self._maintenance_lock, self._request_lock:
+            with self._maintenance_lock, self._pause_requests():
                 operation()
 
     def _read(self, request: messages.Request) -> messages.Response:
@@ -172,7 +179,7 @@ class Worker:
                 return
             try:
                 # Look the part up under the lock, because setting the history aside replaces it.
-                self._write(lambda: self._store.retention.run_maintenance(), self._maintenance_lock)
+                self._write(lambda: self._store.retention.run_maintenance(self._pause_requests), self._maintenance_lock)
             except Exception as error:
                 # Without maintenance, the files would outgrow the disk budget.
                 logger.exception("history maintenance failed")

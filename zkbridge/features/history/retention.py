@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -14,6 +15,8 @@ from zkbridge.features.history.change_tables import (
     CHANGES_FILE,
     IS_GAP,
     ChangeTables,
+    compact,
+    count_dead_rows,
     query_int,
     transaction,
     translate_errors,
@@ -40,12 +43,16 @@ ROWS_FILL_RATIO = 0.45
 # values that arrive while older ones are being deleted.
 VALUES_FILL_RATIO = 0.8
 
-# Room for DuckDB's write-ahead log, which is checkpointed at 16 MB, and for the rewriting of its last row groups.
+# Room for DuckDB's write-ahead log, which is checkpointed at half of it, and for the rewriting of its last row groups.
 LOG_RESERVE_RATIO = 0.12
 MAX_LOG_RESERVE_BYTES = 32_000_000
+MIN_CHECKPOINT_BYTES = 4_000_000
 
 # The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
 EVICTION_RATIO = 0.2
+
+# A table is compacted if its dead rows exceed this fraction of the rows that could be evicted instead.
+MAX_DEAD_ROWS_RATIO = EVICTION_RATIO / 2
 
 # The fraction of the disk budget that the archive may use. Its rows and values also count toward the ratios above.
 ARCHIVE_RATIO = 0.12
@@ -186,6 +193,10 @@ _SELECT_USED_BYTES = (
     "SELECT used_blocks * block_size FROM pragma_database_size() WHERE database_name = current_database()"
 )
 
+Pause = Callable[[], contextlib.AbstractContextManager[object]]
+
+logger = logging.getLogger(__name__)
+
 
 class _Usage(NamedTuple):
     """How much of the disk budget is taken, including the room that rewriting and temporary files need."""
@@ -213,10 +224,12 @@ class Retention:
         self._values = tables.values
         self._writer = writer
         self._max_bytes = max_bytes
-        self._usable_bytes = max_bytes - min(max_bytes * LOG_RESERVE_RATIO, MAX_LOG_RESERVE_BYTES)
+        reserve_bytes = min(max_bytes * LOG_RESERVE_RATIO, MAX_LOG_RESERVE_BYTES)
+        self._usable_bytes = max_bytes - reserve_bytes
         self._retention_days = retention_days
         self._clock = clock
         with translate_errors():
+            tables.database.execute(f"SET checkpoint_threshold = '{max(reserve_bytes / 2, MIN_CHECKPOINT_BYTES):.0f}B'")
             ((state,),) = tables.database.execute("SELECT clock FROM retention").fetchall()
         self._expiry_clock = ExpiryClock(msgspec.json.decode(state, type=ClockState), monotonic)
         self._last_expiry_ms = 0
@@ -228,10 +241,10 @@ class Retention:
         """True if `run_maintenance` must run now, because recent writes could otherwise exceed the disk budget."""
         return self._writer.added_bytes - self._sorted_bytes > self._max_bytes // SORT_THRESHOLD_BUDGET_DIVISOR
 
-    def run_maintenance(self) -> None:
+    def run_maintenance(self, pause_requests: Pause = contextlib.nullcontext) -> None:
         """Sort the new rows if there are many, and delete history that is too old or exceeds the disk budget.
 
-        Call this method periodically.
+        Call this method periodically. ``pause_requests`` keeps other threads out of the database during a compaction.
         """
         # Each step takes the rewrite lock by itself, because the requests behind a waiting write would time out.
         with translate_errors(), contextlib.closing(self._database.cursor()) as database:
@@ -242,7 +255,7 @@ class Retention:
             self._expire_if_due(database)
             if self._measure(database).total_bytes > self._usable_bytes:
                 self._sort_recent(database)
-                while self._free_space(database):
+                while self._free_space(database, pause_requests):
                     pass
 
     def _sort_recent(self, database: duckdb.DuckDBPyConnection) -> None:
@@ -306,7 +319,7 @@ class Retention:
         file_bytes = (self._tables.directory / CHANGES_FILE).stat().st_size
         return _Usage(row_bytes, value_bytes, max(row_bytes, file_bytes) + value_bytes)
 
-    def _free_space(self, database: duckdb.DuckDBPyConnection) -> bool:
+    def _free_space(self, database: duckdb.DuckDBPyConnection, pause_requests: Pause) -> bool:
         """Free some space if the disk budget is used up. Return whether the caller should call this method again.
 
         Rows and large values are stored in separate files. Space is freed in the file that uses more of the budget.
@@ -317,6 +330,9 @@ class Retention:
             return False
         if self.is_maintenance_due:  # A burst must not make current values expire while replaced ones are waiting.
             self._sort_recent(database)
+        unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
+        if self._reclaim(database, unpruned_count * MAX_DEAD_ROWS_RATIO, pause_requests):
+            return True
         # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
         # blocks, removing rows would not help, so large values are expired instead.
         if value_bytes > row_bytes or row_bytes + value_bytes <= self._usable_bytes:
@@ -326,7 +342,6 @@ class Retention:
                 or self._expire_current_values(database)
             )
         # A large tree's last states cannot be evicted, and must not leave the large values all the remaining space.
-        unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
         row_count = query_int(database, "SELECT count(*) + (SELECT count(*) FROM archive) FROM sorted")
         if value_bytes * row_count > row_bytes * unpruned_count and self._expire_replaced_values(database):
             return True
@@ -334,16 +349,32 @@ class Retention:
             # The quantile is computed in floating point, which can round it down to the horizon.
             quantile = f"greatest(min(zxid), approx_quantile(zxid, {EVICTION_RATIO}))"
             self._evict(database, query_int(database, f"SELECT {quantile} FROM {_UNPRUNED_ROWS}"))
+            if not query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}"):
+                self._log_escalation("evicted all of the complete history")
             return True
         if self._shrink_archive(database):
             return True
         # No more rows can be deleted, because only the last state of each znode is left. Expire the small values.
         with self._tables.rewrite_lock:
-            database.execute(
-                f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}"
+            expired_count = query_int(
+                database, f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}"
             )
+        if expired_count:
+            self._log_escalation(f"dropped {expired_count:,} small current values")
         self._tables.checkpoint(database)
         return False
+
+    def _reclaim(self, database: duckdb.DuckDBPyConnection, max_dead_rows: float, pause_requests: Pause) -> bool:
+        """Free the space of rows that have already been deleted. Return whether a table was rewritten."""
+        tables = [table for table in ("archive", "sorted") if count_dead_rows(database, table) > max_dead_rows]
+        for table in tables:
+            with pause_requests(), self._tables.rewrite_lock:
+                compact(database, table)
+            self._tables.checkpoint(database)
+        return bool(tables)
+
+    def _log_escalation(self, action: str) -> None:
+        logger.warning("the history in %s is full, and has %s; raise history_size_mb", self._tables.directory, action)
 
     def _evict(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
         self._archive(database, zxid)
@@ -369,12 +400,15 @@ class Retention:
         """Make room for the current tree. Return whether the archive has become smaller."""
         if not self._trim_archive(database, MIN_ARCHIVE_RATIO):
             return False
+        self._log_escalation("shrunk its archive")
         self._drop_replaced_values(database, archive.read_end_zxid(database))
         return True
 
     def _expire_current_values(self, database: duckdb.DuckDBPyConnection) -> bool:
         with self._tables.rewrite_lock:
             expired_count = query_int(database, _EXPIRE_LARGEST_VALUES)
+        if expired_count:
+            self._log_escalation(f"dropped {expired_count:,} large current values")
         self._tables.sweep_values(database)
         return expired_count > 0
 
