@@ -119,9 +119,10 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 # each kind of row uses its own range of numbers.
 _SELECT_RECONCILED_ROWS = (
     # Znodes that were deleted, including those that were then created again. Those under an unreadable znode may
-    # still exist.
+    # still exist. Children precede their parents, as in a real deletion.
     f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
-        number: {MIN_RECONCILED_NUMBER} + row_index, time_ms: if(is_present, ctime, snapshot_ms),
+        number: {MIN_RECONCILED_NUMBER} + min(row_index) OVER () + row_number() OVER (ORDER BY strlen(parent) DESC),
+        time_ms: if(is_present, ctime, snapshot_ms),
         since_ms: gap_start_ms, is_exact: false, parent, name
         FROM comparison ANTI JOIN (
             SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison

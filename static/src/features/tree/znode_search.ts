@@ -326,12 +326,14 @@ export class DeletedZnodeSearch {
       },
       signal,
     });
-    const deletions: RecordedChange[] = [];
     const newestFirst = ok ? value.toReversed() : [];
-    for (const change of newestFirst) {
-      const isCovered = deletions.some(({ path }) => path === change.path || isUnder(change.path, path));
-      if (!isCovered) deletions.push(change);
-    }
+    // Deletions that were found together, as after a gap, share a zxid and can be in any order.
+    const deletions = newestFirst.filter(
+      (change, index) =>
+        !newestFirst.some(({ path, zxid }, other) =>
+          path === change.path ? other < index : (other < index || zxid === change.zxid) && isUnder(change.path, path),
+        ),
+    );
     return { deletions, error };
   }
 

@@ -28,6 +28,7 @@ test.each([
   const deletions = [
     recordedDeletion("/app/orders/1", { at: tenMinutesAgo }),
     recordedDeletion("/app/orders", { at: tenMinutesAgo, author: "anna" }),
+    recordedDeletion("/app/orders/2", { at: tenMinutesAgo }),
   ];
   page.api.handlers.push(({ pathname, query }) =>
     pathname === "/api/history" && query.get("q") === text ? [200, deletions] : undefined,
