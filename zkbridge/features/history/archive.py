@@ -31,9 +31,13 @@ RELATIVES_RATIO = 0.1
 # A group that exceeds its share is cut to this fraction of it, so that the archive is not full again at once.
 NOISE_FILL_RATIO = 0.5
 
-# Estimates a version's size on disk. ACLs and authors repeat, so they compress well, unless they are long.
-_BYTES = f"""(48 + strlen(parent) + strlen(name) + (strlen(acl) + strlen(author) + strlen(end_author)) // 4
-    + if(strlen(acl) > 1000, strlen(acl), 0) + if({HAS_DIGEST}, size + 100, coalesce(octet_length(data), 0)))"""
+# Estimates a version's size on disk, without a large value. ACLs and authors compress well, unless they are long.
+_BYTES = """(48 + strlen(parent) + strlen(name) + (strlen(acl) + strlen(author) + strlen(end_author)) // 4
+    + if(strlen(acl) > 1000, strlen(acl), 0) + coalesce(octet_length(data), 0))"""
+
+# A large value is stored once, however many versions use it.
+_VALUE = f"if({HAS_DIGEST}, hash(data), 0)"
+_VALUE_BYTES = f"if({HAS_DIGEST}, size + 68, 0)"
 
 # Each version gets a copy of its znode's ACL, and so does each of the steps that lead to it.
 _SELECT_SLICE_ENDS = """
@@ -94,7 +98,8 @@ ORDER BY parent_hash, path_hash
 
 # The input of `fair_share`. A category is the kind of ending, and the order of magnitude of the lifetime or interval.
 _SELECT_CANDIDATES = f"""
-SELECT id: rowid, path: path(parent, name), bytes: {_BYTES}, end_zxid,
+SELECT id: rowid, path: path(parent, name), bytes: {_BYTES}, end_zxid, value: {_VALUE},
+    value_bytes: if({_VALUE} IN (SELECT DISTINCT {_VALUE} FROM archive WHERE rowid IN (FROM kept)), 0, {_VALUE_BYTES}),
     category: hash(is_deleted, floor(log10(greatest(1000, end_ms - if(is_deleted, created_ms, time_ms)))))
 FROM archive WHERE rowid NOT IN (FROM kept) AND {{where}}
 """
@@ -202,7 +207,8 @@ def add(database: duckdb.DuckDBPyConnection, zxid: int) -> None:
 
 def measure_bytes(database: duckdb.DuckDBPyConnection, where: str = "true") -> int:
     """Estimate the size of the versions, including their large values."""
-    return query_int(database, f"SELECT sum({_BYTES}) FROM archive WHERE {where}")
+    by_value = f"SELECT sum({_BYTES}) + max({_VALUE_BYTES}) AS bytes FROM archive WHERE {where} GROUP BY {_VALUE}"
+    return query_int(database, f"SELECT sum(bytes) FROM ({by_value})")
 
 
 def trim(database: duckdb.DuckDBPyConnection, max_bytes: int) -> None:

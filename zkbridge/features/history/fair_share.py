@@ -5,6 +5,8 @@ The versions' paths form a tree of patterns, in which siblings with many differe
 down, each branch's share is divided with max-min fairness: small branches keep everything, and the others get equal
 parts of the rest. A group that exceeds its share keeps its newest versions.
 
+A branch pays once for a value that its versions share. It cannot rely on a sibling to pay, which may drop the value.
+
 A flat list of groups would not do: noise can form thousands of small ones, and a configuration is then the largest.
 """
 
@@ -20,7 +22,7 @@ MAX_DEPTH = 12
 # `undecided` holds the versions under the branches that exceed their shares. A branch is a hash of its pattern.
 _CREATE_UNDECIDED = f"""
 CREATE OR REPLACE TEMP TABLE undecided AS
-SELECT id, bytes::INTEGER AS bytes, end_zxid, category, branch: 0::UBIGINT,
+SELECT id, bytes::INTEGER AS bytes, value, value_bytes, end_zxid, category, branch: 0::UBIGINT,
     names: [(hash(name) >> 32)::UINTEGER FOR name IN string_split(path, '/')[2:{MAX_DEPTH + 1}]]
 FROM ({{candidates}})
 """
@@ -30,7 +32,7 @@ FROM ({{candidates}})
 _DIVIDE_LEVEL = f"""
 CREATE OR REPLACE TEMP TABLE wide AS
 SELECT branch FROM undecided JOIN shares USING (branch) WHERE len(names) > 0 GROUP BY branch, share
-HAVING count(DISTINCT names[1]) > least({MAX_DISTINCT_NAMES}, share / min(bytes) / 2);
+HAVING count(DISTINCT names[1]) > least({MAX_DISTINCT_NAMES}, share / min(bytes + value_bytes) / 2);
 
 CREATE OR REPLACE TEMP VIEW children AS
 SELECT *, hash(branch, if(len(names) = 0, category, if(branch IN (FROM wide), 0, names[1]))) AS child FROM undecided;
@@ -40,19 +42,27 @@ SELECT child AS branch, fair_share AS share FROM (
     SELECT child, bytes, max(equal_part) OVER (PARTITION BY branch) AS fair_share FROM (
         SELECT branch, child, bytes, (share - sum(bytes) OVER ascending + bytes)
             / (count(*) OVER (PARTITION BY branch) - row_number() OVER ascending + 1) AS equal_part
-        FROM (SELECT branch, child, sum(bytes)::BIGINT AS bytes FROM children GROUP BY ALL) JOIN shares USING (branch)
+        FROM (
+            SELECT branch, child, sum(bytes)::BIGINT AS bytes FROM (
+                SELECT branch, child, value, sum(bytes) + max(value_bytes) AS bytes FROM children GROUP BY ALL
+            ) GROUP BY ALL
+        ) JOIN shares USING (branch)
         WINDOW ascending AS (PARTITION BY branch ORDER BY bytes, child)
     )
 ) WHERE bytes > fair_share;
 
 INSERT INTO {{target}} SELECT id FROM children ANTI JOIN shares ON child = shares.branch;
 
-INSERT INTO {{target}} SELECT id FROM children JOIN shares ON child = shares.branch WHERE len(names) = 0
+INSERT INTO {{target}} SELECT id FROM (
+    SELECT id, child, share, end_zxid,
+        bytes: bytes + if(row_number() OVER (PARTITION BY child, value ORDER BY end_zxid DESC, id) = 1, value_bytes, 0)
+    FROM children JOIN shares ON child = shares.branch WHERE len(names) = 0
+)
 WINDOW newest_first AS (PARTITION BY child ORDER BY end_zxid DESC, id ROWS UNBOUNDED PRECEDING)
 QUALIFY sum(bytes) OVER newest_first <= share * if(row_number() OVER newest_first = 1, 1, {{fill_ratio}});
 
 CREATE OR REPLACE TEMP TABLE undecided AS
-SELECT id, bytes, end_zxid, category, child AS branch, names[2:] AS names
+SELECT id, bytes, value, value_bytes, end_zxid, category, child AS branch, names[2:] AS names
 FROM children SEMI JOIN shares ON child = shares.branch WHERE len(names) > 0;
 """
 
@@ -64,6 +74,7 @@ def select(
 
     Args:
         candidates: A query for the columns ``id``, ``path``, ``bytes``, ``category`` (a hash) and ``end_zxid``.
+            Versions with the same ``value`` (a hash) share another ``value_bytes``.
         fill_ratio: The fraction of its share to which a group is cut if it exceeds that share.
     """
     database.execute(_CREATE_UNDECIDED.format(candidates=candidates))

@@ -233,3 +233,21 @@ def test_reach_says_when_large_values_expire_before_their_changes(tmp_path: Path
         rows = reader.read(ReadChanges("/large", include_data=False)).rows
     expired_ms = max(row.time_ms for row in rows if row.missing == "expired")
     assert reach.complete_since_ms < expired_ms < reach.values_since_ms < history.now_ms
+
+
+def test_value_is_charged_once_for_all_its_versions(
+    history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.003)
+    config = {"/config": b""} | {f"/config/f{n}": bytes([n]) * (2_000 if n > 4 else 152_000) for n in range(40)}
+    for _ in range(40):
+        for path, data in config.items():
+            history.write("created", path, data)
+        history.running_ms += DAY_MS / 4
+        for path in reversed(config):
+            history.write("deleted", path)
+    add_noise(history, "queue", 3_000)
+    history.evict()
+    assert sum(data == config[path] for path, data in history.restore("/config").items()) == len(config)
+    assert len(history.list_values("/config/f9")) == 40
+    assert (tmp_path / "values.sqlite").stat().st_size < 3_000_000
