@@ -41,6 +41,12 @@ const MASKED_ACL_PROBLEM: ErrorInfo = {
   hint: "Copy the subtree instead to preserve them.",
 };
 
+const PRIVATE_DATA_PROBLEM: ErrorInfo = {
+  code: "bad-acl",
+  message: "This data is private, and the other znode has a different ACL.",
+  hint: "Copy the subtree instead, which sets the ACL first.",
+};
+
 type OptionalButton = TemplateResult | typeof nothing;
 
 // These classes give a caption the color of its side. They are shared with the diff in the znode editor.
@@ -139,7 +145,8 @@ export class ValueDiff extends AppComponent {
     const permission = to.exists ? "znode.set" : "subtree.copy";
     if (!this.services.permissions.paths.allows(permission, to.path)) return nothing;
     const scope = this.dryRun ? pluralize(this.dryRun.report?.counts["create"] ?? 0, "znode") : "recursively";
-    const verb = to.exists ? "Write to" : `Copy ${scope} to`;
+    const write = haveSameAcl(from, to, this.difference) ? "Write to" : "Write with its ACL to";
+    const verb = to.exists ? write : `Copy ${scope} to`;
     return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
   }
 
@@ -208,9 +215,12 @@ async function overwriteZnode(options: OverwriteOptions): Promise<ErrorInfo | nu
   return dataError ?? writeAcl(options);
 }
 
-async function writeData({ services, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
+async function writeData({ services, difference, from, to, onWrite }: OverwriteOptions): Promise<ErrorInfo | null> {
   const { path, data: oldData, stat } = to;
   if (bytesEqual(from.data, oldData)) return null;
+  const isPublic = from.acl.some(({ scheme, perms }) => scheme === "world" && perms.includes("r"));
+  // The data is written before the ACL, so the readers of the old ACL would see it.
+  if (!isPublic && !haveSameAcl(from, to, difference)) return PRIVATE_DATA_PROBLEM;
   // The version and the mzxid make the write fail if the znode has changed since it was loaded.
   const { error } = await services.api.request("PUT", "/api/znodes", {
     query: { path },

@@ -54,19 +54,18 @@ it("writes with a version check, reruns the diff and offers to undo", async () =
   expect(edits).toEqual(["/b/x newer"]);
 });
 
-it("copies an ACL unless it has masked digests", async () => {
+it("copies an ACL, but writes no private data under a different one", async () => {
   const znodes: Znodes = {
     "/a/x": { data: "left", version: 3, acl: MASKED_ACL },
     "/b/x": { data: "right", version: 7, acl: OPEN_ACL },
   };
   const page = await openDiff(znodes);
   await page.click("/a/x");
-  await page.click("Write to /b/x");
-  expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
-  // The ACLs still differ, so the diff is not rerun.
-  expect(page.writes, "only the data must be written").toEqual(["PUT /api/znodes"]);
+  await page.click("Write with its ACL to /b/x");
+  expect(page.text(".value-diff")).toContain("This data is private");
+  expect(page.writes).toEqual([]);
   // The open ACL of /b/x can be copied in the other direction.
-  await page.click("Write to /a/x");
+  await page.click("Write with its ACL to /a/x");
   expect(znodes["/a/x"]!.acl).toEqual(OPEN_ACL);
   expect(page.text(".report")).toContain("0 differ");
 });
@@ -80,9 +79,9 @@ it("trusts the report that two ACLs differ, although they look equal with their 
   // Make the report say that x differs in its ACL too.
   page.services.jobs.all[0]!.report!.differences[0]!.differs = ["data", "acl"];
   await page.click("/a/x");
-  await page.click("Write to /b/x");
-  expect(znodes["/b/x"]).toMatchObject({ data: "left" });
-  expect(page.text(".value-diff")).toContain("Its ACL contains password digests");
+  await page.click("Write with its ACL to /b/x");
+  expect(znodes["/b/x"]).toMatchObject({ data: "right" });
+  expect(page.text(".value-diff")).toContain("This data is private");
   // The row still counts as a difference, because its ACL was not copied.
   expect(page.text(".report")).toContain("1 differ");
 });
