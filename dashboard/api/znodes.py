@@ -21,7 +21,7 @@ from dashboard.api.routing import Done, File, Router
 from dashboard.api.schemas import EMPTY_DATA, Data
 from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
-from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.context import BridgeClient, format_unrestorable
 from dashboard.jobs.subtree import has_hidden_digests, parent_of
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import ErrorInfo, Message, OptionalHex, Request, ZnodePath
@@ -183,10 +183,12 @@ async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = Fals
             errors.make_error("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
     client = BridgeClient(get_hub(request))
-    if dry_run:
-        warning = "" if await client.is_recording() else NOT_RECORDING_NOTE
-    else:
+    if not dry_run:
         warning = "" if await client.record_acls([query.path]) else ACLS_NOT_RECORDED_NOTE
+    elif (missing_count := await client.count_unrestorable([query.path])) is None:
+        warning = NOT_RECORDING_NOTE
+    else:
+        warning = format_unrestorable(missing_count) if missing_count else ""
     done = await _write(request, calls.ZNODE_DELETE, query, dry_run)
     return Done(msgspec.structs.replace(done.result, history_warning=warning))
 

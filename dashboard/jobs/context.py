@@ -33,7 +33,7 @@ from zkbridge.protocol.editing import (
     SubtreePage,
 )
 from zkbridge.protocol.groups import Groups, WriteWarning
-from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree, RecordAcls
+from zkbridge.protocol.history import CheckRestorable, DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree, RecordAcls
 
 if TYPE_CHECKING:  # Importing it loads models, which needs a configured Django.
     from dashboard.live.access import AuthorizedHub
@@ -113,8 +113,12 @@ class BridgeClient:
         except CallError:
             return False  # If the deletion cannot proceed either, it fails with its own error.
 
-    async def is_recording(self) -> bool:
-        return await self.record_acls(())
+    async def count_unrestorable(self, paths: Sequence[str]) -> int | None:
+        """Return how many of these znodes' values the history lacks, or None if it is not being recorded."""
+        try:
+            return (await self._hub.call(calls.HISTORY_RESTORABLE, CheckRestorable(list(paths)))).missing_count
+        except CallError:
+            return None
 
     async def has_outdated_digest(self, ids: Collection[str]) -> bool:
         return (await self._read(calls.SUBTREE_DIGESTS, CheckDigests(list(ids)))).has_outdated
@@ -478,6 +482,10 @@ def format_with_verb(count: int, singular: str, plural: str) -> str:
 
 def format_utc(time_ms: float) -> str:
     return f"{datetime.fromtimestamp(time_ms / 1000, UTC):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def format_unrestorable(count: int) -> str:
+    return f"The history lacks the value of {format_znodes(count)}. A restore skips such znodes and their descendants."
 
 
 def format_uncopyable_acls(count: int, reason: str) -> str:

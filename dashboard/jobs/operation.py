@@ -8,7 +8,16 @@ from typing import Any
 import msgspec
 
 from dashboard.jobs.applier import Applier, Side
-from dashboard.jobs.context import JobContext, JobFailedError, Outcome, Report, format_size, format_znodes, shorten
+from dashboard.jobs.context import (
+    JobContext,
+    JobFailedError,
+    Outcome,
+    Report,
+    format_size,
+    format_unrestorable,
+    format_znodes,
+    shorten,
+)
 from dashboard.jobs.plan import Step, Steps
 from dashboard.jobs.subtree import join_path
 from dashboard.jobs.write_warnings import UNCHECKED_WARNING, WriteWarningCheck
@@ -109,8 +118,10 @@ class SubtreeOperation(ABC):
         await self._deletes.flush()
         if self._deletes.page_count and self._context.client.is_on_demand:
             message += f" {NOT_RESTORABLE_NOTE}"
-        elif self._deletes.page_count and not await self._context.client.is_recording():
+        elif (missing_count := await self._count_unrestorable()) is None:
             message += f" {NOT_RECORDING_NOTE}"
+        elif missing_count and not self._deleted_side.is_source:  # A move keeps the values.
+            self._warnings.messages.append(format_unrestorable(missing_count))
         if self._context.client.is_on_demand and any(self._report.counts[status] for status in WRITE_STATUSES):
             self._warnings.messages.append(UNCHECKED_WARNING)
         summary = self._summary
@@ -135,8 +146,12 @@ class SubtreeOperation(ABC):
             raise JobFailedError(self._summary.obstacle)
         self._report.fields["zxid"] = await self._context.client.read_zxid(self._root)
         # All at the start, because the history falls behind during a large deletion.
+        recorded_count = 0
         async for steps in self._deletes.iterate_pages():
-            self._context.message = "Recording ACLs for a later restore"
+            self._context.message = (
+                f"Recording ACLs for a later restore: {recorded_count:,} of {self._planned_counts['delete']:,}"
+            )
+            recorded_count += len(steps)
             await self._record_acls([step.path for step in steps], may_have_changed=self._deletes_changed)
         self._context.message = "Checking for changes since the dry run"
         await self._apply()
@@ -144,6 +159,16 @@ class SubtreeOperation(ABC):
         if self._has_unrecorded_acls:
             self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
         return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
+
+    async def _count_unrestorable(self) -> int | None:
+        client, root, _ = self._deleted_side
+        total = 0
+        async for steps in self._deletes.iterate_pages():
+            self._context.raise_if_canceled()
+            if (count := await client.count_unrestorable([join_path(root, step.path) for step in steps])) is None:
+                return None
+            total += count
+        return total
 
     async def _record_acls(self, paths: list[str], *, may_have_changed: bool) -> None:
         """Let the history record the ACLs of a page of znodes that will be deleted. The paths are relative."""

@@ -152,6 +152,7 @@ HISTORY_READ = _declare("history.read", history.ReadHistory, history.History, ti
 HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.PastSubtreePage, timeout_seconds=60)
 HISTORY_DIFF = _declare("history.diff", history.ReadDiff, history.DiffPage, timeout_seconds=60)
 HISTORY_ACLS = _declare("history.acls", history.RecordAcls, history.RecordedAcls, timeout_seconds=35)
+HISTORY_RESTORABLE = _declare("history.restorable", history.CheckRestorable, history.Restorable)
 HISTORY_TOPIC = _declare("history.topic", history.ReadTopic, history.PastTopic)
 RECORDING_READ = _declare("recording.read", recording.ReadSegment, recording.EncodedSegment)
 RECORDING_OVERVIEW = _declare("recording.overview", recording.ReadRecordingOverview, recording.RecordingOverview)

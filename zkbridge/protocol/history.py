@@ -107,18 +107,26 @@ class History(PastValues, frozen=True):
 
 
 class RecordAcls(Request, frozen=True):
-    """``history.acls``: record the missing ACLs of znodes that are about to be deleted.
+    """``history.acls``: record the missing ACLs of znodes that are about to be deleted."""
 
-    Without ``paths``, the result only says whether the history is being recorded.
-    """
-
-    paths: Annotated[list[Path], Meta(max_length=MAX_REVISION_PATHS)]
+    paths: Annotated[list[Path], Meta(min_length=1, max_length=MAX_REVISION_PATHS)]
     may_have_changed: bool = True
     """Whether to look for ACL changes first. A plan need not, because its dry run did, and later ones are conflicts."""
 
 
 class RecordedAcls(Message, frozen=True):
     is_complete: bool
+
+
+class CheckRestorable(Request, frozen=True):
+    """``history.restorable``: check whether the history has the current values of znodes."""
+
+    paths: Annotated[list[Path], Meta(max_length=MAX_REVISION_PATHS)]
+
+
+class Restorable(Message, frozen=True):
+    missing_count: int | None
+    """The number of values that it lacks, apart from ephemeral znodes. None if the history is not being recorded."""
 
 
 class ReadDiff(ReadValues, frozen=True):

@@ -17,10 +17,10 @@ from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, encode_acl_json
 from zkbridge.features.znodes.subtree_reader import ACL_READ_BATCH_SIZE
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import PackedZnode, unpack
+from zkbridge.model.znode import PackedZnode, join, unpack
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import AclEntry
-from zkbridge.protocol.history import RecordAcls, RecordedAcls
+from zkbridge.protocol.history import CheckRestorable, RecordAcls, RecordedAcls, Restorable
 from zkbridge.protocol.status import AclCoverage
 from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient
@@ -81,13 +81,25 @@ class AclRecorder:
                     self._recorder.note_missing_acl(start)
                     self._report_coverage(None)
 
+    def _is_recording(self) -> bool:
+        self._has_timed_out &= not self._recorder.is_current
+        return not (self._has_timed_out or self._recorder.is_stopped or self._mirror.on_demand)
+
+    async def check_restorable(self, request: CheckRestorable) -> Restorable:
+        """Handle ``history.restorable``."""
+        if not self._is_recording():
+            return Restorable(missing_count=None)
+        paths = {path for path in request.paths if (znode := self._tree.get(path)) and not znode.session}
+        # An unreadable znode may have been written unseen.
+        if readable := [path for path in paths if path not in self._tree.unreadable]:
+            rows = await self._recorder.read_last_writes(readable)
+            paths -= {join(row.parent, row.name) for row in rows if not row.missing}
+        return Restorable(len(paths))
+
     async def record_now(self, request: RecordAcls) -> RecordedAcls:
         """Handle ``history.acls``."""
-        self._has_timed_out &= not self._recorder.is_current
-        if self._has_timed_out or self._recorder.is_stopped or self._mirror.on_demand:
+        if not self._is_recording():
             return RecordedAcls(is_complete=False)
-        if not request.paths:
-            return RecordedAcls(is_complete=True)
         try:
             self._client.require_connection()
             async with self._client.session.deadline(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):

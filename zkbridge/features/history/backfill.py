@@ -3,12 +3,13 @@
 Some history rows are built from the mirror. These are the rows for the initial tree and for changes found after a
 reconnect or a restart. To save memory, the mirror keeps only the beginning of each value. Such rows are therefore
 stored with their values marked 'pending', and this module fetches the complete values in batches. After a restart, the
-backfill resumes with the rows that are still pending.
+backfill resumes with the rows that are still pending. A current value also becomes pending if Zooscope gains access to
+it, or if the file of large values was lost.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
 import msgspec
@@ -17,6 +18,10 @@ from zkbridge.features.history.messages import Row
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, join
+
+# The values that one reconciliation adds may use at most this fraction of the disk budget. The first reconciliation
+# records the baseline, which is the whole tree as it was when the history began.
+BASELINE_RATIO = 0.25
 
 
 class ValueSource(Protocol):
@@ -40,13 +45,55 @@ def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
         return replace(row, missing="was-redacted")
     if znode is not None and znode.is_unreadable:
         return replace(row, missing="was-unreadable")
-    # If the exact zxid of a change is unknown, its row stores an upper bound. An mzxid below the row's zxid is
-    # therefore normal, and only a higher mzxid proves that the value was overwritten.
-    if znode is None or znode.mzxid > row.zxid:
+    if znode is None or not _has_value_of(znode, row):
         return replace(row, missing="overwritten")
     if len(znode.data) < znode.data_length:
         return replace(row, missing="pending", size=znode.data_length)
     return replace(row, data=None if znode.is_null else znode.data, missing="", size=znode.data_length)
+
+
+def _has_value_of(znode: Znode, row: Row) -> bool:
+    """Return whether the znode has been neither written nor re-created since the row. Both would raise its mzxid."""
+    # If the exact zxid of a change is unknown, its row stores an upper bound.
+    return znode.mzxid == row.zxid if row.is_exact else znode.mzxid <= row.zxid
+
+
+class RevealedValues:
+    """Find the current values that the history lacks because Zooscope could not read them at the time."""
+
+    def __init__(self, tree: Tree, hidden: PathFilter, history_bytes: float) -> None:
+        self._tree = tree
+        self._hidden = hidden
+        self._remaining_bytes = history_bytes * BASELINE_RATIO
+
+    def find(self, last_writes: Sequence[Row], was_missed: Callable[[int], bool]) -> tuple[list[Row], list[Row]]:
+        """Return the rows to update, and unnumbered rows for later writes that an ACL concealed.
+
+        Args:
+            was_missed: Returns whether a write with this zxid would be in ``last_writes``, had it been observed.
+        """
+        updated: list[Row] = []
+        added: list[Row] = []
+        pairs = [(row, self._tree.get(join(row.parent, row.name))) for row in last_writes]
+        readable = [(row, znode) for row, znode in pairs if znode is not None and not znode.is_unreadable]
+        for row, znode in sorted(readable, key=lambda pair: pair[1].data_length):
+            # Since ZooKeeper 3.8.4, an ACL withholds the Stat too, which leaves the row with the zxid 0.
+            is_same_znode = znode.czxid <= row.zxid or not row.zxid
+            if row.missing == "was-unreadable" and _has_value_of(znode, row):
+                updated.append(self._charge(row, znode))
+            elif is_same_znode and znode.mzxid > row.zxid and was_missed(znode.mzxid):
+                time_ms = max(row.time_ms, znode.mtime)
+                write = Row(znode.mzxid, 0, time_ms, "data", row.parent, row.name, version=znode.version)
+                added.append(self._charge(write, znode))
+        return updated, added
+
+    def _charge(self, row: Row, znode: Znode) -> Row:
+        if self._hidden.redacts(join(row.parent, row.name)):
+            return msgspec.structs.replace(row, missing="was-redacted")
+        if znode.data_length > self._remaining_bytes:
+            return msgspec.structs.replace(row, missing="over-budget", size=znode.data_length)
+        self._remaining_bytes -= znode.data_length
+        return msgspec.structs.replace(row, missing="pending", size=znode.data_length)
 
 
 async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: PathFilter) -> list[Row]:

@@ -17,13 +17,14 @@ from collections import deque
 from collections.abc import Callable, Collection, Coroutine, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
+from itertools import islice
 from typing import Any, Protocol
 
 import msgspec
 
 from zkbridge import ipc
 from zkbridge.features.history import messages
-from zkbridge.features.history.backfill import ValueSource, fetch_values
+from zkbridge.features.history.backfill import RevealedValues, ValueSource, fetch_values
 from zkbridge.features.history.messages import (
     MIN_RECONCILED_NUMBER,
     Append,
@@ -114,6 +115,8 @@ MAX_CHUNK_BYTES = 1_000_000
 MAX_PENDING_SESSION_EVENTS = 20_000
 
 MAX_USER_CHANGES = 10_000
+
+MAX_REVEALED_PATHS = 100_000
 
 
 HISTORY_LOADING_CODE = "history-loading"
@@ -237,6 +240,10 @@ class ChangeRecorder:
         # reconciliation resets this flag.
         self._has_dropped_rows = False
         self._backfill_due = asyncio.Event()
+        self._revealed = RevealedValues(tree, hidden, config.max_bytes * CHANGES_BUDGET_RATIO)
+        # The znodes that may have become readable, and how far a check of all others has come. None means done.
+        self._revealed_paths: set[Path] = set()
+        self._unreadable_cursor: messages.Position | None = (-1, 0)
         self._first_missing_acl: messages.Position | None = (0, 0)
 
         # Resuming after a restart.
@@ -416,6 +423,8 @@ class ChangeRecorder:
             return
         last_deletions = {change.path: index for index, change in enumerate(changes) if change.kind == "deleted"}
         for index, change in enumerate(changes):
+            if change.kind == "acl" or (change.kind == "created" and change.inferred):
+                self._note_revealed(change.path)
             if change.kind in ("children", "gap") or self._coverage.includes(parse_hex(change.zxid), is_streaming):
                 continue
             self._row_number = (self._row_number + 1) % MIN_RECONCILED_NUMBER
@@ -426,6 +435,13 @@ class ChangeRecorder:
             # A later znode at the same path says nothing about this one.
             znode = self._mirror.get_complete(change.path) if index > last_deletions.get(change.path, -1) else None
             self._buffer_row(build_change_row(change, self._row_number, znode, self._hidden))
+
+    def _note_revealed(self, path: Path) -> None:
+        if len(self._revealed_paths) >= MAX_REVEALED_PATHS:
+            self._unreadable_cursor = (-1, 0)
+        elif self._config and is_recordable(path):
+            self._revealed_paths.add(path)
+        self._backfill_due.set()
 
     @property
     def _is_streaming(self) -> bool:
@@ -618,6 +634,11 @@ class ChangeRecorder:
         assert isinstance(response, messages.MissingAclsOf)
         return response.rows
 
+    async def read_last_writes(self, paths: list[Path]) -> list[Row]:
+        response = await self._query(messages.ReadLastWrites(paths), QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, ChangePage)
+        return response.rows
+
     async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
         await self._query(messages.FillAcls(rows), SLOW_QUERY_TIMEOUT_SECONDS)
 
@@ -779,11 +800,43 @@ class ChangeRecorder:
             await self._backfill_due.wait()
             self._backfill_due.clear()
             try:
+                while await self._mark_revealed_page():
+                    pass
                 while await self._backfill_page():
                     pass
             except ZooKeeperError:
                 self._backfill_due.set()
             await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
+
+    async def _mark_revealed_page(self) -> bool:
+        """Mark a page of the values that have become readable as pending. Return whether another one is waiting."""
+        cursor = self._unreadable_cursor
+        if cursor is None and not self._revealed_paths:
+            return False
+        self._backfill_due.set()
+        if not self.is_current:
+            return False
+        generation, settled_zxid = self._tree.generation, self._tree.zxid
+        await self._mirror.wait_until_applied()
+        self._flush()
+        paths = list(islice(self._revealed_paths, MAX_CHUNK_ZNODES))
+        self._revealed_paths.difference_update(paths)
+        request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
+        page = await self._request(request)
+        if not isinstance(page, ChangePage) or not self.is_current or generation != self._tree.generation:
+            self._revealed_paths.update(paths)
+            return False
+        if not paths and self._unreadable_cursor == cursor:
+            self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
+        updated, added = self._revealed.find(
+            page.rows, lambda zxid: zxid <= settled_zxid and not self._coverage.includes(zxid, self._is_streaming)
+        )
+        for row in added:
+            self._row_number = (self._row_number + 1) % MIN_RECONCILED_NUMBER
+            self._buffer_row(msgspec.structs.replace(row, number=self._row_number))
+        if updated:
+            await self._request(FillValues(updated))
+        return len(self._revealed_paths) >= MAX_CHUNK_ZNODES or self._unreadable_cursor is not None
 
     async def _backfill_page(self) -> bool:
         """Fetch and store one page of missing values. Return whether any rows were processed."""
@@ -877,6 +930,7 @@ class ChangeRecorder:
             self._has_dropped_rows = False
         if await response is None:
             raise _ProcessExitedError(PROCESS_EXITED_REASON)
+        self._unreadable_cursor = (-1, 0)
         self._backfill_due.set()
 
     async def _send_snapshot(self) -> None:

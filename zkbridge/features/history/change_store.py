@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from zkbridge.features.history.backfill import BASELINE_RATIO
 from zkbridge.features.history.change_reader import ChangeReader
 from zkbridge.features.history.change_tables import (
     ROW_COLUMNS,
@@ -53,6 +54,7 @@ class ChangeStore:
             tables = self._tables = ChangeTables(self._directory.path, hidden, redacted)
         past_trees = PastTreeReader(tables.database, tables.values, ROW_COLUMNS)
         self.writer = ChangeWriter(tables, past_trees.invalidate)
+        self.writer.mark_lost_values(self._max_bytes * BASELINE_RATIO)
         self.reconciler = Reconciler(tables, self._max_bytes, past_trees.invalidate)
         self.retention = Retention(
             tables, self.writer, self._max_bytes, self._retention_days, clock=self._clock, monotonic=self._monotonic

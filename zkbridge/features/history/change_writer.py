@@ -20,16 +20,20 @@ from zkbridge.features.history.change_tables import (
 from zkbridge.features.history.messages import (
     LAST_POSITION,
     ChangePage,
+    Position,
     ResumeInfo,
     Row,
     RowAcl,
     SessionEvent,
 )
-from zkbridge.features.history.values import MAX_INLINE_BYTES
-from zkbridge.model.znode import owner_of
+from zkbridge.features.history.tree_at import format_hashes
+from zkbridge.features.history.values import HAS_DIGEST, MAX_INLINE_BYTES
+from zkbridge.model.znode import join, owner_of, parent_of
 
 MAX_BACKFILL_ROWS = 2_000
 MAX_BACKFILL_BYTES = 2_000_000
+
+MAX_UNREADABLE_PAGE_ROWS = 10_000
 
 _INSERT_SESSION_EVENTS = f"INSERT INTO session_events {select_from_json(SESSION_EVENT_COLUMNS)}"
 
@@ -48,6 +52,14 @@ SELECT * FROM (
     ) ORDER BY size LIMIT {MAX_BACKFILL_ROWS}
 ) QUALIFY sum(size) OVER (ORDER BY size, zxid, number) - size < {MAX_BACKFILL_BYTES}
 """
+
+# Matches the last write of each existing znode that matches {paths}. The groups hold no names, to save memory.
+_IS_LAST_WRITE = """kind IN ('created', 'data') AND {paths} AND sort_key(zxid, number) IN (
+    SELECT max(sort_key(zxid, number)) FROM changes WHERE kind IN ('created', 'data', 'deleted') AND {paths}
+    GROUP BY hash(path_hash, parent, name)
+)"""
+
+_SELECT_WITHOUT_VALUES = f"SELECT {', '.join('NULL' if name == 'data' else name for name in ROW_COLUMNS)} FROM changes"
 
 _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
@@ -142,8 +154,40 @@ class ChangeWriter:
                 [Row(*columns) for columns in self._database.execute(_SELECT_ROWS_TO_BACKFILL).fetchall()]
             )
 
+    def read_last_writes(self, paths: Sequence[str]) -> ChangePage:
+        parents = format_hashes(set(map(parent_of, paths)))
+        where = _IS_LAST_WRITE.format(paths=f"parent_hash IN ({parents}) AND path_hash IN ({format_hashes(paths)})")
+        wanted = set(paths)
+        return ChangePage([row for row in self._read_without_values(where) if join(row.parent, row.name) in wanted])
+
+    def read_unreadable_writes(self, after: Position) -> ChangePage:
+        where = _match_current(f"missing = 'was-unreadable' AND sort_key(zxid, number) > sort_key{after}")
+        return ChangePage(self._read_without_values(f"{where} ORDER BY zxid, number LIMIT {MAX_UNREADABLE_PAGE_ROWS}"))
+
+    def _read_without_values(self, where: str) -> list[Row]:
+        with translate_errors():
+            return [Row(*row) for row in self._database.execute(f"{_SELECT_WITHOUT_VALUES} WHERE {where}").fetchall()]
+
+    def mark_lost_values(self, budget_bytes: float) -> None:
+        """If the file of large values has been lost, leave the smallest current ones to the backfill."""
+        with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
+            if not self._values.is_empty or not self._read_without_values(f"{HAS_DIGEST} LIMIT 1"):
+                return
+            self._database.execute(
+                f"""CREATE TEMP TABLE lost AS SELECT key: sort_key(zxid, number),
+                    reason: if(sum(size) OVER (ORDER BY size, zxid, number) <= ?, 'pending', 'over-budget')
+                FROM changes WHERE {_match_current(HAS_DIGEST)}""",
+                [budget_bytes],
+            )
+            for table in ("sorted", "recent"):
+                self._database.execute(
+                    f"""UPDATE {table} SET data = NULL, missing = reason
+                    FROM lost WHERE sort_key(zxid, number) = key AND {HAS_DIGEST}"""
+                )
+            self._database.execute("DROP TABLE lost")
+
     def fill_values(self, rows: Sequence[Row]) -> None:
-        """Store the values of rows from `read_rows_to_backfill`, or the reasons why they are missing."""
+        """Store the values of rows that lack them, or the reasons why they are missing."""
         self._invalidate(0)
         zxids = [row.zxid for row in rows]
         with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
@@ -155,7 +199,7 @@ class ChangeWriter:
                     WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
                         AND {table}.parent = filled.parent AND {table}.name = filled.name
                         AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
-                        AND {table}.missing IN ('pending', 'dropped')""",
+                        AND {table}.missing IN ('pending', 'dropped', 'was-unreadable')""",
                     [encoded_rows],
                 )
 
@@ -184,3 +228,10 @@ class ChangeWriter:
             stored_rows[index] = msgspec.structs.replace(rows[index], data=digest, size=len(value))
             self.added_bytes += len(value)
         return stored_rows
+
+
+def _match_current(where: str) -> str:
+    """Narrow a condition to the last writes of existing znodes."""
+    existing = lifetimes.select_existing(LAST_POSITION[0])
+    paths = f"path_hash IN (SELECT path_hash FROM changes WHERE {where} AND path_hash IN {existing})"
+    return f"{where} AND {_IS_LAST_WRITE.format(paths=paths)}"

@@ -114,6 +114,7 @@ class HistoryFeature:
         )
         acls = AclRecorder(recorder, self._context.tree, mirror, connection.client, self._ensemble.set_acl_coverage)
         services.dispatcher.register(calls.HISTORY_ACLS, acls.record_now)
+        services.dispatcher.register(calls.HISTORY_RESTORABLE, acls.check_restorable)
         self._ensemble.set_recording_stopped(recorder.is_stopped)
         services.tasks += [recorder.run, acls.run, self._report_end_of_previous_run, self._report_reach]
         if connection.learner is not None:

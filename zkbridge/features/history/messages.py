@@ -179,8 +179,20 @@ class ReadRowsToBackfill(msgspec.Struct, frozen=True, tag=True):
     """
 
 
+class ReadLastWrites(msgspec.Struct, frozen=True, tag=True):
+    """Read the last write of each of these znodes that exists, without its value. The response is a `ChangePage`."""
+
+    paths: list[Path]
+
+
+class ReadUnreadableWrites(msgspec.Struct, frozen=True, tag=True):
+    """Like `ReadLastWrites`, for a page of the znodes whose value was unreadable, in order of position."""
+
+    after: Position
+
+
 class FillValues(msgspec.Struct, frozen=True, tag=True):
-    """Update rows from `ReadRowsToBackfill`. Each row has either its fetched value or the reason why it has none."""
+    """Update rows that lack a value. Each row has either its fetched value or the reason why it has none."""
 
     rows: list[Row]
 
@@ -436,6 +448,8 @@ Request = (
     | ReadMissingAcls
     | ReadMissingAclsOf
     | ReadRowsToBackfill
+    | ReadLastWrites
+    | ReadUnreadableWrites
     | ReadChanges
     | ReadSubtree
     | ReadLatestStates

@@ -241,6 +241,10 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
     match request:
         case ReadRowsToBackfill():
             return store.writer.read_rows_to_backfill()
+        case messages.ReadLastWrites(paths):
+            return store.writer.read_last_writes(paths)
+        case messages.ReadUnreadableWrites(after):
+            return store.writer.read_unreadable_writes(after)
         case ReadMissingAcls():
             return store.reader.read_missing_acls(request)
         case ReadMissingAclsOf():

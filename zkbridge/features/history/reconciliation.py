@@ -11,6 +11,7 @@ from collections.abc import Callable
 import msgspec
 
 from zkbridge.features.history import lifetimes
+from zkbridge.features.history.backfill import BASELINE_RATIO
 from zkbridge.features.history.change_tables import (
     ACL_VERSION,
     COUNTER_COLUMNS,
@@ -37,10 +38,6 @@ from zkbridge.features.history.values import MAX_INLINE_BYTES
 from zkbridge.model.znode import displayed_kind, name_of, parent_of, unpack
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
-
-# The values that one reconciliation adds may use at most this fraction of the disk budget. The first reconciliation
-# records the baseline, which is the whole tree as it was when the history began.
-BASELINE_RATIO = 0.25
 
 _METADATA_COLUMNS = {
     "parent": "VARCHAR",

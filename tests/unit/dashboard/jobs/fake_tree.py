@@ -137,6 +137,8 @@ class FakeTree(ScriptedHub):
             value = self._apply(msgspec.convert(params, ApplyBatch))
         elif method == "history.acls":
             value = {"is_complete": self.is_recording}
+        elif method == "history.restorable":
+            value = {"missing_count": 0 if self.is_recording else None}
         elif method == "subtree.digests":
             value = {"has_outdated": self.outdated_digest in params["ids"]}
         elif method == "history.subtree":

@@ -136,3 +136,44 @@ def test_preview_warns_about_a_rotated_password(ensemble: RunningEnsemble, zk: K
         assert "outdated password digest" in outdated
         cli.text("restore /app --no-acl --expose-data -y")
         assert [acl for _, acl in read_subtree(zk, "/solr/app").values()] == [rotated, rotated]
+
+
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
+def test_values_are_recorded_once_an_acl_grants_access(
+    ensemble: RunningEnsemble, zk: KazooClient, cli: Client, learner: str
+) -> None:
+    paths = ["/solr/closed", *(f"/solr/closed/{name}" for name in "abcde")]
+    for path in paths:
+        zk.create(path, path.encode() * 200, STRICT)
+    zk.set(paths[1], b"written before the start")
+    with serve(cli, ensemble, "reader:other", ZOOSCOPE_LEARNER=learner, ZOOSCOPE_REDACTED="/app/config"):
+        cli.wait_until_recording()
+        zk.set(paths[2], b"written while unreadable")
+        for path in reversed(paths):
+            zk.set_acls(path, OPEN_ACL_UNSAFE)
+        original = read_subtree(zk, "/solr/closed")
+
+        def is_restorable() -> bool:
+            preview = cli.run("rm -r /closed --dry-run").stderr
+            return b"6 znodes (" in preview and b"lacks the value" not in preview
+
+        wait_for("the values are recorded", is_restorable, 60)
+        assert "lacks the value of 1 znode" in cli.json("rm -r /app --dry-run")["report"]["warnings"][0]
+        cli.text("rm -r /closed -y")
+        cli.text("restore /closed -y")
+        assert read_subtree(zk, "/solr/closed") == original
+
+
+def test_values_are_recorded_once_credentials_are_added(
+    ensemble: RunningEnsemble, zk: KazooClient, cli: Client
+) -> None:
+    for path in ("/solr/closed", *(f"/solr/closed/{name}" for name in "abcde")):
+        zk.create(path, path.encode() * 200, STRICT)
+    original = read_subtree(zk, "/solr/closed")
+    with serve(cli, ensemble, "reader:other"):
+        wait_for_acls(cli, "/app", may_be_hidden=True)
+    with serve(cli, ensemble):
+        wait_for_acls(cli, "/closed")
+        cli.text("rm -r /closed -y")
+        cli.text("restore /closed -y")
+        assert read_subtree(zk, "/solr/closed") == original

@@ -11,12 +11,11 @@ from pathlib import Path
 import msgspec
 
 from tests.unit.zkbridge.features.history.support import NOW, open_store
-from zkbridge.features.history.backfill import fetch_values
+from zkbridge.features.history.backfill import BASELINE_RATIO, RevealedValues, fetch_values
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import ReadChanges, Reconcile, SnapshotChunk
-from zkbridge.features.history.reconciliation import BASELINE_RATIO
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.znode import Znode, pack
 
 PREVIEW_BYTES = 1_024
@@ -86,4 +85,35 @@ async def test_backfill_records_why_each_value_is_missing(tmp_path: Path) -> Non
         "deleted": "overwritten",
         "protected": "was-unreadable",
     }
+    store.close()
+
+
+async def test_values_are_fetched_again_after_their_file_was_lost(tmp_path: Path) -> None:
+    server = FakeServer({"/large": 50_000, "/small": 500, "/written": 600})
+    store = open_store(tmp_path)
+    server.reconcile(store)
+    await server.backfill(store)
+    store.close()
+    (tmp_path / "values.sqlite").unlink()
+    server.znodes["/written"] = msgspec.structs.replace(server.znodes["/written"], mzxid=9)
+    store = open_store(tmp_path, int(10_000 / BASELINE_RATIO))
+    await server.backfill(store)
+    assert read_reasons(store) == {"large": "over-budget", "small": "", "written": "overwritten"}
+    assert [row.data for row in store.reader.read(ReadChanges("/small")).rows] == [server.znodes["/small"].data]
+    store.close()
+
+
+async def test_unreadable_value_is_fetched_only_for_the_same_write_and_within_the_budget(tmp_path: Path) -> None:
+    server = FakeServer({"/same": 500, "/large": 50_000, "/redacted": 5, "/recreated": 5, "/written": 5})
+    store = open_store(tmp_path)
+    server.reconcile(store, unreadable=list(server.znodes))
+    tree = Tree()
+    tree.apply({"/": Znode()} | server.znodes | {"/recreated": Znode(8, 8), "/written": Znode(5, 9)}, 9)
+    revealed = RevealedValues(tree, PathFilter(redacted=("/redacted",)), 10_000 / BASELINE_RATIO)
+    updated, added = revealed.find(store.writer.read_unreadable_writes((-1, 0)).rows, lambda zxid: True)
+    store.writer.fill_values(updated)
+    await server.backfill(store)
+    assert server.fetched == ["/same"]
+    assert list(read_reasons(store).values()) == ["", "over-budget", "was-redacted", "was-unreadable", "was-unreadable"]
+    assert [(row.name, row.zxid) for row in added] == [("written", 9)]
     store.close()
