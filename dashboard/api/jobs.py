@@ -44,6 +44,7 @@ from dashboard.jobs.delete import Deletion
 from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compile_name_pattern
 from dashboard.jobs.move import Move
 from dashboard.jobs.operation import PlanSummary, SubtreeOperation
+from dashboard.jobs.restore import Restore, UncertainAcls
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
@@ -54,13 +55,14 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
 from zkbridge.protocol.editing import AclEntry, ReadZnode
-from zkbridge.protocol.history import ChangeId, ReadHistory
+from zkbridge.protocol.history import Burst, ChangeId, FindMoment, FoundMoment, Moment
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
 
 router = Router("jobs", "/jobs")
 
 MAX_LISTED_JOBS = 100
+MAX_EXCLUDED_PATHS = 1_000
 
 # Any user can run a diff, so diffs have their own upload quota and cannot use up the quota for imports.
 import_uploads = UploadSpace()
@@ -137,6 +139,13 @@ class Report(Message, frozen=True):
     as_of: int = 0
     # For a filtered delete: how many of the selected znodes could be restored.
     restorable: Restorable | None = None
+    # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
+    moment: Moment | None = None
+    bursts: list[Burst] = []
+    # For a restore: if values were missed, the `before` that precedes those writes.
+    before_missed_write: str = ""
+    # For a restore: one sentence for each recorded ACL that was replaced at an unknown time.
+    uncertain_acls: list[str] = []
 
 
 class Plan(Struct):
@@ -273,12 +282,16 @@ class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
 
 
 class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
-    # The subtree is restored to its state just before this change. Defaults to the last deletion of `path`.
+    # The subtree is restored to its state just before this change. Optional after a clean deletion of `path`.
     before: ChangeId = ""
     # Instead of `before`, restore the state at this time.
     at: At = None
     # Restore to this path instead of `path`.
     to: ZnodePath | None = None
+    # Leave these znodes at the destination as they are. Their descendants are restored if they have a parent.
+    exclude: Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)] = []
+    # What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown.
+    uncertain_acls: UncertainAcls = "fail"
 
 
 class HistoryDiffRequest(Request, frozen=True):
@@ -542,19 +555,25 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     to = validate_path(body.to or body.path)
     await permissions.check(request.auth, "subtree.import", to, recursive=True)
-    before = body.before
-    if not body.dry_run:  # Restore the state that was reviewed, even after another deletion.
+    for path in body.exclude:
+        if not prefixes.covers(to, validate_path(path)):
+            message = f"The excluded znode {path} is not in {to}."
+            raise RequestError(errors.make_error("bad-path", message, "Give its full path at the destination."))
+    if body.dry_run:
+        found = await _find_moment(request, body)
+        before = found.moment.before if found.moment else ""
+    else:  # Restore the state that was reviewed, even after another deletion.
+        found = FoundMoment()
         reviewed = (await _get_dry_run(request, body.dry_run_id)).parameters.get("before", "")
-        before = before if before and body.at is None else reviewed
-    elif body.at is not None:
-        before = await find_position(request, body.at)
-    before = before or await _find_last_deletion(request, body.path)
+        before = body.before if body.before and body.at is None else reviewed
     parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
     del parameters["dry_run_id"]
 
     def create_work(context: JobContext) -> Transfer:
         source = HistorySource(context.client, body.path, before, acl=body.acl)
-        return Transfer(context, source, to, body.rules, "Restored")
+        return Restore(
+            context, source, to, body.rules, found, excluded=body.exclude, uncertain_acls=body.uncertain_acls
+        )
 
     parameters["before"] = before
     return await start_operation(
@@ -562,13 +581,22 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     )
 
 
-async def _find_last_deletion(request: ApiRequest, path: str) -> str:
-    query = ReadHistory(path, kind="deleted", latest=True, limit=1, data=False, include_archive=True)
-    if changes := (await actions.query_bridge(request, calls.HISTORY_READ, query)).changes:
-        return changes[0].id
-    hint = "Check the path. To restore an earlier state instead, specify a time."
+async def _find_moment(request: ApiRequest, body: RestoreRequest) -> FoundMoment:
+    """Return a moment or some bursts. Raise `RequestError` if the history has neither."""
+    try:
+        before = body.before if body.at is None else await find_position(request, body.at)
+    except RequestError as error:
+        if error.info.code == "no-recording":
+            archived = await actions.query_bridge(request, calls.HISTORY_MOMENT, FindMoment(body.path, at=body.at))
+            if archived.moment:
+                return archived
+        raise
+    found = await actions.query_bridge(request, calls.HISTORY_MOMENT, FindMoment(body.path, before, body.at))
+    if found.moment or found.bursts:
+        return found
+    hint = "Check the path, or specify a time."
     hint = f"{await explain_reach(request)} {hint} {await explain_set_aside(request)}".strip()
-    raise RequestError(errors.make_error("no-znode", f"The history has no deletion of {path}.", hint))
+    raise RequestError(errors.make_error("no-znode", f"Zooscope found no change to undo in {body.path}.", hint))
 
 
 @router.post("/diff", status=202, summary="Diff two subtrees")

@@ -34,7 +34,7 @@ At = Annotated[UnixMs | None, Meta(description="answer from the history, as of t
 # A position in the history consists of a zxid and a number. This number sorts after all changes of a transaction.
 END_OF_TRANSACTION = "ffffffff"
 
-_BEFORE_HISTORY_HINT = "Choose a later time. An earlier change can be undone if the znode's history still lists it."
+_BEFORE_HISTORY_HINT = "Choose a later time. Only a restore can go further back, if the archive has that time."
 
 NOT_IN_HISTORY = make_error(
     "no-znode", "The history has no znode at this path at that time.", "It may be older than the history."

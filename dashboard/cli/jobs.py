@@ -1,4 +1,4 @@
-"""Run and review background jobs, and the commands ``zooscope jobs``, ``diff``, ``cp``, ``mv`` and ``restore``."""
+"""Run and review background jobs, and the commands ``zooscope jobs``, ``diff``, ``cp`` and ``mv``."""
 
 import json
 import os
@@ -15,7 +15,7 @@ from urllib.parse import quote
 
 import click
 
-from dashboard.cli import options
+from dashboard.cli import options, restore_offers
 from dashboard.cli.api import Api, ApiError, Json
 from dashboard.cli.options import ExportFile, Location, Znode
 from dashboard.cli.output import (
@@ -68,6 +68,14 @@ FALLBACK_ACLS = click.Choice(["inherit", "open"])
 ANY_LOCATION = Location(allows_file=True)
 
 
+class JobError(click.ClickException):
+    """``job`` has ended without completing."""
+
+    def __init__(self, message: str, job: Json) -> None:
+        super().__init__(message)
+        self.job = job
+
+
 def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None) -> Json:
     """Run a job to completion, and return it. Raise an error if it does not complete.
 
@@ -83,8 +91,9 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
 
     # Install the handler first, so that an interrupt cannot lose the ID of a job that has just started.
     previous_handlers = {number: signal.signal(number, interrupt) for number in (signal.SIGINT, signal.SIGTERM)}
+    job: Json = {}
     try:
-        job: Json = api.send("POST", f"/jobs{endpoint}", file or parameters, **(parameters if file else {}))["job"]
+        job = api.send("POST", f"/jobs{endpoint}", file or parameters, **(parameters if file else {}))["job"]
         with Progress() as progress:
             while job["state"] == "running":
                 time.sleep(POLL_INTERVAL_SECONDS)
@@ -93,6 +102,8 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
     finally:
         for number, handler in previous_handlers.items():
             signal.signal(number, handler)
+        if job and job["state"] != "done":
+            restore_offers.write_continuation(api, job)
     problem = job.get("problem", {})
     message = " ".join(filter(None, (job["message"], problem.get("message"), problem.get("hint"))))
     if interrupts:
@@ -103,7 +114,7 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
             write_json(job)
         elif job.get("report", {}).get("counts", {}).get("conflict"):
             write_differences(job, sys.stderr, PREVIEW_ROWS, only="conflict")
-        raise click.ClickException(message)
+        raise JobError(message, job)
     return job
 
 
@@ -136,6 +147,7 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
         obstacles = [plan["obstacle"]["message"], plan["obstacle"].get("hint", "")]
     if flags.dry_run or not (obstacles or has_writes):
         _write_report(dry_run)
+        restore_offers.write_alternatives(api, dry_run)
         if plan and has_writes and not obstacles:
             cluster = f" --cluster {api.cluster}" if api.cluster else ""
             command = f"{CLI_COMMAND} jobs apply {dry_run['id']}{cluster}"
@@ -145,10 +157,12 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
         write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
         note(dry_run["message"])
+        restore_offers.write_alternatives(api, dry_run)
     else:
         if not flags.yes:
             write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
+        restore_offers.write_alternatives(api, dry_run)
         approve(target, dry_run, dry_run["message"])
         job = apply()
         write_result(job, job["message"])
@@ -372,16 +386,6 @@ def mv(znode: Znode, destination: Znode, **rules: object) -> None:
     announce_cluster(znode.cluster)
     request = {"path": znode.path, "confirm": znode.path, "to": destination.path, "parents": True, **rules}
     review_and_run(Api(znode.cluster), "/move", request, destination)
-
-
-@options.command("zooscope restore /configs/books", writes=True)
-@options.znode
-@options.at
-@transfer_options("overwrite")
-def restore(znode: Znode, **rules: object) -> None:
-    """Restore a subtree as it was before its last deletion, or at --at. Znodes that were created since are kept."""
-    announce_cluster(znode.cluster)
-    review_and_run(Api(znode.cluster), "/restore", {"path": znode.path, **rules}, znode)
 
 
 def _export(source: Znode, target: Path, **query: object) -> None:

@@ -41,7 +41,7 @@ SECTIONS = {
         ("diff", "jobs:diff", "Compare subtrees, clusters, export files or points in time."),
         ("cp", "jobs:cp", "Copy a subtree to a path, a cluster or an export file."),
         ("mv", "jobs:mv", "Move or rename a subtree."),
-        ("restore", "jobs:restore", "Restore a deleted subtree, or an earlier state."),
+        ("restore", "restore:restore", "Restore a subtree to just before a change."),
         ("accept", "accept:accept", "Accept a loss of data, and restore what was lost."),
         ("jobs", "jobs:jobs", "List jobs, or apply a dry run that has finished."),
     ],

@@ -110,7 +110,7 @@ def _format_acl(acl: Sequence[AclEntry]) -> str:
     )
 
 
-class _Tally:
+class Tally:
     """Count znodes by a key, and remember the first path of each."""
 
     def __init__(self) -> None:
@@ -121,6 +121,10 @@ class _Tally:
         self.counts[key] += 1
         self._first_paths.setdefault(key, path)
 
+    def add_acl(self, acl: Sequence[AclEntry], path: str) -> None:
+        key = f"the ACL {_format_acl(acl)}"
+        self.add(key if key in self.counts or len(self.counts) < MAX_LISTED_ACLS else "other ACLs", path)
+
     def format(self, key: str) -> str:
         path = abbreviate(self._first_paths[key], MAX_QUOTED_CHARACTERS)
         return f"{path} and {self.counts[key] - 1:,} more" if self.counts[key] > 1 else path
@@ -130,8 +134,8 @@ class AclReview:
     """Collect what a dry run says about ACLs. Paths are absolute."""
 
     def __init__(self) -> None:
-        self._inherited = _Tally()
-        self._concerns = _Tally()
+        self._inherited = Tally()
+        self._concerns = Tally()
         self._first_acls: dict[Concern, str] = {}
         self._digests: set[str] = set()
 
@@ -141,9 +145,7 @@ class AclReview:
             self._first_acls[concern] = _format_acl(acl)
 
     def add_inherited(self, path: str, acl: Sequence[AclEntry]) -> None:
-        key = f"the ACL {_format_acl(acl)}"
-        has_capacity = key in self._inherited.counts or len(self._inherited.counts) < MAX_LISTED_ACLS
-        self._inherited.add(key if has_capacity else "other ACLs", path)
+        self._inherited.add_acl(acl, path)
 
     def add_recorded(self, acl: Sequence[AclEntry]) -> None:
         for ace in acl:

@@ -13,11 +13,12 @@ from itertools import chain
 from typing import BinaryIO, Protocol
 
 from django.conf import settings
+from msgspec.structs import replace
 
 from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
 from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
-from dashboard.jobs.subtree import ZnodeItem
+from dashboard.jobs.subtree import ZnodeItem, join_path
 from zkbridge.protocol.base import ErrorInfo
 
 # A file is parsed in a thread, in batches of this many znodes or about this many bytes.
@@ -86,7 +87,7 @@ class HistorySource:
     Attributes:
         has_restricted_data: Whether it has yielded data that is for admins only.
         is_archived: Whether the subtree is older than the complete history, so that znodes may be missing.
-        follows_deletions: See `zkbridge.protocol.history.PastSubtreePage`.
+        before_missed_write: The earliest `zkbridge.protocol.history.PastSubtreePage.before_missed_write`.
     """
 
     is_partial = True
@@ -94,23 +95,26 @@ class HistorySource:
 
     def __init__(self, client: BridgeClient, path: str, before: str, *, acl: bool) -> None:
         self._client = client
-        self._path = path
+        self.path = path
         self._before = before
         self.has_restricted_data = False
         self.is_archived = False
-        self.follows_deletions = False
+        self.before_missed_write = ""
         self.acl = acl
 
     async def items(self) -> AsyncIterator[ZnodeItem]:
         found_any = False
-        async for items, page in self._client.iterate_past_pages(self._path, self._before, include_archive=True):
+        async for items, page in self._client.iterate_past_pages(self.path, self._before, include_archive=True):
             self.is_archived |= page.is_incomplete
-            self.follows_deletions |= page.follows_deletions
+            positions = filter(None, (self.before_missed_write, page.before_missed_write))
+            self.before_missed_write = min(
+                positions, key=lambda text: [int(part, 16) for part in text.split("-")], default=""
+            )
             shown = {entry.path for entry in page.entries if not entry.unreadable}
             self.has_restricted_data |= not shown.isdisjoint(page.restricted)
             for item in items:
                 found_any = True
-                yield item
+                yield replace(item, uncertain_acl=page.uncertain_acls.get(join_path(self.path, item.path)))
         if not found_any:
             message = "The history has no znode at this path at that time."
             raise JobFailedError(ErrorInfo("no-znode", message, "It may be older than the history."))

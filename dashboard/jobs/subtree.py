@@ -44,7 +44,8 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     is_drained: bool = False
     # Why the data is unavailable. Set only if the znode comes from the history or from the tree's last known state.
     missing_reason: MissingDataReason = ""
-    # Whether the data is for admins only, because an ACL made the znode unreadable afterward.
+    # Whether the data is for admins only, because an ACL made the znode unreadable afterward. A restore also
+    # sets this if the data may have been private under an ACL that it cannot bring back.
     is_restricted: bool = False
     # These are 0 unless the znode was read from the ensemble.
     czxid: int = 0
@@ -52,6 +53,9 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     # The time of the last write, or 0 if it is unknown.
     mtime_ms: int = 0
     is_stat_withheld: bool = False
+    # See `zkbridge.protocol.history.PastSubtreePage.uncertain_acls`. Only a restore sets these two.
+    uncertain_acl: list[AclEntry] | None = None
+    is_excluded: bool = False
 
     @property
     def revision(self) -> Revision:

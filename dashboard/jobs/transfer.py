@@ -59,7 +59,7 @@ from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 # - "withheld": The user is not allowed to export the digests.
 # - "digests": The ACLs match except perhaps in their digests, which the user is not allowed to compare.
 Difference = Literal[
-    "data", "acl", "kind", "unreadable", "ephemeral", "secret", "withheld", "digests", MissingDataReason
+    "data", "acl", "kind", "unreadable", "ephemeral", "secret", "withheld", "digests", "excluded", MissingDataReason
 ]
 
 FallbackAcl = Literal["fail", "inherit", "open"]
@@ -251,11 +251,13 @@ class Planner:
         """Return why a znode is skipped, or an empty list if the only reason is a skipped ancestor."""
         if source.unreadable:
             return [source.missing_reason or "unreadable"]
+        if source.is_excluded:
+            return ["excluded"]
         return ["ephemeral"] if self._build_desired(source) is None else []
 
     def _build_desired(self, source: ZnodeItem) -> ZnodeItem | None:
         """Return the znode as it should exist at the destination, or None if it is skipped."""
-        if source.unreadable or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
+        if source.unreadable or source.is_excluded or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
         kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
         return replace(source, kind=kind, owner="")
@@ -313,29 +315,15 @@ NO_INHERITANCE_HINT = (
     "modify them."
 )
 
-RESTRICTED_DATA_WARNING = (
-    "Some of this data is for admins only, because an ACL made it unreadable. That ACL is not restored, so other "
-    "clients and users may be able to read the restored data. Set the ACL again afterward."
-)
-
 RECOVERY_WARNING = (
     "A restarted application may have re-created the znodes that differ, and may fail until they have their old "
     "state, as Kafka does with a new cluster ID. Stop the application before you overwrite them."
 )
 
-EARLIER_DELETIONS_WARNING = (
-    "Descendants may be missing: some were deleted a few seconds earlier, while other znodes in this subtree were "
-    "still changing. To include them, restore on the command line, with --at and a time before the first deletion."
-)
-
-ARCHIVED_DATA_WARNING = (
-    "This state is older than the complete history, and comes from the archive of rare changes. "
-    "Descendants may be missing. If the search for deleted znodes finds one, restore it separately."
-)
-
 # The reasons for skipping a znode.
 SKIP_REASON_LABELS = {
     "ephemeral": "ephemeral",
+    "excluded": "left out",
     "unreadable": "unreadable",
     "acl-denied": "unreadable",
     "redacted": "redacted",
@@ -448,12 +436,6 @@ class Transfer(SubtreeOperation):
         ):
             # They were lost too, and the root of an empty ensemble is open.
             self._report.counts["no-acl"] += len(parent_operations)
-        if isinstance(self._source, HistorySource) and self._source.has_restricted_data:
-            self._warnings.messages.append(RESTRICTED_DATA_WARNING)
-        if isinstance(self._source, HistorySource) and self._source.is_archived:
-            self._warnings.messages.append(ARCHIVED_DATA_WARNING)
-        if isinstance(self._source, HistorySource) and self._source.follows_deletions:
-            self._warnings.messages.append(EARLIER_DELETIONS_WARNING)
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
         self._warnings.messages += await self._acls.list_warnings(self._context.client)

@@ -189,8 +189,50 @@ class PastSubtreePage(PastValues, frozen=True):
     next: Path = ""
     is_incomplete: bool = False
     """Whether the subtree comes from the archive, so that znodes may be missing."""
-    follows_deletions: bool = False
-    """Whether descendants were deleted just before the recursive delete, which may therefore have begun earlier."""
+    uncertain_acls: dict[Path, list[AclEntry]] = {}
+    """The recorded ACLs that count as unknown, because they may have been replaced before this position."""
+    before_missed_write: str = ""
+    """If values on this page were missed, the position before the first of those writes."""
+
+
+class FindMoment(Request, frozen=True):
+    """``history.moment``: find the moment to which a subtree would be restored.
+
+    ``at`` is the time from which ``before`` was derived, or else a time in the archive. Without either, the moment is
+    that of a clean deletion of ``path``.
+    """
+
+    path: ZnodePath
+    before: ChangeId = ""
+    at: UnixMs | None = None
+
+
+class Burst(Message, frozen=True):
+    """Deletions, overwrites and ACL changes in close succession. ``before`` is the ID of the first."""
+
+    before: str
+    at: Ms
+    until: Ms
+    deleted: int
+    overwritten: int
+    acls: int
+
+
+class Moment(Message, frozen=True):
+    """The state just before the change with the ID ``before``."""
+
+    before: str
+    at: Ms
+    gaps: list[tuple[Ms, Ms]] = []
+    """The start and the end of each gap in which the state may have changed unseen."""
+    burst: Burst | None = None
+    """If the moment is inside a burst, the part that precedes it."""
+
+
+class FoundMoment(Message, frozen=True):
+    moment: Moment | None = None
+    bursts: list[Burst] = []
+    """If there is no ``moment``, the candidates, newest first."""
 
 
 class ReadTopic(ReadValues, frozen=True):

@@ -36,6 +36,7 @@ export type ZnodeActionId =
   | "copy"
   | "import"
   | "upload"
+  | "restore"
   | "edit"
   | "acl"
   | "rename"

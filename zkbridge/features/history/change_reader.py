@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from zkbridge.features.history import aggregates, lifetimes, missing_acls, past_access
+from zkbridge.features.history import aggregates, lifetimes, missing_acls, moment_reader, past_access
 from zkbridge.features.history.change_tables import (
     IN_SUBTREE,
     IS_GAP,
@@ -28,32 +28,38 @@ from zkbridge.features.history.messages import (
     PAGE_DATA_BYTES,
     AccessList,
     ChangePage,
+    DeletedValues,
     Differences,
     LatestStates,
     MissingAcls,
     MissingAclsOf,
     PastDirectory,
     PastLog,
+    PastMoment,
     PastSubtree,
     PastZnode,
     Position,
     Reach,
     ReadAccess,
     ReadChanges,
+    ReadDeletedValues,
     ReadDifferences,
     ReadDirectory,
     ReadLatestStates,
     ReadLog,
     ReadMissingAcls,
     ReadMissingAclsOf,
+    ReadMoment,
     ReadReach,
     ReadSessions,
     ReadSubtree,
     ReadTreeAndChanges,
+    ReadUndoable,
     ReadWriteStats,
     Row,
     SessionList,
     TreeAndChanges,
+    UndoableChanges,
     WriteStats,
 )
 from zkbridge.features.history.past_access import to_key, to_position
@@ -98,14 +104,14 @@ WITH recorded AS (
     FROM archive WHERE {where} AND end_zxid <= $horizon AND key < $last
         AND sort_key(end_zxid, end_number) >= if(is_deleted, $first, $last)
 )
-SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name)
+SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, source), uncertain_acl: '', source
 FROM (FROM recorded ANTI JOIN archived USING (parent, name) UNION ALL FROM archived) ORDER BY path
 """
 
 # Without the transaction stream, an ACL change is dated when it was noticed, so it may have preceded $first.
 # The exception is an ACL version that is 0 after a gap, which only a loss of data in that gap can cause.
-_FORGET_DOUBTFUL_ACLS = """
-UPDATE past_subtree SET acl = '' WHERE source = 'changes' AND path IN (
+_MARK_UNCERTAIN_ACLS = """
+UPDATE past_subtree SET uncertain_acl = acl, acl = '' WHERE source = 'changes' AND path IN (
     SELECT replace(path(parent, name), '/', chr(1)) FROM changes
     WHERE zxid >= $zxid AND kind IN ('acl', 'deleted') AND sort_key(zxid, number) >= $first AND path_hash IN (
         SELECT path_hash FROM changes WHERE zxid >= $zxid AND kind = 'acl' AND NOT is_exact
@@ -176,12 +182,6 @@ QUALIFY coalesce(time_ms - lag(time_ms) OVER by_key NOT BETWEEN -{MAX_STEP_MS} A
 ORDER BY key DESC LIMIT 1
 """
 
-# Finds a deletion that would belong to the series, had a creation or an ACL change not come between them.
-_SELECT_PRECEDING_DELETION = f"""
-SELECT 1 FROM changes
-WHERE {IN_SUBTREE} AND kind = 'deleted' AND time_ms >= $since AND sort_key(zxid, number) < $first LIMIT 1
-"""
-
 # Matches the rows that `ReadChanges.excluded` omits. `in_range` matches all rows of one range.
 _IS_EXCLUDED = """
 {in_range} AND sort_key(zxid, number) NOT IN (
@@ -200,14 +200,12 @@ class _Moment(NamedTuple):
     first: Position
     last: Position
     is_incomplete: bool
-    follows_deletions: bool = False
 
 
 class ChangeReader:
     """Read changes, past subtrees and diffs.
 
-    `read_tree_and_changes`, `read_write_stats`, `read_sessions` and `read_missing_acls` use their own cursors, so
-    another thread may call them.
+    The methods that answer a `SlowRequest` use their own cursors, so another thread may call them.
     """
 
     def __init__(self, tables: ChangeTables, past_trees: PastTreeReader) -> None:
@@ -375,9 +373,7 @@ class ChangeReader:
             counters = dict(self._database.execute(query, [before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
             self._cached_subtree = {key: moment}
-            return PastSubtree(
-                znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete, moment.follows_deletions
-            )
+            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete)
 
     def _build_past_subtree(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
         moment = self._find_moment(path, before, horizon_zxid)
@@ -385,8 +381,30 @@ class ChangeReader:
         existing = lifetimes.select_existing(max(moment.first[0], horizon_zxid))
         values |= {"first": to_key(moment.first), "last": to_key(moment.last), "horizon": horizon_zxid or -1}
         self._database.execute(_CREATE_PAST_SUBTREE.format(where=where, existing=existing), values)
-        self._database.execute(_FORGET_DOUBTFUL_ACLS, {"zxid": moment.first[0], "first": values["first"]})
+        self._database.execute(_MARK_UNCERTAIN_ACLS, {"zxid": moment.first[0], "first": values["first"]})
         return moment
+
+    def read_moment(self, request: ReadMoment) -> PastMoment:
+        database = self._database
+        with translate_errors(), transaction(database):
+            before = request.before or moment_reader.find_archived_position(database, request.path, request.at_ms or 0)
+            if before is None:
+                return PastMoment(None)
+            moment = self._find_moment(request.path, before, query_int(database, "FROM pruned"))
+            time_ms, gaps = moment_reader.date_change(database, moment.first)
+            if moment.last != moment.first:
+                gaps = sorted({*gaps, *moment_reader.date_change(database, moment.last)[1]})
+            if request.at_ms is not None:
+                return PastMoment(moment.first, request.at_ms, [gap for gap in gaps if gap[0] < request.at_ms < gap[1]])
+            return PastMoment(moment.first, time_ms, gaps)
+
+    def read_undoable(self, request: ReadUndoable) -> UndoableChanges:
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
+            return moment_reader.read_undoable(database, request)
+
+    def read_deleted_values(self, request: ReadDeletedValues) -> DeletedValues:
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
+            return moment_reader.read_deleted_values(database, request)
 
     def read_reach(self, request: ReadReach) -> Reach:
         """Return how far back the history reaches."""
@@ -459,7 +477,7 @@ class ChangeReader:
                     WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind IN ('created', 'data')"""
                 for path, position, *write in self._database.execute(query).fetchall():
                     writes[source, path.replace("/", "\1"), position] = write
-            for path, _, position, kind, owner, acl, ttl, source in batch:
+            for path, _, position, kind, owner, acl, ttl, uncertain_acl, source in batch:
                 # Retention may have removed the row or its value since the table was built.
                 missing: MissingValue
                 version, data, size, missing, mtime_ms = writes.get(
@@ -480,6 +498,7 @@ class ChangeReader:
                     data=value,
                     missing=missing,
                     mtime_ms=mtime_ms,
+                    uncertain_acl=uncertain_acl,
                 )
 
     def read_differences(self, request: ReadDifferences) -> Differences:
@@ -534,8 +553,9 @@ class ChangeReader:
         """Go back to the start of the recursive delete of ``path``, if the change at ``before`` deleted it."""
         zxid, number = before
         horizon = (horizon_zxid, GAP_NUMBER) if horizon_zxid else (-1, 0)
+        # The number 0 stands for the whole transaction.
         query = f"""SELECT min(number) FROM {_ARCHIVED_CHANGES if before < horizon else "changes"}
-            WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND number >= {number:d}"""
+            WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND {number:d} IN (0, number)"""
         ((root_number,),) = self._database.execute(query, bind_path(path)).fetchall()
         if root_number is None:
             return _Moment(before, before, is_incomplete=before < horizon)
@@ -551,9 +571,7 @@ class ChangeReader:
         )
         if before < first:  # The transaction did more than delete, so show the tree before all of it.
             first = last = before
-        values = bind_path(path) | {"first": to_key(first), "since": first_ms - MAX_DELETION_PAUSE_MS}
-        follows_deletions = bool(self._database.execute(_SELECT_PRECEDING_DELETION, values).fetchall())
-        return _Moment(first, last, first < horizon or is_cut_off, follows_deletions)
+        return _Moment(first, last, first < horizon or is_cut_off)
 
     def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
         """Aggregate the writes in a time range by subtree."""
@@ -585,4 +603,4 @@ def _extract_diff_state(record: tuple[Any, ...], state_columns: tuple[Any, ...])
     sort_key, kind, *attributes = state_columns
     if kind == "deleted":
         return None
-    return (path, parent_hash, sort_key, *attributes, "changes")
+    return (path, parent_hash, sort_key, *attributes, "", "changes")

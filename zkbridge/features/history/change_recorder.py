@@ -565,6 +565,21 @@ class ChangeRecorder:
         assert isinstance(response, PastSubtree)
         return response
 
+    async def read_moment(self, request: messages.ReadMoment) -> messages.PastMoment:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.PastMoment)
+        return response
+
+    async def read_undoable(self, request: messages.ReadUndoable) -> messages.UndoableChanges:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.UndoableChanges)
+        return response
+
+    async def read_deleted_values(self, request: messages.ReadDeletedValues) -> messages.DeletedValues:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.DeletedValues)
+        return response
+
     async def read_latest(self, paths: Collection[Path], value_paths: Collection[Path]) -> dict[Path, RecordedState]:
         """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
         response = await self._query(

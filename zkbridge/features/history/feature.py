@@ -20,6 +20,7 @@ from zkbridge.features.history.change_recorder import ChangeRecorder
 from zkbridge.features.history.frame_recorder import FrameRecorder
 from zkbridge.features.history.markers import MarkerCollector
 from zkbridge.features.history.messages import ReadReach
+from zkbridge.features.history.moments import MomentCommands
 from zkbridge.features.history.point_in_time import PointInTimeCommands
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
 from zkbridge.features.history.session_activity import SessionActivityCommands
@@ -157,6 +158,7 @@ class HistoryFeature:
         access = ValueAccess(history, hidden, partial(self._recheck_acls, connection), connection.session.deadline)
         for commands in (
             HistoryCommands(history, access),
+            MomentCommands(history, access, tree),
             PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),
             TreePlaybackCommands(history, access, applications.create_detector, applications.get_session_name),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),

@@ -320,6 +320,31 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     include_archive: bool = False
 
 
+class ReadMoment(msgspec.Struct, frozen=True, tag=True):
+    """Find out which moment `ReadSubtree` shows for ``before``, or else for a time in the archive."""
+
+    path: Path
+    before: Position | None
+    at_ms: int | None = None
+
+
+class ReadUndoable(msgspec.Struct, frozen=True, tag=True):
+    """Read the deletions, overwrites and ACL changes in a subtree, apart from routine ones, newest first."""
+
+    path: Path
+    since_ms: int = 0
+    before: Position = LAST_POSITION
+
+
+class ReadDeletedValues(msgspec.Struct, frozen=True, tag=True):
+    """Read the deleted versions that undoing the recursive delete at ``first`` would not bring back."""
+
+    path: Path
+    first: Position
+    since_ms: int
+    before: Position = LAST_POSITION
+
+
 class ReadReach(msgspec.Struct, frozen=True, tag=True):
     """Find out how far back the history reaches."""
 
@@ -461,12 +486,15 @@ Request = (
     | ReadTreeAndChanges
     | ReadAccess
     | ReadReach
+    | ReadMoment
+    | ReadUndoable
+    | ReadDeletedValues
 )
 
 WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues | FillAcls
 
 # Requests that scan all rows in a time range, which can take seconds.
-SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges | ReadMissingAcls
+SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges | ReadMissingAcls | ReadUndoable | ReadDeletedValues
 
 
 class Done(msgspec.Struct, frozen=True, tag=True):
@@ -555,6 +583,8 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     number: int = 0
     # The time of the last write; 0 if unknown.
     mtime_ms: int = 0
+    # If `acl` is unknown only because it was replaced at an uncertain time, the recorded one.
+    uncertain_acl: str = ""
 
     @property
     def location(self) -> Location:
@@ -571,8 +601,40 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     has_more: bool
     # Whether that position may precede the horizon, so that znodes may be missing.
     is_incomplete: bool = False
-    # See `zkbridge.protocol.history.PastSubtreePage`.
-    follows_deletions: bool = False
+
+
+class PastMoment(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadMoment`. ``first`` is `PastSubtree.before`, or None if the time is not in the archive."""
+
+    first: Position | None
+    time_ms: int = 0
+    gaps: list[tuple[int, int]] = []
+
+
+class UndoableChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    path: Path
+    position: Position
+    time_ms: int
+    kind: Literal["data", "deleted", "acl"]
+    # If the change is known only as the end of an archived version, the start of that version.
+    archived_write: Position | None
+
+
+class UndoableChanges(msgspec.Struct, frozen=True, tag=True):
+    changes: list[UndoableChange]
+    is_truncated: bool
+
+
+class DeletedValue(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    path: Path
+    write: Position
+    # The write that would be restored instead, if it is known to have the same value.
+    equal_write: Position | None
+
+
+class DeletedValues(msgspec.Struct, frozen=True, tag=True):
+    values: list[DeletedValue]
+    is_truncated: bool
 
 
 class LatestStates(msgspec.Struct, frozen=True, tag=True):
@@ -781,13 +843,16 @@ Response = (
     | TreeAndChanges
     | AccessList
     | Reach
+    | PastMoment
+    | UndoableChanges
+    | DeletedValues
     | MissingAcls
     | MissingAclsOf
     | Failed
     | QueryFailed
 )
 
-SlowResponse = WriteStats | SessionList | TreeAndChanges | MissingAcls
+SlowResponse = WriteStats | SessionList | TreeAndChanges | MissingAcls | UndoableChanges | DeletedValues
 
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)

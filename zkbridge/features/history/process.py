@@ -237,7 +237,25 @@ def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
             store.writer.fill_values(rows)
 
 
+def _handle_slow_read(store: ChangeStore, request: messages.SlowRequest) -> messages.Response:
+    match request:
+        case ReadWriteStats():
+            return store.reader.read_write_stats(request)
+        case ReadSessions():
+            return store.reader.read_sessions(request)
+        case ReadTreeAndChanges():
+            return store.reader.read_tree_and_changes(request)
+        case ReadMissingAcls():
+            return store.reader.read_missing_acls(request)
+        case messages.ReadUndoable():
+            return store.reader.read_undoable(request)
+        case messages.ReadDeletedValues():
+            return store.reader.read_deleted_values(request)
+
+
 def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Response:
+    if isinstance(request, messages.SlowRequest):
+        return _handle_slow_read(store, request)
     match request:
         case ReadRowsToBackfill():
             return store.writer.read_rows_to_backfill()
@@ -245,14 +263,14 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return store.writer.read_last_writes(paths)
         case messages.ReadUnreadableWrites(after):
             return store.writer.read_unreadable_writes(after)
-        case ReadMissingAcls():
-            return store.reader.read_missing_acls(request)
         case ReadMissingAclsOf():
             return store.reader.read_missing_acls_of(request)
         case ReadChanges():
             return store.reader.read(request)
         case ReadSubtree():
             return store.reader.read_subtree(request)
+        case messages.ReadMoment():
+            return store.reader.read_moment(request)
         case ReadLatestStates():
             return store.reader.read_latest(request)
         case ReadDirectory():
@@ -261,12 +279,6 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return store.reader.read_log(request)
         case ReadDifferences():
             return store.reader.read_differences(request)
-        case ReadWriteStats():
-            return store.reader.read_write_stats(request)
-        case ReadSessions():
-            return store.reader.read_sessions(request)
-        case ReadTreeAndChanges():
-            return store.reader.read_tree_and_changes(request)
         case ReadAccess():
             return store.reader.read_access(request)
         case ReadReach():

@@ -94,13 +94,16 @@ class ValueAccess:
         self._recheck = recheck
         self._deadline = deadline
 
-    async def check(self, request: ReadValues, writes: Sequence[Location], timeout_seconds: float) -> CheckedValues:
-        """Check the values of ``writes``. The servers are asked first, because no watch reports an ACL change."""
+    async def recheck(self, paths: Collection[Path], timeout_seconds: float) -> bool:
         try:
             async with self._deadline(timeout_seconds):
-                is_live = not writes or await self._recheck({path for path, _ in writes})
+                return await self._recheck(paths)
         except TimeoutError:
-            is_live = False
+            return False
+
+    async def check(self, request: ReadValues, writes: Sequence[Location], timeout_seconds: float) -> CheckedValues:
+        """Check the values of ``writes``. The servers are asked first, because no watch reports an ACL change."""
+        is_live = not writes or await self.recheck({path for path, _ in writes}, timeout_seconds)
         restricted = await self._history.find_restricted(writes)
         return CheckedValues(self.hidden, restricted, request.include_restricted, is_live)
 
@@ -117,7 +120,7 @@ class HistoryCommands:
         dispatcher.register(calls.HISTORY_DIFF, self.differences)
 
     async def read(self, request: ReadHistory) -> History:
-        _validate_recorded_path(request.path)
+        validate_recorded_path(request.path)
         first_ms, last_ms = (int(min(max(ms, 0.0), 1e15)) for ms in (request.since, request.until))
         query = ReadChanges(
             path=request.path,
@@ -160,7 +163,7 @@ class HistoryCommands:
         )
 
     async def subtree(self, request: ReadPastSubtree) -> PastSubtreePage:
-        _validate_recorded_path(request.path)
+        validate_recorded_path(request.path)
         before = await find_before(self._history, request.before)
         if before is None:
             raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
@@ -176,17 +179,29 @@ class HistoryCommands:
         znodes = [znode for znode in result.znodes if not self._hidden.hides(znode.path)]
         values = await self._check_values(request, znodes)
         entries = [self._build_entry(znode, values) for znode in znodes]
+        uncertain_acls = {
+            znode.path: msgspec.json.decode(znode.uncertain_acl, type=list[AclEntry])
+            for znode, entry in zip(znodes, entries, strict=True)
+            if znode.uncertain_acl
+            and not (result.is_incomplete or entry.unreadable or znode.location in values.restricted)
+        }
+        missed_writes = [
+            (znode.zxid, znode.number)
+            for znode, entry in zip(znodes, entries, strict=True)
+            if entry.missing_reason in ("overwritten", "dropped") and znode.version and znode.kind != "ephemeral"
+        ]
         return PastSubtreePage(
             entries,
             format_position(*result.before),
             result.znodes[-1].path if result.has_more else "",
             is_incomplete=result.is_incomplete,
-            follows_deletions=result.follows_deletions,
+            uncertain_acls=uncertain_acls,
+            before_missed_write=format_position(*min(result.before, *missed_writes)) if missed_writes else "",
             restricted=values.restricted_paths,
         )
 
     async def differences(self, request: protocol.ReadDiff) -> DiffPage:
-        _validate_recorded_path(request.path)
+        validate_recorded_path(request.path)
         if not 0 <= request.since <= request.until <= 1e15:
             raise CommandError("bad-request", "The start time must be before the end time.")
         query = ReadDifferences(request.path, int(request.since), int(request.until), request.after)
@@ -270,7 +285,7 @@ def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
     )
 
 
-def _validate_recorded_path(path: Path) -> None:
+def validate_recorded_path(path: Path) -> None:
     validate_path(path)
     if not is_recordable(path):
         raise CommandError("too-large", f"The history omits paths of more than {MAX_RECORDED_PATH_BYTES:,} bytes.")

@@ -7,7 +7,7 @@ unreadable.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import AsyncGenerator, Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -30,6 +30,8 @@ from zkbridge.model.znode import join, pack, unpack
 from zkbridge.protocol.base import Path
 
 MAX_EXCLUDED_RANGES = 8
+
+ACCESS_BATCH_ROWS = 5_000
 
 
 class VisibleHistory:
@@ -124,6 +126,31 @@ class VisibleHistory:
         (access,) = await self._read_access([(query.path, LAST_POSITION)])
         return result if access.shows_name else replace(result, writes=0, unattributed_writes=0, sessions=[])
 
+    async def read_moment(self, query: messages.ReadMoment) -> messages.PastMoment:
+        return await self._recorder.read_moment(query)
+
+    async def iterate_undoable(self, query: messages.ReadUndoable) -> AsyncGenerator[messages.UndoableChanges]:
+        """Yield the result in parts, because checking all of it can take seconds."""
+        result = await self._recorder.read_undoable(query)
+        for offset in range(0, len(result.changes), ACCESS_BATCH_ROWS):
+            changes = result.changes[offset : offset + ACCESS_BATCH_ROWS]
+            access = await self._read_access((each.path, each.archived_write or each.position) for each in changes)
+            pairs = zip(changes, access, strict=True)
+            yield replace(result, changes=[change for change, decision in pairs if _is_listed(change.kind, decision)])
+
+    async def are_deleted_values_equal(self, query: messages.ReadDeletedValues) -> bool:
+        """Return whether each visible znode would get an equal value. Withheld values never count as equal."""
+        result = await self._recorder.read_deleted_values(query)
+        for offset in range(0, len(result.values), ACCESS_BATCH_ROWS):
+            values = result.values[offset : offset + ACCESS_BATCH_ROWS]
+            deleted = await self._read_access((value.path, value.write) for value in values)
+            restored = await self._read_access((value.path, value.equal_write or value.write) for value in values)
+            for value, old, new in zip(values, deleted, restored, strict=True):
+                is_comparable = all(side.shows_value and not side.is_restricted for side in (old, new))
+                if old.shows_name and not (is_comparable and value.equal_write):
+                    return False
+        return not result.is_truncated
+
     async def find_restricted(self, writes: Sequence[Location]) -> set[Location]:
         """Return the writes whose values are for admins only."""
         access = await self._read_access(writes)
@@ -169,13 +196,12 @@ def locate_write(path: Path, zxid: int) -> Location:
     return path, (zxid, GAP_NUMBER - 1)
 
 
+def _is_listed(kind: str, access: PastAccess) -> bool:
+    return {"gap": True, "acl": access.unlisted is None, "deleted": access.shows_name}.get(kind, access.shows_value)
+
+
 def _filter_row(row: Row, access: PastAccess) -> Row | None:
-    is_visible = {
-        "gap": True,
-        "acl": access.unlisted is None,
-        "deleted": access.shows_name,
-    }.get(row.kind, access.shows_value)
-    return (row if access.shows_acl else replace(row, acl="")) if is_visible else None
+    return (row if access.shows_acl else replace(row, acl="")) if _is_listed(row.kind, access) else None
 
 
 def _filter_tree_row(row: Row, access: PastAccess) -> Row | None:
@@ -189,4 +215,4 @@ def _filter_tree_row(row: Row, access: PastAccess) -> Row | None:
 def _filter_znode(znode: PastZnode, access: PastAccess) -> PastZnode | None:
     if not access.shows_value:
         znode = replace(znode, data=None, missing="was-unreadable")
-    return (znode if access.shows_acl else replace(znode, acl="")) if access.shows_name else None
+    return (znode if access.shows_acl else replace(znode, acl="", uncertain_acl="")) if access.shows_name else None

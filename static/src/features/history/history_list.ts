@@ -85,11 +85,11 @@ function renderRevertButton(host: HistoryHost, change: RecordedChange): Template
   return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
 }
 
-/** Renders a button that opens the restore dialog. Ephemeral znodes cannot be restored, so they get none. */
-export function renderRestoreButton(host: HistoryHost, deletion: RecordedChange): TemplateResult | typeof nothing {
-  const restore = host.services.znodeActions.getRestoreAction(host.path, deletion.id);
-  if (!restore || getLiveZnode(host)?.exists || host.znode?.kind === "ephemeral") return nothing;
-  return renderButton(host, "Restore", restore);
+/** Renders a button that restores the host's subtree to just before a change. Ephemeral znodes get none. */
+export function renderRestoreButton(host: HistoryHost, change: RecordedChange | null): TemplateResult | typeof nothing {
+  const restore = host.services.znodeActions.getRestoreAction(host.path, change?.id);
+  if (!restore || host.znode?.kind === "ephemeral") return nothing;
+  return renderButton(host, change ? "Restore to before this" : "Restore", restore);
 }
 
 /** Returns the znode's current state. During playback, the host's `znode` is a past state, so the store is asked. */
@@ -131,22 +131,26 @@ export class HistoryList {
       ${this.history.hasOlder ? olderButton : nothing}`;
   }
 
-  private renderGroup(group: HistoryGroup): TemplateResult | string {
-    if (group[0].change.kind === "gap") return this.describeGaps(group);
+  private renderGroup(group: HistoryGroup): TemplateResult {
+    const oldest = group.at(-1)!.change;
+    if (oldest.kind === "gap") {
+      return html`${this.describeGaps(group)}
+        <div class="history-actions">${oldest.from ? renderRestoreButton(this.host, oldest) : nothing}</div>`;
+    }
     return group.length > 1 ? this.renderDeletions(group) : this.renderEntry(group[0]);
   }
 
   private renderEntry(entry: HistoryEntry): TemplateResult {
     const { change } = entry;
-    const { kind, path, writes: writeCount } = change;
+    const { path, writes: writeCount } = change;
     const isDescendant = path !== this.host.path;
     const writesNote = writeCount > 1 ? ` ${pluralize(writeCount, "write")}; only the last value was recorded.` : "";
-    const renderUndoButton = kind === "deleted" ? renderRestoreButton : renderRevertButton;
-    const undoButton = isDescendant ? nothing : renderUndoButton(this.host, change);
+    const revertButton = isDescendant ? nothing : renderRevertButton(this.host, change);
     return html`<h3>${formatTitle(change)} ${this.renderTime(change)}</h3>
       ${isDescendant ? html`<p class="history-path">${this.renderPathLink(path)}</p>` : nothing}
       <p class="history-author">${renderChangeAuthor(this.host, change) ?? UNKNOWN_AUTHOR}${writesNote}</p>
-      ${this.renderValue(entry)} ${renderAcl(change)} ${undoButton}`;
+      ${this.renderValue(entry)} ${renderAcl(change)}
+      <div class="history-actions">${revertButton} ${renderRestoreButton(this.host, change)}</div>`;
   }
 
   /** Describes periods that were not recorded. A gap without a start is the time before the history began. */
@@ -190,11 +194,14 @@ export class HistoryList {
     // If the group reaches the end of the loaded entries, more of its deletions may be on the next page.
     const mayContinue = this.history.hasOlder && oldest === this.history.entries?.at(-1)?.change;
     const ownDeletion = changes.find(({ path }) => path === this.host.path);
+    // The deletion of the root stands for its whole recursive delete.
+    const first = mayContinue ? (ownDeletion ?? oldest) : oldest;
     return html`<h3>
         ${mayContinue ? "At least " : ""}${pluralize(changes.length, "znode")} deleted<span>${times}</span>
       </h3>
       <p class="history-author">${renderChangeAuthor(this.host, newest) ?? UNKNOWN_AUTHOR}</p>
-      ${this.renderDeletedPaths(changes)} ${ownDeletion ? renderRestoreButton(this.host, ownDeletion) : nothing}`;
+      ${this.renderDeletedPaths(changes)}
+      <div class="history-actions">${renderRestoreButton(this.host, first)}</div>`;
   }
 
   private renderDeletedPaths(changes: readonly RecordedChange[]): TemplateResult | TemplateResult[] {
@@ -202,7 +209,10 @@ export class HistoryList {
     const isExpanded = changes.some(({ id }) => this.expandedIds.has(id));
     if (isExpanded) {
       return changes.map(
-        (change) => html`<p class="history-path">${this.renderPathLink(change.path)} ${this.renderTime(change)}</p>`,
+        (change) =>
+          html`<p class="history-path">
+            ${this.renderPathLink(change.path)} ${this.renderTime(change)} ${renderRestoreButton(this.host, change)}
+          </p>`,
       );
     }
     const { id, path } = changes[0]!;

@@ -133,7 +133,7 @@ export class DeletionNotice extends AppComponent {
         <b>Deleted ${time}</b>${author ? html` by ${author}` : nothing}.
         ${deletion && !author ? UNKNOWN_AUTHOR : nothing} Showing its last value.
       </p>
-      ${deletion ? renderRestoreButton(this, deletion) : nothing}
+      ${deletion ? renderRestoreButton(this, this.view.playback ? deletion : null) : nothing}
     </div>`;
   }
 }

@@ -49,6 +49,7 @@ const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; applied
   extra: { sign: "·", label: "only at the destination" },
   keep: { sign: "=", label: "kept" },
   skip: { sign: "·", label: "skipped" },
+  "unknown-acl": { sign: "?", label: "with the same data and an unknown ACL" },
   same: { sign: "=", label: "identical" },
 };
 
@@ -71,6 +72,7 @@ const DETAIL_LABELS: Record<string, string> = {
   "parent-acl-changed": "inherited ACL changed",
   // The reasons why a znode is not copied or not deleted.
   ephemeral: "is ephemeral",
+  excluded: "left out",
   children: "has children",
   "dot-file": "dot file",
   "unsafe-name": "not a valid file name",

@@ -47,9 +47,9 @@ export function isRename({ kind, path, parameters: { to } }: Job): boolean {
   return kind === "subtree.move" && typeof to === "string" && parentOf(to) === parentOf(path);
 }
 
-/** A restore is an import from the history. Its `before` parameter identifies the deletion that it undoes. */
+/** A restore is an import from the history. Its `before` parameter identifies the first change that it undoes. */
 function isRestore(job: Job): boolean {
-  return Boolean(job.parameters["before"]);
+  return "before" in job.parameters;
 }
 
 function isFilteredDelete(job: Job): boolean {

@@ -1,39 +1,53 @@
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { Difference, Job, JobResponse, Report } from "../../api/endpoints";
-import { formatHistoryReach } from "../../format/history_reach";
-import { renderZnodePath } from "../../format/names";
+import type { Burst, Difference, Job, JobResponse, Report } from "../../api/endpoints";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
 import { formatList } from "../../format/text";
+import { fromInputValue } from "../../format/time_zone";
+import { formatTimeAgo } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
 import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import type { ErrorInfo } from "../../live/protocol";
+import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
+import { type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/topic_controller";
+import { resolveDifferencePath } from "./comparison";
 import { type JobPhase, needsAclChoice, WriteOptions } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { renderCounterWarning, renderWriteWarnings } from "./job_summary";
+import { getJobError, renderCounterWarning, renderWriteWarnings } from "./job_summary";
 
 /** The labels of the reasons for which a znode cannot be restored, by their code. */
 const SKIP_REASONS: Record<string, string> = {
   ephemeral: "ephemeral",
   unreadable: "unreadable",
+  excluded: "left out",
   ...MISSING_VALUE_LABELS,
 };
 
-const NOT_RECORDED: ErrorInfo = {
-  code: "not-recorded",
-  message: "This deletion is not in the history.",
-  hint: "It may not have been recorded yet. Try again in a few seconds.",
-};
+type UncertainAcls = "fail" | "apply" | "ignore";
+
+const UNCERTAIN_ACL_CHOICES: readonly Choice<UncertainAcls>[] = [
+  { value: "apply", label: "apply", description: "Restore these ACLs, although they may predate a secret." },
+  { value: "ignore", label: "ignore", description: "Treat them as unknown. Existing znodes keep their current ACL." },
+];
+
+/** The field names are those of the API. Without `before` and `at`, only a clean deletion is undone. */
+interface RestoreChoices {
+  before?: string;
+  at?: number | null;
+  exclude?: string[];
+  uncertain_acls?: UncertainAcls;
+}
 
 const WARNING_TONE = "unknown";
 
 /**
- * Restores a deleted subtree from the history. Whenever the options change, a dry run previews the result. Its report
+ * Restores a subtree to just before a change. Whenever the options change, a dry run previews the result. Its report
  * counts the znodes by outcome, such as "create", "overwrite" or "conflict".
  */
 @customElement("zs-restore-dialog")
@@ -41,42 +55,65 @@ export class RestoreDialog extends Dialog {
   readonly kind = "restore";
 
   @state() private areOptionsOpen = false;
+  @state() private choices: RestoreChoices;
+  /** The bursts stay listed after one has been chosen. */
+  @state() private bursts: readonly Burst[] = [];
+  @state() private enteredTime = "";
 
   /** `parent.exists` is null while the parent is loading. */
   private readonly parent = new ZnodeSubscription(this, () => parentOf(this.path));
   private readonly writeOptions = new WriteOptions(this);
   private readonly preview = new Task(this, {
-    args: () => [this.parent.exists, this.writeOptions.values] as const,
+    args: () => [this.parent.exists, this.writeOptions.values, this.choices] as const,
     task: ([parentExists]) => (parentExists ? this.runDryRun() : initialState),
     onComplete: ({ job, error }) => {
       const report = job?.report;
       if (job) this.writeOptions.review(job);
-      this.form.setError(error);
+      if (report?.bursts) this.bursts = report.bursts;
+      this.form.setError(report?.bursts ? null : error);
       // The user resolves a conflict by choosing, in the options, how to handle existing znodes.
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
     },
   });
   private readonly form: FormController<JobResponse> = new FormController(this, {
     describe: () => `Restore ${truncateName(this.path)}`,
-    isValid: () => this.writeCount > 0 && !this.report?.counts["conflict"] && !needsAclChoice(this.dryRun!),
+    isValid: () =>
+      this.writeCount > 0 &&
+      !this.report?.counts["conflict"] &&
+      !needsAclChoice(this.dryRun!) &&
+      !this.hasUndecidedAcls &&
+      !this.hasUnusedTime,
     send: () => this.services.jobs.start("/api/jobs/restore", this.buildRequest({ dry_run_id: this.dryRun!.id })),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
   });
 
-  /** `changeId` identifies the deletion to undo. The default, "", selects the latest deletion. */
   constructor(
     private readonly path: string,
-    private changeId = "",
+    choices: RestoreChoices = {},
   ) {
     super();
+    this.choices = choices;
+  }
+
+  /** Even a dry run that has failed can offer other moments. */
+  private get latestJob(): Job | null {
+    return this.preview.status === TaskStatus.COMPLETE ? (this.preview.value?.job ?? null) : null;
+  }
+
+  private get dryRun(): Job | null {
+    return this.latestJob?.state === "done" ? this.latestJob : null;
   }
 
   private get report(): Report | null {
     return this.dryRun?.report ?? null;
   }
 
-  private get dryRun(): Job | null {
-    return this.preview.status === TaskStatus.COMPLETE ? (this.preview.value?.job ?? null) : null;
+  private get hasUndecidedAcls(): boolean {
+    return Boolean(this.report?.uncertain_acls) && !this.choices.uncertain_acls;
+  }
+
+  private get hasUnusedTime(): boolean {
+    return this.enteredTime !== "" && fromInputValue(this.enteredTime) !== this.choices.at;
   }
 
   private get writeCount(): number {
@@ -95,9 +132,9 @@ export class RestoreDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { dryRun, report, writeCount } = this;
-    const fields = html`${pathHeading("Restore", this.path)} ${this.renderSummary()}
-      ${this.writeOptions.renderAclChoices()} ${renderCounterWarning(report)}
-      ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
+    const fields = html`${pathHeading("Restore", this.path)} ${this.renderMomentFields()} ${this.renderMoment()}
+      ${this.renderSummary()} ${this.renderUncertainAcls()} ${this.writeOptions.renderAclChoices()}
+      ${renderCounterWarning(report)} ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
       <details ?open=${this.areOptionsOpen}>
         <summary>Options</summary>
         ${this.writeOptions.renderAll()}
@@ -112,9 +149,83 @@ export class RestoreDialog extends Dialog {
   }
 
   private readonly getFollowUps = (job: Job): FollowUp[] => {
-    const review = (): void => this.services.dialogs.open(new RestoreDialog(this.path, this.changeId));
-    return job.report?.counts["conflict"] ? [{ label: "Review again…", variant: "quiet", onClick: review }] : [];
+    if (job.state === "done") return [];
+    const { exclude = [] } = this.choices;
+    const conflicts = (job.report?.differences ?? [])
+      .filter(({ status }) => status === "conflict")
+      .flatMap((difference) => resolveDifferencePath(job, difference) ?? []);
+    const review = (excluded: string[]): void => {
+      const moment = job.report?.moment ? { before: job.report.moment.before, at: null } : {};
+      const dialog = new RestoreDialog(this.path, { ...this.choices, ...moment, exclude: excluded });
+      dialog.writeOptions.set(this.writeOptions.values);
+      this.services.dialogs.open(dialog);
+    };
+    const again: FollowUp = { label: "Review again…", variant: "quiet", onClick: () => review(exclude) };
+    if (!conflicts.length) return [again];
+    const label = `Leave out ${pluralize(conflicts.length, "znode")}…`;
+    return [again, { label, variant: "main", onClick: () => review([...exclude, ...conflicts]) }];
   };
+
+  /** Another moment has other ACLs, so the choice about them is dropped. */
+  private chooseMoment(moment: { before: string } | { at: number }): void {
+    this.choices = { exclude: this.choices.exclude ?? [], ...moment };
+    if ("before" in moment) this.enteredTime = "";
+  }
+
+  private formatTime(timeMs: number): string {
+    const { serverNow } = this.view;
+    return `${formatExactTime(timeMs, serverNow)} (${formatTimeAgo(serverNow - timeMs)})`;
+  }
+
+  private renderMomentFields(): TemplateResult {
+    const options = this.bursts.map((burst) => ({
+      value: burst.before,
+      label: this.formatTime(burst.at),
+      description: formatBurst(burst),
+    }));
+    const bursts = radioGroup("burst", "Restore to just before", this.choices.before ?? "", options, (before) =>
+      this.chooseMoment({ before }),
+    );
+    const at = fromInputValue(this.enteredTime);
+    const time = textField({
+      label: "Time",
+      type: "datetime-local",
+      value: this.enteredTime,
+      hint: this.hasUnusedTime
+        ? renderLink("Preview this time", () => this.chooseMoment({ at }))
+        : "To restore to another moment.",
+      onInput: (value) => (this.enteredTime = value),
+    });
+    return html`${options.length ? bursts : nothing} ${time}`;
+  }
+
+  private renderMoment(): TemplateResult | typeof nothing {
+    const { moment, before_missed_write: beforeMissedWrite } = this.latestJob?.report ?? {};
+    if (!moment) return nothing;
+    const { at, gaps = [], burst } = moment;
+    const offer = (text: string, label: string, before: string) =>
+      note(WARNING_TONE, html`${text} ${renderLink(label, () => this.chooseMoment({ before }))}`);
+    const notes = gaps.map((gap) => {
+      const period = gap.map((timeMs) => formatExactTime(Number(timeMs), this.view.serverNow)).join(" to ");
+      return note(WARNING_TONE, `The state may have changed unseen in the gap from ${period}.`);
+    });
+    if (burst) {
+      const text = `This keeps the earlier part of a burst: ${formatBurst(burst)} since ${this.formatTime(burst.at)}.`;
+      notes.push(offer(text, "Undo the whole burst", burst.before));
+    }
+    if (beforeMissedWrite) notes.push(offer("A value was missed.", "Go back to before that write", beforeMissedWrite));
+    return html`<p>This restores the state of <b>${this.formatTime(at)}</b>. Newer znodes stay.</p>
+      ${notes}`;
+  }
+
+  private renderUncertainAcls(): TemplateResult | typeof nothing {
+    const sentences = this.report?.uncertain_acls ?? [];
+    const { uncertain_acls: selected = "fail" } = this.choices;
+    if (!sentences.length && selected === "fail") return nothing;
+    const choose = (choice: UncertainAcls) => (this.choices = { ...this.choices, uncertain_acls: choice });
+    return html`${radioGroup("uncertain-acls", "ACLs that were replaced at an unknown time", selected, UNCERTAIN_ACL_CHOICES, choose)}
+    ${sentences.map((sentence) => html`<p class="field-message report-acl">${escapeInvisible(sentence)}</p>`)}`;
+  }
 
   private renderSummary(): TemplateResult | typeof nothing {
     if (this.isParentMissing) return this.renderMissingParent();
@@ -137,25 +248,25 @@ export class RestoreDialog extends Dialog {
   }
 
   private async runDryRun(): Promise<{ job: Job | null; error: ErrorInfo | null }> {
-    if (!this.changeId) {
-      // Look up the latest deletion. Later dry runs and the restore itself reuse its ID.
-      const { ok, value, error } = await this.services.api.request("GET", "/api/history", {
-        query: { path: this.path, kind: "deleted", latest: true, limit: 1 },
-      });
-      if (!ok) return { job: null, error };
-      this.changeId = value[0]?.id ?? "";
-    }
-    if (!this.changeId) {
-      const reach = formatHistoryReach(this.view.status?.history, this.view.serverNow);
-      return { job: null, error: { ...NOT_RECORDED, hint: `${NOT_RECORDED.hint} ${reach}`.trim() } };
-    }
-    return this.services.jobs.run("/api/jobs/restore", this.buildRequest({ dry_run: true }));
+    const { jobs } = this.services;
+    const { ok, value, error } = await jobs.start("/api/jobs/restore", this.buildRequest({ dry_run: true }));
+    if (!ok) return { job: null, error };
+    const job = await jobs.waitFor(value.job.id);
+    return { job, error: getJobError(job) };
   }
 
   private buildRequest(phase: JobPhase) {
-    // The job restores the state just `before` the deletion.
-    return { body: { path: this.path, before: this.changeId, ...this.writeOptions.values, ...phase } };
+    return { body: { path: this.path, ...this.choices, ...this.writeOptions.values, ...phase } };
   }
+}
+
+function renderLink(label: string, onClick: () => void): TemplateResult {
+  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
+}
+
+function formatBurst({ deleted, overwritten, acls }: Burst): string {
+  const counts = Object.entries({ deletion: deleted, overwrite: overwritten, "ACL change": acls });
+  return formatList(counts.filter(([, count]) => count > 0).map(([noun, count]) => pluralize(count, noun)));
 }
 
 function renderPlan({ counts, differences }: Report, inherits: boolean): TemplateResult {
@@ -166,7 +277,7 @@ function renderPlan({ counts, differences }: Report, inherits: boolean): Templat
     `${pluralize(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with different content. ` +
     "Choose how to handle existing znodes.";
   return html`<p>
-      <b>${pluralize(create + noAcl, "znode")}</b> will be restored to the state before the deletion.
+      <b>${pluralize(create + noAcl, "znode")}</b> will be re-created.
       ${same > 0 ? `${pluralize(same, "znode")} ${same === 1 ? "is" : "are"} already identical.` : nothing}
       ${overwrite > 0 ? `${pluralize(overwrite, "znode")} will be overwritten.` : nothing}
       ${skip > 0 ? `${pluralize(skip, "znode")} will be skipped: ${formatList([...skipReasons])}.` : nothing}

@@ -178,6 +178,19 @@ const ACTIONS: readonly ZnodeAction[] = [
     describe: () => "Write files or a zip, with a diff first.",
   },
   {
+    id: "restore",
+    label: "Restore…",
+    icon: "i-undo",
+    effect: "changes",
+    key: "",
+    supportsMultiple: false,
+    // A restore reads the old data like an export, and writes it like an import.
+    isPermitted: (permissions, path) =>
+      permissions.allows("subtree.export", path) && permissions.allowsInSubtree("subtree.import", path),
+    getDisabledReason: rejectUnreadable,
+    describe: () => "To an earlier time, with a preview first.",
+  },
+  {
     id: "delete",
     label: "Delete…",
     icon: "i-x",

@@ -112,7 +112,9 @@ export class ZnodeActions extends Observable {
     // The store is frozen unless the view is live.
     if (!permissions.paths.canDoMoreThanRead || store.frozen) return [];
     // `editor.open` is null if the page has no data editor.
-    return permittedActions(permissions.paths, paths).filter(({ id }) => id !== "edit" || editor.open !== null);
+    return permittedActions(permissions.paths, paths)
+      .filter(({ id }) => id !== "edit" || editor.open !== null)
+      .filter(({ id }) => id !== "restore" || !store.latest("status")?.on_demand);
   }
 
   isAvailable(id: ZnodeActionId, path: string): boolean {
@@ -138,17 +140,15 @@ export class ZnodeActions extends Observable {
   }
 
   /**
-   * Returns a function that opens the dialog to restore a deleted znode, or undefined if the user cannot do that.
+   * Returns a function that opens the dialog to restore a subtree, or undefined if the user cannot do that.
    *
-   * `changeId` identifies the deletion, and defaults to the most recent one.
+   * `changeId` identifies the first change to undo. Without it, the dialog undoes a clean deletion, or else asks.
    */
   getRestoreAction(path: string, changeId = ""): (() => void) | undefined {
     const { permissions, dialogs, store } = this.services;
     if (store.latest("status")?.on_demand) return undefined;
-    // A restore reads the old data like an export, and writes it like an import.
-    if (!permissions.paths.allows("subtree.export", path)) return undefined;
-    if (!permissions.paths.allowsInSubtree("subtree.import", path)) return undefined;
-    return () => dialogs.open(new RestoreDialog(path, changeId));
+    if (!getZnodeAction("restore").isPermitted(permissions.paths, path)) return undefined;
+    return () => dialogs.open(new RestoreDialog(path, { before: changeId }));
   }
 
   /** Opens the action menu. Returns false if no action is available. */
@@ -229,6 +229,8 @@ export class ZnodeActions extends Observable {
         return new ExportDialog([path]);
       case "import":
         return new ImportDialog(path);
+      case "restore":
+        return new RestoreDialog(path);
       case "compare":
         return new DiffDialog(path);
       case "copy":

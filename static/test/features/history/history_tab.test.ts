@@ -14,10 +14,12 @@ it("lists each change with its author and a button to revert to it", async () =>
   const page = await mountHistory(changes, { path: PATH, exists: true });
   expect(page.texts(".history li")).toEqual([
     // This change has no Revert button, because its value has expired.
-    expect.stringMatching(/^Version 2.*session 0x7 from an unknown address This value was removed by .* limits\.$/),
+    expect.stringMatching(
+      /^Version 2.*session 0x7 from an unknown address This value was removed by .* limits\. Restore to before this…$/,
+    ),
     // "onetwo" is the text of a diff: the removed line "one", followed by the added line "two".
-    expect.stringMatching(/^Version 1.*anna onetwo Revert…$/),
-    expect.stringMatching(/^Created.*The author is unknown\. one Revert…$/),
+    expect.stringMatching(/^Version 1.*anna onetwo Revert… Restore to before this…$/),
+    expect.stringMatching(/^Created.*The author is unknown\. one Revert… Restore to before this…$/),
   ]);
   const edits: string[] = [];
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
@@ -74,7 +76,7 @@ it("groups consecutive deletions by one session", async () => {
   await page.click("Include descendants");
   // Session 0x7 deleted 40 children and then the znode itself. The deletion by session 0x6 is listed separately.
   expect(page.texts(".history li")).toEqual([
-    expect.stringMatching(/^41 znodes deleted.* session 0x7 .*\/config and 40 more Restore…$/),
+    expect.stringMatching(/^41 znodes deleted.* session 0x7 .*\/config and 40 more Restore to before this…$/),
     expect.stringMatching(/^Deleted.*\/config\/other.* session 0x6/),
     expect.stringMatching(/^Created/),
   ]);

@@ -1,4 +1,4 @@
-// Tests the "Restore…" button in the history of a deleted znode. PATH is /app/config, and /app is missing at first.
+// Tests the restore button in the history of a deleted znode. PATH is /app/config, and /app is missing at first.
 import { expect, it } from "vitest";
 import { waitFor } from "../../support/clock";
 import { createJob } from "../jobs/support";
@@ -25,7 +25,7 @@ async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
     requests.push(request);
     return { job: createJob({ id: `job-${requests.length}`, report: buildReport(request) }) };
   });
-  await page.click("Restore…");
+  await page.click("Restore to before this…");
   return { page, requests };
 }
 

@@ -1,29 +1,48 @@
 import { expect, it } from "vitest";
-import type { RequestHandler } from "../../../gallery/fake_api";
+import type { Report } from "../../../src/api/endpoints";
 import { RestoreDialog } from "../../../src/features/jobs";
-import { OperatorPage, respond } from "./support";
+import { fromInputValue } from "../../../src/format/time_zone";
+import { waitFor } from "../../support/clock";
+import { createJob, OperatorPage } from "./support";
 
-const NOT_RECORDED_MESSAGE = "This deletion is not in the history.";
+const MOMENT = { before: "9-0", at: 1_700_000_000_000 };
 
-/** Opens the dialog without a change ID, so that it looks up the latest deletion in the history. */
-async function openRestoreDialog(historyHandler: RequestHandler): Promise<OperatorPage> {
-  const page = await OperatorPage.create(historyHandler);
+async function openRestoreDialog(fields: Partial<Report>) {
+  const requests: unknown[] = [];
+  const report = { counts: { create: 1 }, differences: [], truncated: false, moment: MOMENT, ...fields };
+  const page = await OperatorPage.create(({ pathname, body }) =>
+    pathname === "/api/jobs/restore" ? { job: createJob({ id: `job-${requests.push(body)}`, report }) } : undefined,
+  );
   page.fakeTree.add("/parent");
   await page.open(new RestoreDialog("/parent/deleted"));
-  await page.settle();
-  return page;
+  await waitFor(() => expect(page.text()).toContain("This restores the state of"));
+  return { page, requests, canSubmit: () => !page.find<HTMLButtonElement>('[type="submit"]').disabled };
 }
 
-it("reports that the deletion is not recorded if the history is empty", async () => {
-  const page = await openRestoreDialog(respond("/api/history", []));
-  expect(page.text()).toContain(NOT_RECORDED_MESSAGE);
+it("names a gap, and offers the moment before a missed write", async () => {
+  const { page, requests } = await openRestoreDialog({
+    moment: { ...MOMENT, gaps: [[1, 2]] },
+    before_missed_write: "7-0",
+  });
+  expect(page.text()).toContain("changed unseen in the gap");
+  await page.click("Go back to before that write");
+  expect(requests.at(-1)).toMatchObject({ before: "7-0", dry_run: true });
 });
 
-it("shows the error if the history request fails", async () => {
-  const error = { code: "failed", message: "The database is unavailable.", hint: "" };
-  const page = await openRestoreDialog(({ pathname }) =>
-    pathname === "/api/history" ? [500, { problem: error }] : undefined,
-  );
-  expect(page.text()).toContain(error.message);
-  expect(page.text()).not.toContain(NOT_RECORDED_MESSAGE);
+it("does not restore while an entered time has not been previewed", async () => {
+  const { page, requests, canSubmit } = await openRestoreDialog({});
+  await page.fill("Time", "2023-01-02T03:04:05");
+  expect(canSubmit()).toBe(false);
+  await page.click("Preview this time");
+  expect(requests.at(-1)).toMatchObject({ at: fromInputValue("2023-01-02T03:04:05") });
+  await waitFor(() => expect(canSubmit()).toBe(true));
+});
+
+it("needs a choice about ACLs of uncertain time", async () => {
+  const { page, requests, canSubmit } = await openRestoreDialog({ uncertain_acls: ["/a had the ACL ip:10.0.0.1:r."] });
+  expect(page.text()).toContain("ip:10.0.0.1:r");
+  expect(canSubmit()).toBe(false);
+  page.find<HTMLInputElement>('[name="uncertain-acls"][value="apply"]').click();
+  await waitFor(() => expect(requests.at(-1)).toMatchObject({ uncertain_acls: "apply" }));
+  await waitFor(() => expect(canSubmit()).toBe(true));
 });

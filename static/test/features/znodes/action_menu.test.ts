@@ -2,7 +2,8 @@
 //
 // - Read-only: Copy path, Diff, View as another identity, Export.
 // - Create: Create child, Copy to, Import here.
-// - Modify: Edit ACL, Rename, Move to, Upload directory. "Edit data" appears only if the page has an editor.
+// - Modify: Edit ACL, Rename, Move to, Upload directory, Restore.
+//   "Edit data" appears only if the page has an editor.
 // - Delete: Delete, Delete by filter, Delete recursively.
 import { beforeEach, expect, test } from "vitest";
 import { mountAsOperator, target, ZnodeFixture } from "./fixture";
@@ -89,7 +90,7 @@ test("groups items by effect and describes each", async () => {
   const groups = [...page.root.querySelectorAll("[role=group]")].map(
     (group) => `${group.getAttribute("aria-label")}: ${group.querySelectorAll("[role=menuitem]").length}`,
   );
-  expect(groups).toEqual(["Read-only: 4", "Create: 3", "Modify: 4", "Delete: 3"]);
+  expect(groups).toEqual(["Read-only: 4", "Create: 3", "Modify: 5", "Delete: 3"]);
   for (const item of page.root.querySelectorAll("[role=menuitem] small")) expect(item.textContent).not.toBe("");
 });
 

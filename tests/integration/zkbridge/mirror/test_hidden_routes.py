@@ -178,7 +178,7 @@ class TokenClient:
 def normalize(text: str, path: str) -> str:
     """Remove timestamps and IDs from a response, and replace ``path`` with a placeholder."""
     text = re.sub(r"\d{4}-\d\d-\d\dT[\d:.]+(\+00:00|Z)|0x[0-9a-f]+", "…", text)
-    text = re.sub(r'"(id|dry_run_id|started_at|ended_at|expires_at|sha256|row|ticket)": ("[^"]*"|[\d.]+)', "…", text)
+    text = re.sub(r'"(id|dry_run_id|at|started_at|ended_at|expires_at|sha256|row|ticket)": ("[^"]*"|[\d.]+)', "…", text)
     text = text.replace(path, "/X").replace(quote(path, safe=""), "/X")
     return re.sub(rf"\b{path.rpartition('/')[2]}\b", "X", text)
 

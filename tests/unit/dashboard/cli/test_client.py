@@ -179,6 +179,26 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
     assert capsys.readouterr().err.count("Solr\\x1b owns it") == 1
 
 
+def test_interrupted_restore_prints_a_command_with_its_change_id(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    report = {"counts": {"create": 1}, "differences": [], "truncated": False}
+
+    def send(api: Api, method: str, path: str, body: Json | None = None, **query: object) -> Json:
+        given = {name: value for name, value in (body or {}).items() if value is not None}
+        parameters = {"dry_run": False, "before": "1f-0"} | given
+        job = {"id": "1", "kind": "subtree.import", "message": "", "report": report, "parameters": parameters}
+        return {"clusters": [], "job": job | {"state": "done" if parameters["dry_run"] else "canceled"}}
+
+    monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
+    monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
+    monkeypatch.setattr(Api, "send", send)
+    line = "restore '/a b' --no-acl --existing skip --exclude '/a b/$c'"
+    with pytest.raises(click.ClickException):
+        zooscope.main(shlex.split(f"{line} --at 2h -y"), standalone_mode=False)
+    assert parse(capsys.readouterr().err.rpartition("zooscope ")[2]) == parse(f"{line} --before 1f-0")
+
+
 def test_role_labels_match_the_pages() -> None:
     labels = (ROOT / "static/src/format/servers.ts").read_text().split("const ROLE_LABELS")[1].split("}")[0]
     roles = dict(re.findall(r'([\w-]+)"?: "(.*)"', labels))

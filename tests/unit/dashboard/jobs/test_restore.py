@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import msgspec
@@ -9,12 +10,13 @@ import pytest
 from msgspec.structs import replace
 
 from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.restore import Restore
 from dashboard.jobs.sources import HistorySource
-from dashboard.jobs.transfer import Transfer, TransferRules
+from dashboard.jobs.transfer import TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, failure_code
-from zkbridge.protocol.editing import OPEN_ACL, SubtreeEntry
-from zkbridge.protocol.history import PastSubtreePage
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, Operation, SubtreeEntry
+from zkbridge.protocol.history import FoundMoment, Moment, PastSubtreePage
 
 ENTRY = SubtreeEntry("/a", "persistent", 0, -1, "", "0x5", data=b"old", acl=list(OPEN_ACL))
 
@@ -28,9 +30,10 @@ class TreeWithHistory(FakeTree):
         return await super().respond(method, params, username)
 
 
-def make_restore(tree: FakeTree) -> PlannedJob:
+def make_restore(tree: FakeTree, **choices: Any) -> PlannedJob:
     source = HistorySource(BridgeClient(tree), "/a", "0xffff", acl=True)
-    return PlannedJob(tree, Transfer, source, "/a", TransferRules(), "Restored")
+    found = FoundMoment(Moment("0xffff", 60_000, [(60_000, 120_000)]))
+    return PlannedJob(tree, Restore, source, "/a", TransferRules("overwrite"), found, **choices)
 
 
 @pytest.mark.parametrize("later", [replace(ENTRY, mzxid="0x6", data=b"new"), replace(ENTRY, acl=READ_ONLY)])
@@ -54,3 +57,45 @@ async def test_dry_run_warns_about_data_that_is_for_admins_only(
     tree.past = replace(tree.past, entries=[replace(ENTRY, unreadable=is_withheld)], restricted=restricted)
     report = (await make_restore(tree).plan()).report
     assert (len(report.get("warnings", ())), "exposed" in report["counts"]) == (count, count > 0)
+
+
+async def test_preview_and_result_name_the_moment_and_its_gap() -> None:
+    job = make_restore(TreeWithHistory())
+    for outcome in (await job.plan(), await job.run()):
+        assert outcome.report["moment"]["before"] == "0xffff"
+        assert re.search(r"1970-01-01T00:01:00Z, \S+ days ago.* gap .*00:02:00Z", outcome.message)
+
+
+async def test_excluded_znode_may_change_and_its_descendants_are_restored() -> None:
+    tree = TreeWithHistory()
+    await make_restore(tree).run()
+    tree.past = replace(tree.past, entries=[replace(ENTRY, data=b"other"), replace(ENTRY, path="/a/b")])
+    job = make_restore(tree, excluded=["/a"])
+    await job.plan()
+    await BridgeClient(tree).apply([Operation("set", "/a", b"beat", version=0)], atomic=True)
+    assert "incomplete" not in (await job.run()).report
+    assert [item.data async for item in BridgeClient(tree).iterate_items("/a")] == [b"beat", b"old"]
+
+
+async def test_uncertain_acl_is_masked_counted_separately_and_applied_only_by_choice() -> None:
+    tree = TreeWithHistory()
+    await make_restore(tree).run()
+    acl = [*READ_ONLY, AclEntry("digest", "bob:c2VjcmV0", "a")]
+    tree.past = replace(tree.past, entries=[replace(ENTRY, acl=list(UNKNOWN_ACL))], uncertain_acls={"/a": acl})
+    job = make_restore(tree)
+    report = (await job.plan()).report
+    assert {status for status, count in report["counts"].items() if count} == {"unknown-acl"}
+    assert "bob" in report["uncertain_acls"][0]
+    assert "c2VjcmV0" not in str(report)
+    assert await failure_code(job.run()) == "bad-acl"
+    for choice, expected in (("ignore", list(OPEN_ACL)), ("apply", acl)):
+        await make_restore(tree, uncertain_acls=choice).run()
+        assert [item.acl async for item in BridgeClient(tree).iterate_items("/a")] == [expected]
+
+
+async def test_data_with_an_unknown_acl_is_not_written_to_a_znode_that_was_opened() -> None:
+    tree = TreeWithHistory()
+    await make_restore(tree).run()
+    await BridgeClient(tree).apply([Operation("acl", "/a", acl=list(OPEN_ACL), version=0)], atomic=False)
+    tree.past = replace(tree.past, entries=[replace(ENTRY, data=b"secret", acl=list(UNKNOWN_ACL))])
+    assert await failure_code(make_restore(tree).run()) == "bad-acl"

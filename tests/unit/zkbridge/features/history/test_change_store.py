@@ -307,16 +307,6 @@ def test_read_subtree_rewinds_to_before_a_recursive_delete(store: ChangeStore) -
     assert read_subtree(store, "/a", 20_004) == {}
 
 
-@pytest.mark.parametrize(("lock_zxid", "follows_deletions"), [(4, True), (20_000, False)])
-def test_recursive_delete_that_a_lock_interrupted_is_marked(
-    store: ChangeStore, lock_zxid: int, follows_deletions: bool
-) -> None:
-    rows = [row(1, "created", "/a"), row(2, "created", "/a/b"), row(3, "deleted", "/a/b")]
-    rows += [row(lock_zxid, "created", "/a/lock"), row(lock_zxid + 1, "deleted", "/a/lock")]
-    store.writer.append([*rows, row(lock_zxid + 2, "deleted", "/a")], NOW)
-    assert store.reader.read_subtree(ReadSubtree("/a", (lock_zxid + 2, 0))).follows_deletions == follows_deletions
-
-
 def test_past_acl_is_unknown_after_a_missed_change_or_recreation(store: ChangeStore) -> None:
     def acl() -> str:
         (znode,) = store.reader.read_subtree(ReadSubtree("/a", (99, 0))).znodes

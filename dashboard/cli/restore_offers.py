@@ -1,0 +1,77 @@
+"""Print the commands with which a restore can continue. Each names a change ID, because a time such as 2h moves."""
+
+import posixpath
+import shlex
+
+from dashboard.cli.api import Api, Json
+from dashboard.cli.output import format_time, note
+from dashboard.core.ages import format_age
+from zkbridge.model.text import format_count
+from zkbridge.protocol import CLI_COMMAND
+
+# The parameters that have an option of the same name, with its default.
+_OPTION_DEFAULTS = {
+    "before": "",
+    "to": None,
+    "existing": "overwrite",
+    "ephemerals": "skip",
+    "fallback_acl": "fail",
+    "existing_acls": "fail",
+    "uncertain_acls": "fail",
+}
+
+
+def format_command(api: Api, job: Json, **changes: object) -> str:
+    """Return the command that repeats a restore, with some other parameters."""
+    parameters = job["parameters"] | changes
+    root = "/." if parameters["path"] == "/" else parameters["path"]  # --yes rejects a lone slash.
+    words = [root, *(["--cluster", api.cluster] if api.cluster else [])]
+    for name, default in _OPTION_DEFAULTS.items():
+        if parameters.get(name, default) != default:
+            words += [f"--{name.replace('_', '-')}", parameters[name]]
+    for path in parameters["exclude"]:
+        words += ["--exclude", path]
+    words += [] if parameters["acl"] else ["--no-acl"]
+    words += ["--expose-data"] if parameters["expose_data"] else []
+    return f"{CLI_COMMAND} restore {shlex.join(words)}"
+
+
+def format_burst(burst: Json) -> str:
+    nouns = {"deleted": "deletion", "overwritten": "overwrite", "acls": "ACL change"}
+    counts = ", ".join(format_count(burst[key], noun) for key, noun in nouns.items() if burst[key])
+    return f"{format_time(burst['at'])} ({format_age(burst['at'])} ago): {counts}"
+
+
+def list_conflicts(job: Json) -> list[str]:
+    paths = [row["path"] for row in job.get("report", {}).get("differences", ()) if row["status"] == "conflict"]
+    return [posixpath.join(job["path"], path) if path else job["path"] for path in paths]
+
+
+def write_alternatives(api: Api, dry_run: Json) -> None:
+    """Print the other moments and choices that a dry run offers. Only that of a restore has any."""
+    report = dry_run.get("report", {})
+    for number, burst in enumerate(report.get("bursts", ()), 1):
+        note(f"{number}. {format_burst(burst)}\n   {format_command(api, dry_run, before=burst['before'])}")
+    if burst := report.get("moment", {}).get("burst"):
+        note(f"Warning: This keeps the earlier part of a burst of changes, from {format_burst(burst)}.")
+        note(f"To undo the whole burst, run: {format_command(api, dry_run, before=burst['before'])}")
+    if before := report.get("before_missed_write"):
+        note(f"A value was missed. For the state before that write, run: {format_command(api, dry_run, before=before)}")
+    for sentence in report.get("uncertain_acls", ()):
+        note(f"Until an unknown time, {sentence}")
+    if "uncertain_acls" in report and dry_run["parameters"]["uncertain_acls"] == "fail":
+        note(f"To apply these ACLs, run: {format_command(api, dry_run, uncertain_acls='apply')}")
+
+
+def write_continuation(api: Api, job: Json) -> None:
+    """Say how to continue after a job has stopped early, if it is a restore."""
+    parameters = job["parameters"]
+    if "before" not in parameters:
+        return
+    if parameters["dry_run"]:
+        write_alternatives(api, job)
+    elif conflicts := list_conflicts(job):
+        command = format_command(api, job, exclude=parameters["exclude"] + conflicts)
+        note(f"To leave out the znodes that changed, run: {command}")
+    else:
+        note(f"To resume, run: {format_command(api, job)}")

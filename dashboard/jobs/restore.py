@@ -1,0 +1,160 @@
+"""Restore a subtree to just before a change."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Collection, Sequence
+from typing import Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from dashboard.core.ages import format_age
+from dashboard.jobs.context import JobContext, JobFailedError, format_utc, format_znodes
+from dashboard.jobs.new_acls import Tally, may_remove_reader
+from dashboard.jobs.sources import HistorySource
+from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
+from dashboard.jobs.transfer import Decision, Transfer, TransferRules
+from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.editing import OPEN_ACL, Operation
+from zkbridge.protocol.history import FoundMoment, Moment
+
+UncertainAcls = Literal["fail", "apply", "ignore"]
+
+RESTRICTED_DATA_WARNING = (
+    "Some of this data is for admins only, because an ACL made it unreadable. That ACL is not restored, so other "
+    "clients and users may be able to read the restored data. Set the ACL again afterward."
+)
+
+ARCHIVED_DATA_WARNING = (
+    "This state is older than the complete history, and comes from the archive of rare changes. "
+    "Znodes and gaps may be missing. If the search for deleted znodes finds one, restore it separately."
+)
+
+MOMENT_IS_AMBIGUOUS = ErrorInfo(
+    "invalid-state",
+    "Zooscope cannot tell which change to undo. Nothing was changed.",
+    "Choose one of the listed bursts of changes, or a time.",
+)
+
+ACLS_ARE_UNCERTAIN = ErrorInfo(
+    "bad-acl",
+    "Some recorded ACLs were replaced at an unknown time, so they may predate a secret.",
+    "Review them, and then apply or ignore them (--uncertain-acls).",
+)
+
+
+class Restore(Transfer):
+    """Write a past subtree under ``destination``.
+
+    Args:
+        found: For a dry run, the moment of ``source``, or else the bursts from which the user must choose.
+        excluded: The absolute paths at the destination to leave as they are. This does not cover their descendants.
+    """
+
+    _source: HistorySource
+
+    def __init__(
+        self,
+        context: JobContext,
+        source: HistorySource,
+        destination: str,
+        rules: TransferRules,
+        found: FoundMoment,
+        *,
+        excluded: Collection[str] = (),
+        uncertain_acls: UncertainAcls = "fail",
+    ) -> None:
+        super().__init__(context, source, destination, rules, "Restored")
+        self._report.fields |= msgspec.to_builtins(found)
+        if context.approved is not None:  # The job can fail while it is queued, before it inherits this report.
+            self._report.fields["moment"] = context.approved["moment"]
+        self._excluded = frozenset(excluded)
+        self._uncertain_acls = uncertain_acls
+        self._uncertain = Tally()
+        self._unknown_acl_count = 0
+
+    @property
+    def _moment(self) -> Moment:
+        return msgspec.convert(self._report.fields["moment"], Moment)
+
+    def format_progress(self) -> str:
+        return super().format_progress() if "moment" in self._report.fields else "No moment was specified"
+
+    async def _plan(self) -> str:
+        self._context.partial_report = self._report  # A dry run that fails still offers other moments.
+        if "moment" not in self._report.fields:
+            raise JobFailedError(MOMENT_IS_AMBIGUOUS)
+        source = self._source
+        if source.acl and await self._context.client.get_znode(source.path):
+            # Reading the history makes the bridge notice ACL changes, which only the next read takes into account.
+            async for _ in source.items():
+                self._context.raise_if_canceled()
+        message = await super()._plan()
+        if source.has_restricted_data:
+            self._warnings.messages.append(RESTRICTED_DATA_WARNING)
+        if source.is_archived:
+            self._warnings.messages.append(ARCHIVED_DATA_WARNING)
+        if source.before_missed_write:
+            self._report.fields["before_missed_write"] = source.before_missed_write
+        if uncertain := [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts]:
+            self._report.fields["uncertain_acls"] = uncertain
+        return message
+
+    async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
+        async for source, target in super()._iterate_pairs():
+            yield source and self._apply_choices(source, target), target
+
+    def _apply_choices(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
+        if join_path(self._root, source.path) in self._excluded:
+            return ZnodeItem(source.path, is_excluded=True)
+        if source.uncertain_acl and self._rules.acl and self._uncertain_acls != "ignore":
+            return replace(source, acl=source.uncertain_acl) if self._uncertain_acls == "apply" else source
+        if not (target and target.acl and is_unknown_acl(source.acl)):
+            return source
+        # A znode that has existed since then, and whose ACL has never changed, needs no record of it.
+        if target.aversion == 0 and 0 < target.czxid <= source.mzxid and self._root == self._source.path:
+            return replace(source, acl=target.acl)
+        if source.uncertain_acl:
+            may_be_opened = may_remove_reader(target.acl, source.uncertain_acl)
+        else:
+            may_be_opened = target.aversion != 0 and not may_remove_reader(OPEN_ACL, target.acl)
+        return replace(source, is_restricted=source.is_restricted or may_be_opened)
+
+    async def _plan_znode(self, decision: Decision) -> None:
+        await super()._plan_znode(decision)
+        if not self._rules.acl or decision.action in ("skip", "different"):
+            return
+        if acl := decision.znode.uncertain_acl:
+            self._uncertain.add_acl(acl, join_path(self._root, decision.path))
+        if decision.acl_origin == "unchanged":
+            self._unknown_acl_count += 1
+            is_accepted = self._uncertain_acls == "ignore" if acl else self._rules.fallback_acl != "fail"
+            self._report.is_incomplete |= not is_accepted
+            if decision.action == "same":
+                self._report.counts["same"] -= 1
+                self._report.add("unknown-acl", decision.path)
+
+    def _find_obstacle(self) -> ErrorInfo | None:
+        needs_choice = self._uncertain.counts and self._uncertain_acls == "fail"
+        return ACLS_ARE_UNCERTAIN if needs_choice else super()._find_obstacle()
+
+    def _format_moment(self) -> str:
+        return f"{format_utc(self._moment.at)}, {format_age(self._moment.at)} ago"
+
+    def _format_dry_run(self, parent_operations: Sequence[Operation]) -> str:
+        return f"This restores the state of {self._format_moment()}. {super()._format_dry_run(parent_operations)}"
+
+    def _format_applied(self) -> str:
+        return f"{super()._format_applied()}, as of {self._format_moment()}"
+
+    def _format_notes(self) -> str:
+        notes = super()._format_notes()
+        if self._unknown_acl_count:
+            notes += (
+                f" The earlier ACL of {format_znodes(self._unknown_acl_count)} is unknown, so the current one stays."
+            )
+        for start_ms, end_ms in self._moment.gaps:
+            notes += (
+                f" The state may have changed unseen in the gap from {format_utc(start_ms)} to {format_utc(end_ms)}."
+            )
+        return notes

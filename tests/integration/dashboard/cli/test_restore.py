@@ -1,0 +1,73 @@
+"""``zooscope restore`` with a real server, and without the learner. tests/long/undo makes many more accidents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from kazoo.client import KazooClient
+from kazoo.security import make_digest_acl
+
+from tests.support.cli import ZOOSCOPE, Client, Command, serving
+from tests.support.ensemble import RunningEnsemble
+from tests.support.recorded_acls import read_subtree, wait_for_acls
+
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
+
+ZNODE_COUNT = 106
+
+
+@pytest.fixture
+def zk(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
+    with ensemble.client() as client:
+        client.add_auth("digest", "app:secret")
+        for path in ("/app", *(f"/app/{number}" for number in range(1, ZNODE_COUNT))):
+            client.create(path, path.encode(), [make_digest_acl("app", "secret", all=True)])
+        yield client
+        client.delete("/app", recursive=True)
+
+
+@pytest.fixture
+def cli(tmp_path: Path, ensemble: RunningEnsemble, zk: KazooClient) -> Iterator[Client]:
+    with serving(tmp_path, "--zookeeper", ensemble.hosts, "--allow-changes", ZOOSCOPE_DIGEST="app:secret"):
+        cli = Client(tmp_path)
+        wait_for_acls(cli, "/app")
+        yield cli
+
+
+def test_example_of_the_readme_needs_no_moment_even_twice(cli: Client, zk: KazooClient) -> None:
+    for _ in range(2):
+        for command in ("set /example/color red --create", "rm /example --recursive", "restore /example"):
+            cli.text(f"{command} -y")
+        assert read_subtree(zk, "/example")["/example/color"][0] == b"red"
+
+
+def test_opened_acls_are_restored_only_by_choice(cli: Client, zk: KazooClient) -> None:
+    original = read_subtree(zk, "/app")
+    restore = f"restore /app --at {datetime.now(UTC).isoformat()}"
+    cli.text("acl set -r /app world:anyone:cdrwa -y")
+    counts = cli.json(f"{restore} --dry-run", 2)["report"]["counts"]
+    assert (counts["same"], counts["unknown-acl"]) == (0, ZNODE_COUNT)
+    cli.text(f"{restore} -y", 2)
+    assert cli.json(f"{restore} --uncertain-acls apply -y")["done"] == ZNODE_COUNT
+    assert read_subtree(zk, "/app") == original
+
+
+def test_terminal_asks_for_a_burst_and_offers_to_leave_out_a_conflict(cli: Client, zk: KazooClient) -> None:
+    zk.delete("/app/1")
+    command = Command(cli.home, "restore", "/app", terminal=True, program=ZOOSCOPE)
+    try:
+        command.wait_for_output("which burst?")
+        command.type("1\n")
+        command.wait_for_output("Apply this")
+        zk.set("/app/2", b"heartbeat")
+        command.type("y\n")
+        command.wait_for_output("Review a new plan")
+        command.type("y\ny\n")
+        command.wait_for_output("Restored 1 of 1 znode")
+    finally:
+        command.kill()
+    current = read_subtree(zk, "/app")
+    assert (current["/app/1"][0], current["/app/2"][0]) == (b"/app/1", b"heartbeat")

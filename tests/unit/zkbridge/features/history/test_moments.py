@@ -1,0 +1,169 @@
+"""Which moment a restore goes back to, and what it offers instead of a guess."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.simulated_history import SimulatedHistory
+from tests.unit.zkbridge.features.history.support import create_commands, read_directly
+from zkbridge.features.history.moments import MomentCommands
+from zkbridge.features.history.point_in_time import build_partial_tree
+from zkbridge.features.history.queries import ValueAccess
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.znode import Znode
+from zkbridge.protocol.editing import UNKNOWN_ACL
+from zkbridge.protocol.history import FindMoment, FoundMoment, PastSubtreePage, ReadPastSubtree
+from zkbridge.storage.config import DAY_MS
+
+PATHS = ("/x", "/x/a", "/x/b")
+GOOD = dict.fromkeys(PATHS, b"good")
+
+
+class History(SimulatedHistory):
+    def deploy(self, data: bytes = b"good") -> None:
+        for path in PATHS:
+            self.write("created", path, data, version=0, readable=True, acl='[{"scheme":"ip","id":"1","perms":"r"}]')
+        self.running_ms += 100_000
+
+    def delete(self, *paths: str, pause_ms: int = 13_000, **fields: Any) -> None:
+        for path in reversed(paths):
+            self.write("deleted", path, **fields)
+        self.running_ms += pause_ms
+
+    async def find(self, *existing: str, **request: Any) -> FoundMoment:
+        async def recheck(paths: Collection[str]) -> bool:
+            return True
+
+        self.flush()
+        tree = build_partial_tree(dict.fromkeys(("/", *existing), Znode()))
+        visible = read_directly(self.store, tree)
+        return await MomentCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree).find(
+            FindMoment("/x", **request)
+        )
+
+    async def read_page(self, before: str) -> PastSubtreePage:
+        self.flush()
+        request = ReadPastSubtree("/x", before, include_archive=True, include_restricted=True)
+        return await create_commands(self.store, {}).subtree(request)
+
+    async def read(self, before: str) -> dict[str, bytes | None]:
+        return {entry.path: entry.data for entry in (await self.read_page(before)).entries}
+
+
+@pytest.fixture
+def history(tmp_path: Path) -> Iterator[History]:
+    with closing(History(tmp_path)) as history:
+        history.deploy()
+        yield history
+
+
+@pytest.mark.parametrize("is_archived", [False, True])
+@pytest.mark.parametrize(
+    ("data", "pause_ms", "is_clean"), [(b"good", 0, True), (b"new", 0, False), (b"new", DAY_MS, True)]
+)
+async def test_deletion_is_clean_if_all_values_of_the_day_return(
+    history: History, data: bytes, pause_ms: int, is_clean: bool, is_archived: bool
+) -> None:
+    history.write("created", "/x/lock", b"", znode_kind="ephemeral")
+    history.delete(*PATHS, "/x/lock", pause_ms=pause_ms)
+    history.deploy(data)
+    history.delete(*PATHS)
+    if is_archived:
+        history.evict()
+    assert bool((await history.find()).moment) == is_clean
+    assert (await history.find("/x")).moment is None
+
+
+async def test_deletion_in_two_steps_is_two_bursts(history: History) -> None:
+    history.delete("/x/a")
+    history.delete("/x", "/x/b")
+    second, first = (await history.find()).bursts
+    assert (first.deleted, second.deleted, second.at - first.at) == (1, 2, 13_000)
+    assert await history.read(first.before) == GOOD
+
+
+async def test_change_inside_a_burst_offers_its_start(history: History) -> None:
+    history.delete("/x/a", pause_ms=5)
+    history.write("created", "/x/a", b"placeholder")
+    history.delete(*PATHS)
+    (burst,) = (await history.find()).bursts
+    assert (await history.find(before=hex(history.zxid))).moment.burst.before == burst.before
+    assert (await history.find(before=burst.before)).moment.burst is None
+    assert await history.read(burst.before) == GOOD
+
+
+async def test_deletion_in_a_gap_asks_and_names_the_gap(history: History) -> None:
+    gap = (history.now_ms - 50_000, history.now_ms)
+    history.delete(*PATHS, since_ms=gap[0], is_exact=False)
+    (burst,) = (await history.find()).bursts
+    moment = (await history.find(before=burst.before)).moment
+    assert (moment.at, moment.gaps) == (gap[0], [gap])
+
+
+async def test_routine_and_later_changes_do_not_hide_an_accident(history: History) -> None:
+    for second in range(200):
+        history.write("data", "/x/heartbeat", b"")
+        history.write("created", f"/x/queue/{second}", b"")
+        history.delete(f"/x/queue/{second}", pause_ms=1_000)
+        if second == 30:
+            history.delete("/x/a", "/x/b", pause_ms=0)
+        elif second > 50 and second % 20 == 0:
+            history.write("data", "/x", b"edit")
+    bursts = (await history.find("/x")).bursts
+    assert [(burst.deleted, burst.overwritten) for burst in bursts] == [(0, 1)] * 4 + [(2, 0)]
+
+
+async def test_changes_under_an_unreadable_znode_are_not_counted(history: History) -> None:
+    history.write("created", "/x/vault", missing="was-unreadable", readable=False)
+    history.write("created", "/x/vault/unseen", b"", readable=True)
+    history.delete("/x/vault/unseen")
+    assert (await history.find("/x")).bursts == []
+    history.delete(*PATHS, "/x/vault")
+    assert (await history.find()).moment
+
+
+async def test_restricted_value_cannot_be_guessed(history: History) -> None:
+    history.write("acl", "/x/a", readable=False)
+    history.delete(*PATHS)
+    history.deploy()
+    history.delete(*PATHS)
+    assert (await history.find()).moment is None
+
+
+async def test_time_in_the_archive_selects_only_versions_that_enclose_it(history: History) -> None:
+    for data in (b"second", b"third"):
+        for path in PATHS:
+            history.write("data", path, data)
+        history.running_ms += 60_000
+    history.evict()
+    history.store.reader._database.execute("DELETE FROM archive WHERE name = 'a' AND data = 'second'")
+    for age_ms, expected in ((150_000, GOOD), (90_000, {"/x": b"second", "/x/a": None, "/x/b": b"second"})):
+        assert await history.read((await history.find(at=history.now_ms - age_ms)).moment.before) == expected
+    assert await history.read((await history.find("/x")).bursts[-1].before) == GOOD
+    assert (await history.find(at=history.now_ms)).moment is None
+
+
+async def test_missed_value_offers_the_moment_before_its_write_and_the_deletion(history: History) -> None:
+    history.delete("/x/a", "/x/b", pause_ms=1)
+    history.write("data", "/x", missing="overwritten")
+    history.delete("/x")
+    assert (await history.find()).moment is None
+    page = await history.read_page(hex(history.zxid))
+    assert page.entries[0].unreadable
+    assert await history.read(page.before_missed_write) == GOOD
+
+
+async def test_uncertain_acl_is_offered_only_for_unrestricted_data_in_the_complete_history(history: History) -> None:
+    before = hex(history.zxid + 1)
+    history.write("acl", "/x/a", is_exact=False, readable=True)
+    history.write("acl", "/x/b", is_exact=False, readable=False)
+    page = await history.read_page(before)
+    assert [entry.acl for entry in page.entries[1:]] == [list(UNKNOWN_ACL)] * 2
+    assert list(page.uncertain_acls) == ["/x/a"]
+    history.evict()
+    assert not (await history.read_page(before)).uncertain_acls

@@ -1,0 +1,174 @@
+"""The queries behind `zkbridge.features.history.moments`. Call them in a transaction."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import duckdb
+
+from zkbridge.features.history.change_tables import IN_SUBTREE, IS_GAP, SELECT_HISTORY_START, bind_path, query_int
+from zkbridge.features.history.messages import (
+    GAP_NUMBER,
+    MIN_RECONCILED_NUMBER,
+    DeletedValue,
+    DeletedValues,
+    Position,
+    ReadDeletedValues,
+    ReadUndoable,
+    UndoableChange,
+    UndoableChanges,
+)
+from zkbridge.features.history.past_access import to_key, to_position
+from zkbridge.protocol.base import Path
+
+# A heartbeat or a queue would join all bursts into one. Writes to a znode are routine if there are this many in a
+# period. So are deletions of a parent's short-lived children, if they fall into this many different seconds.
+ROUTINE_COUNT = 10
+ROUTINE_PERIOD_MS = 600_000
+SHORT_LIFETIME_MS = 60_000
+
+MAX_RESULT_ROWS = 200_000
+MAX_RESULT_PATH_CHARACTERS = 20_000_000
+
+_KEY = "sort_key(zxid, number)"
+_END_KEY = "sort_key(end_zxid, end_number)"
+
+# There can be millions of rows, so the intermediate results have an `id` instead of a path.
+_COMMON_TABLES = f"""
+subtree AS NOT MATERIALIZED (
+    SELECT *, id: hash(path_hash, name), key: {_KEY} FROM changes WHERE kind <> 'gap' AND {IN_SUBTREE}
+), complete AS NOT MATERIALIZED (
+    FROM subtree WHERE zxid > $horizon AND time_ms >= $since AND key < $before
+        AND (time_ms >= $start OR number < {MIN_RECONCILED_NUMBER})
+), archived AS NOT MATERIALIZED (
+    SELECT *, id: hash(path_hash, name), key: {_END_KEY}, written: {_KEY} FROM archive
+    WHERE {IN_SUBTREE} AND end_zxid <= $horizon AND end_ms >= $since AND key < $before AND znode_kind <> 'ephemeral'
+), deletions AS (
+    SELECT deletion.*, created_key, created_ms
+    FROM (SELECT id, key, parent_hash, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
+        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: znode_kind = 'ephemeral' FROM subtree
+        WHERE kind = 'created'
+            AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
+    ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true
+)"""
+
+# `source` is the znode or parent whose changes may be routine. The baseline's rows are not changes.
+_SELECT_UNDOABLE = f"""
+WITH {_COMMON_TABLES}, removals AS MATERIALIZED (
+    SELECT key, time_ms, source: if(time_ms - created_ms < {SHORT_LIFETIME_MS}, parent_hash, NULL) FROM (
+        SELECT key, time_ms, created_ms, parent_hash FROM deletions
+        UNION ALL SELECT key, end_ms, created_ms, parent_hash FROM archived WHERE is_deleted
+    )
+), writes AS NOT MATERIALIZED (
+    SELECT key, time_ms, source: id FROM complete WHERE kind = 'data'
+    UNION ALL SELECT key, end_ms, id FROM archived
+    WHERE NOT is_deleted AND NOT (missing = 'overwritten' AND number >= {MIN_RECONCILED_NUMBER})
+), routine AS (
+    SELECT source, unnest([period - 1, period, period + 1]) AS period FROM (
+        SELECT source, period: time_ms // {ROUTINE_PERIOD_MS} FROM (
+            SELECT source, time_ms FROM writes UNION ALL SELECT DISTINCT source, time_ms // 1000 * 1000 FROM removals
+        ) GROUP BY ALL HAVING count(*) >= {ROUTINE_COUNT}
+    )
+), selected AS MATERIALIZED (
+    SELECT key FROM (FROM removals UNION ALL FROM writes) AS change
+    ANTI JOIN routine ON change.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period
+    UNION ALL SELECT key FROM complete WHERE kind = 'acl' ORDER BY key DESC LIMIT {MAX_RESULT_ROWS + 1}
+)
+SELECT path(parent, name), key, time_ms, kind, NULL FROM complete WHERE key IN (FROM selected)
+UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written FROM archived
+WHERE key IN (FROM selected) ORDER BY key DESC
+"""
+
+# Pairs each deleted value with the one that the recursive delete from $first on removed at the same path.
+_SELECT_DELETED_VALUES = f"""
+WITH {_COMMON_TABLES}, versions AS MATERIALIZED (
+    SELECT deletions.id, key, created_key, written, digest, missing FROM deletions ASOF LEFT JOIN (
+        SELECT id, written: key, digest: md5_number(data), missing FROM subtree
+        WHERE kind IN ('created', 'data') AND id IN (SELECT id FROM deletions)
+    ) AS write ON deletions.id = write.id AND key > written
+    UNION ALL SELECT id, key, created_key, written, md5_number(data), missing FROM archived WHERE is_deleted
+), pairs AS (
+    SELECT lost.key, written: coalesce(lost.written, lost.key),
+        equal: if(lost.missing = '' AND kept.missing = '' AND lost.digest IS NOT DISTINCT FROM kept.digest,
+            kept.written, NULL)
+    FROM versions AS lost LEFT JOIN (FROM versions WHERE key >= $first AND created_key < $first) AS kept USING (id)
+    WHERE lost.key IS DISTINCT FROM kept.key OR lost.missing NOT IN ('', 'was-redacted', 'was-unreadable')
+    LIMIT {MAX_RESULT_ROWS + 1}
+)
+SELECT path(parent, name), written, equal FROM (
+    SELECT parent, name, key FROM complete WHERE kind = 'deleted' UNION ALL SELECT parent, name, key FROM archived
+) JOIN pairs USING (key)
+"""
+
+# Every change that is still known, including those of which only the end of an archived version remains.
+_KNOWN_CHANGES = """(
+    SELECT zxid, number, time_ms, since_ms FROM changes WHERE {where}
+    UNION ALL SELECT zxid, number, time_ms, since_ms FROM archive WHERE {where}
+    UNION ALL SELECT end_zxid, end_number, end_ms, end_since_ms FROM archive WHERE {where}
+)"""
+
+
+def find_archived_position(database: duckdb.DuckDBPyConnection, path: Path, at_ms: int) -> Position | None:
+    """Return the position that the same versions enclose as this time, or None if the time is not in the archive."""
+    horizon_zxid = query_int(database, "FROM pruned")
+    if not horizon_zxid or at_ms > query_int(database, SELECT_HISTORY_START):
+        return None
+    changes = _KNOWN_CHANGES.format(where=f"kind <> 'gap' AND {IN_SUBTREE}")
+    query = f"SELECT min(zxid) FROM {changes} WHERE time_ms > {at_ms:d} AND zxid <= {horizon_zxid:d}"
+    ((next_zxid,),) = database.execute(query, bind_path(path)).fetchall()
+    return (next_zxid - 1, GAP_NUMBER) if next_zxid else (horizon_zxid, GAP_NUMBER - 1)
+
+
+def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tuple[int, list[tuple[int, int]]]:
+    """Return the time of the first change from ``position`` on, and the gap in which it happened, if any."""
+    changes = _KNOWN_CHANGES.format(where="kind <> 'gap' OR since_ms > 0")
+    query = f"""FROM {changes} WHERE zxid >= {position[0]:d} AND {_KEY} >= {to_key(position):d}
+        ORDER BY zxid, number, time_ms LIMIT 1"""
+    for zxid, number, time_ms, since_ms in database.execute(query).fetchall():
+        if since_ms:  # The change has no time of its own, so the state before it is that at the start of the gap.
+            return since_ms, [(since_ms, time_ms)]
+        query = f"""SELECT since_ms, time_ms FROM changes WHERE {IS_GAP} AND zxid < {zxid:d}
+            ORDER BY zxid DESC, time_ms DESC LIMIT 1"""
+        gaps = database.execute(query).fetchall() if number >= MIN_RECONCILED_NUMBER else []
+        return time_ms, [gap for gap in gaps if gap[0]]
+    return query_int(database, "SELECT until_ms FROM watermark"), []
+
+
+def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) -> UndoableChanges:
+    records, is_truncated = _fetch(database, _SELECT_UNDOABLE, request)
+    changes = [
+        UndoableChange(path, to_position(key), time_ms, kind, None if written is None else to_position(written))
+        for path, key, time_ms, kind, written in records
+    ]
+    return UndoableChanges(changes, is_truncated)
+
+
+def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDeletedValues) -> DeletedValues:
+    records, is_truncated = _fetch(database, _SELECT_DELETED_VALUES, request, first=to_key(request.first))
+    values = [
+        DeletedValue(path, to_position(written), None if equal is None else to_position(equal))
+        for path, written, equal in records
+    ]
+    return DeletedValues(values, is_truncated)
+
+
+def _fetch(
+    database: duckdb.DuckDBPyConnection, query: str, request: ReadUndoable | ReadDeletedValues, **values: int
+) -> tuple[list[Any], bool]:
+    """Return a query's records, which begin with a path, and whether there are more."""
+    values |= {
+        "horizon": query_int(database, "FROM pruned"),
+        "start": query_int(database, SELECT_HISTORY_START),
+        "since": request.since_ms,
+        "before": to_key(request.before),
+    }
+    # DuckDB takes a common table for a small one, and would join millions of rows in a nested loop.
+    database.execute("SET asof_loop_join_threshold = 0")
+    records: list[Any] = []
+    path_characters = 0
+    for record in iter(database.execute(query, bind_path(request.path) | values).fetchone, None):
+        path_characters += len(record[0])
+        if len(records) == MAX_RESULT_ROWS or path_characters > MAX_RESULT_PATH_CHARACTERS:
+            return records, True
+        records.append(record)
+    return records, False

@@ -1,0 +1,118 @@
+"""The ``history.moment`` command, which says to which moment a subtree would be restored, or lists the candidates."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from itertools import islice
+
+from zkbridge.features.history import messages
+from zkbridge.features.history.change_ids import find_before, format_change_id, format_position
+from zkbridge.features.history.messages import ReadChanges, ReadUndoable, Row, UndoableChange
+from zkbridge.features.history.queries import SUBTREE_ACL_CHECK_TIMEOUT_SECONDS, ValueAccess, validate_recorded_path
+from zkbridge.features.history.visible_history import VisibleHistory
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.znode import join, name_of, parent_of
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Path
+from zkbridge.protocol.history import Burst, FindMoment, FoundMoment, Moment
+from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.storage.config import DAY_MS
+
+MAX_BURST_PAUSE_MS = 10_000
+
+# How far before a moment the start of its burst is sought.
+BURST_SEARCH_MS = 3_600_000
+
+# The largest bursts are listed too, so that a few later edits cannot displace an accident.
+LATEST_BURST_COUNT = 3
+LARGEST_BURST_COUNT = 2
+
+MAX_RECHECKED_ZNODES = 2_000
+
+
+class MomentCommands:
+    def __init__(self, history: VisibleHistory, access: ValueAccess, tree: Tree) -> None:
+        self._history = history
+        self._access = access
+        self._tree = tree
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.HISTORY_MOMENT, self.find)
+
+    async def find(self, request: FindMoment) -> FoundMoment:
+        path = request.path
+        validate_recorded_path(path)
+        if request.before or request.at is not None:
+            return FoundMoment(await self._describe(request))
+        await self._recheck(path)
+        if moment := await self._find_clean_deletion(path):
+            return FoundMoment(moment)
+        bursts = [burst async for burst in self._iterate_bursts(ReadUndoable(path))]
+        earlier = sorted(bursts[LATEST_BURST_COUNT:], key=lambda burst: -burst.deleted - burst.overwritten - burst.acls)
+        listed = bursts[:LATEST_BURST_COUNT] + earlier[:LARGEST_BURST_COUNT]
+        return FoundMoment(bursts=sorted(listed, key=lambda burst: -burst.at))
+
+    async def _describe(self, request: FindMoment) -> Moment | None:
+        before = await find_before(self._history, request.before)
+        at_ms = None if request.at is None else int(request.at)
+        past = await self._history.read_moment(messages.ReadMoment(request.path, before, at_ms))
+        if past.first is None:
+            return None
+        query = ReadUndoable(request.path, past.time_ms - BURST_SEARCH_MS, past.first)
+        async with aclosing(self._iterate_bursts(query)) as bursts:
+            burst = await anext(bursts, None)
+        if burst and past.time_ms - burst.until > MAX_BURST_PAUSE_MS:
+            burst = None
+        return Moment(request.before or format_position(*past.first), past.time_ms, list(past.gaps), burst)
+
+    async def _recheck(self, root: Path) -> None:
+        """Catch up with the top of the subtree, because no watch reports an ACL change."""
+        paths = [] if self._access.hidden.hides(root) else [root]
+        for path in paths:
+            names = islice(self._tree.children(path), MAX_RECHECKED_ZNODES - len(paths))
+            paths.extend(join(path, name) for name in names)
+        if not await self._access.recheck(paths or ["/"], SUBTREE_ACL_CHECK_TIMEOUT_SECONDS):
+            message = "Zooscope cannot read the current state of these znodes right now."
+            raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
+
+    async def _find_clean_deletion(self, path: Path) -> Moment | None:
+        """Return the moment before the deletion of ``path``, unless the user could mean another one."""
+        query = ReadChanges(path, kind="deleted", latest=True, limit=1, include_data=False, include_archive=True)
+        rows = (await self._history.read(query)).rows
+        if not rows or path in self._tree or self._access.hidden.hides(path):
+            return None
+        past = await self._history.read_moment(messages.ReadMoment(path, (rows[0].zxid, rows[0].number)))
+        assert past.first is not None
+        deletions = messages.ReadDeletedValues(path, past.first, past.time_ms - DAY_MS)
+        if past.gaps or not await self._history.are_deleted_values_equal(deletions):
+            return None
+        return Moment(format_change_id(rows[0]), past.time_ms)
+
+    async def _iterate_bursts(self, query: ReadUndoable) -> AsyncGenerator[Burst]:
+        """Yield the bursts whose start is known, newest first."""
+        changes: list[UndoableChange] = []
+        async for result in self._history.iterate_undoable(query):
+            for change in result.changes:
+                if changes and changes[-1].time_ms - change.time_ms > MAX_BURST_PAUSE_MS:
+                    yield _build_burst(changes)
+                    changes = []
+                changes.append(change)
+        if changes and not result.is_truncated and changes[-1].time_ms - query.since_ms > MAX_BURST_PAUSE_MS:
+            yield _build_burst(changes)
+
+
+def _build_burst(changes: list[UndoableChange]) -> Burst:
+    first = changes[-1]
+    row = Row(*first.position, first.time_ms, first.kind, parent_of(first.path), name_of(first.path))
+    counts = Counter(change.kind for change in changes)
+    return Burst(
+        # The archive may lack the row of the change, without which a full ID is rejected.
+        before=format_position(*first.position) if first.archived_write else format_change_id(row),
+        at=first.time_ms,
+        until=changes[0].time_ms,
+        deleted=counts["deleted"],
+        overwritten=counts["data"],
+        acls=counts["acl"],
+    )
