@@ -1,0 +1,173 @@
+"""Undo accidents, knowing only their approximate time and what the command line prints."""
+
+from __future__ import annotations
+
+import os
+import random
+import re
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from kazoo.client import KazooClient
+
+from tests.long.undo.accidents import ACCIDENTS, CREDENTIALS, PAUSE_SECONDS, Subtree, Watcher, run_application
+from tests.support.cli import Client, serving
+from tests.support.ensemble import RunningEnsemble
+from tests.support.recorded_acls import wait_for_acls
+from tests.support.simulated_history import SimulatedHistory
+from zkbridge.features.history.change_tables import CHANGES_FILE
+
+SEED = int(os.environ.get("SEED") or random.randrange(1_000_000))
+LEAF_COUNT = int(os.environ.get("ZNODES") or 60)
+LEARNER = "plain" if os.environ.get("FOLLOW") else ""
+
+MAX_COMMANDS = 8
+
+# Maps what happens to Zooscope to the words that may explain a different ACL. A value may differ only if the
+# restore refuses to expose it.
+CIRCUMSTANCES = {
+    "restart": None,
+    "eviction": "comes from the archive",
+    "gap": "unseen in the gap|recorded no history",
+}
+
+# The options that an error can ask for, with the user's answer.
+ANSWERS = {"--fallback-acl": "inherit", "--existing-acls": "apply"}
+
+
+class Zooscope(ExitStack):
+    def __init__(self, home: Path, hosts: str) -> None:
+        super().__init__()
+        self.cli = Client(home)
+        self._options = ("--zookeeper", hosts, "--allow-changes")
+
+    def start(self) -> None:
+        home = self.cli.home
+        self.enter_context(serving(home, *self._options, ZOOSCOPE_DIGEST=CREDENTIALS, ZOOSCOPE_LEARNER=LEARNER))
+        self.cli.wait_until_recording()
+
+    def evict(self) -> None:
+        """Move everything to the archive, as a full disk budget would. Zooscope must be stopped."""
+        (file,) = self.cli.home.rglob(CHANGES_FILE)
+        with closing(SimulatedHistory(file.parent)) as history:
+            history.evict(history.store.writer.resume_info.end[0])
+
+
+def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> str:
+    """Follow the advice of the command line, and return the transcript. The accident began soon after ``earlier``."""
+    with_time = f"restore {root} --at {datetime.fromtimestamp(earlier, UTC).isoformat()}"
+    command = with_time if starts_with_time else f"restore {root}"
+    transcript = ""
+    for _ in range(MAX_COMMANDS):
+        result = cli.run(f"{command} --yes")
+        output = (result.stderr + result.stdout).decode()
+        transcript += f"$ zooscope {command} --yes\n{output}[exit status {result.returncode}]\n"
+        if result.returncode == 0:
+            break
+        bursts = re.findall(r"^\d\. (\S+) .*\n.*?zooscope (.*)", output, re.MULTILINE)
+        choices = [offer for at, offer in sorted(bursts) if datetime.fromisoformat(at).timestamp() > earlier]
+        choices += re.findall(r"run: .*?zooscope (.*)", output)[::-1]
+        choices += [
+            f"{command} {name} {value}" for name, value in ANSWERS.items() if name in output and name not in command
+        ]
+        choices += [with_time] if command == f"restore {root}" else []
+        if not choices:
+            break
+        command = choices[0]
+    return transcript
+
+
+@pytest.fixture(scope="module")
+def ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemble]:
+    with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 3 if LEARNER else 1, syncLimit="60") as running:
+        yield running
+
+
+@pytest.fixture
+def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
+    with ensemble.client(30) as client:
+        client.add_auth("digest", CREDENTIALS)
+        client.create("/undo")
+        yield client
+        client.delete("/undo", recursive=True)
+
+
+@pytest.fixture
+def busy_roots(ensemble: RunningEnsemble, client: KazooClient) -> Iterator[list[str]]:
+    """The subtrees in which the application is writing."""
+    roots: list[str] = []
+    stopped = threading.Event()
+    with ensemble.client(30) as application, ThreadPoolExecutor() as executor:
+        application.add_auth("digest", CREDENTIALS)
+        running = executor.submit(run_application, application, roots.copy, stopped)
+        yield roots
+        stopped.set()
+        running.result()
+
+
+@pytest.mark.ensemble
+@pytest.mark.parametrize("circumstance", CIRCUMSTANCES)
+def test_accidents_are_undone(
+    tmp_path: Path, ensemble: RunningEnsemble, client: KazooClient, busy_roots: list[str], circumstance: str
+) -> None:
+    print(f"\nSEED={SEED}, {circumstance}")
+    rng = random.Random(f"{SEED} {circumstance}")
+    subtrees = [
+        Subtree(client, f"/undo/{each.__name__}", random.Random(rng.random()), LEAF_COUNT) for each in ACCIDENTS
+    ]
+    for subtree in subtrees:
+        subtree.deploy()
+    with Zooscope(tmp_path, ensemble.hosts) as zooscope, ensemble.client(30) as anonymous:
+        zooscope.start()
+        for subtree in subtrees:
+            subtree.deploy()  # A restore must not go back to the first deploy.
+        deployed = time.monotonic()
+        wait_for_acls(zooscope.cli, "/undo")
+        busy_roots += [subtree.root for subtree in subtrees]
+        copies = [subtree.read() for subtree in subtrees]
+        earlier = time.time()
+        time.sleep(max(rng.uniform(2, 4), deployed + PAUSE_SECONDS - time.monotonic()))
+        if circumstance == "gap":
+            zooscope.close()
+        with ThreadPoolExecutor(len(subtrees)) as executor:
+            list(executor.map(lambda accident, subtree: accident(subtree), ACCIDENTS, subtrees))
+        if circumstance != "gap":
+            zooscope.cli.text("ls /undo")  # It catches up first, so no accident falls into the gap of a restart.
+        if circumstance != "restart":
+            zooscope.close()
+            if circumstance == "eviction":
+                zooscope.evict()
+            zooscope.start()
+
+        failures = []
+        for index, (subtree, copy) in enumerate(rng.sample(list(zip(subtrees, copies, strict=True)), len(subtrees))):
+            if circumstance == "restart" and index == len(subtrees) // 2:
+                zooscope.close()
+                zooscope.start()
+            newer = client.exists(subtree.root) and client.create(f"{subtree.root}/newer")
+            watcher = Watcher(anonymous, subtree.paths)
+            transcript = undo(zooscope.cli, subtree.root, earlier, starts_with_time=rng.random() < 0.3)
+            busy_roots.remove(subtree.root)
+            current = subtree.read()
+            cause = CIRCUMSTANCES[circumstance]
+            different = [path for path in copy if current.get(path) != copy[path]]
+            wrong_data = [path for path in different if path not in current or current[path][0] != copy[path][0]]
+            if "--expose-data" in transcript.rpartition("$ zooscope")[2]:
+                wrong_data = []
+            problems = {
+                "unexplained": len(wrong_data if cause and re.search(cause, transcript) else different),
+                "leaked": len(watcher.list_leaks()),
+                "newer lost": int(bool(newer) and not client.exists(newer)),
+            }
+            commands = transcript.count("$ zooscope")
+            print(f"{subtree.root}: {commands} commands, {len(different)} of {len(copy)} differ, {problems}")
+            (tmp_path / f"{Path(subtree.root).name}.txt").write_text(transcript)
+            if any(problems.values()):
+                failures.append(f"{subtree.root}: {problems}\n{transcript}")
+        assert not failures, "\n".join(failures)
