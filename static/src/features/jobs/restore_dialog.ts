@@ -274,12 +274,12 @@ function renderPlan({ counts, differences }: Report, inherits: boolean): Templat
   const { create = 0, overwrite = 0, same = 0, skip = 0, conflict = 0, different = 0, "no-acl": noAcl = 0 } = counts;
   const skipReasons = new Set(differences.filter(({ status }) => status === "skip").map(formatSkipReason));
   const conflictMessage =
-    `${pluralize(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with different content. ` +
-    "Choose how to handle existing znodes.";
+    `${pluralize(conflict, "znode")} already ${conflict === 1 ? "exists" : "exist"} with other data or another ACL. ` +
+    "Choose how to handle existing znodes under Options.";
   return html`<p>
-      <b>${pluralize(create + noAcl, "znode")}</b> will be re-created.
+      ${overwrite > 0 ? html`<b>${pluralize(overwrite, "znode")}</b> will be overwritten.` : nothing}
+      ${create + noAcl > 0 ? html`<b>${pluralize(create + noAcl, "znode")}</b> will be re-created.` : nothing}
       ${same > 0 ? `${pluralize(same, "znode")} ${same === 1 ? "is" : "are"} already identical.` : nothing}
-      ${overwrite > 0 ? `${pluralize(overwrite, "znode")} will be overwritten.` : nothing}
       ${skip > 0 ? `${pluralize(skip, "znode")} will be skipped: ${formatList([...skipReasons])}.` : nothing}
       ${different > 0 ? `${pluralize(different, "existing znode")} will remain different.` : nothing}
     </p>
