@@ -51,7 +51,7 @@ MIN_CHECKPOINT_BYTES = 4_000_000
 # The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
 EVICTION_RATIO = 0.2
 
-# A table is compacted if its dead rows exceed this fraction of the rows that could be evicted instead.
+# A table is compacted if its dead rows exceed this fraction of its live ones.
 MAX_DEAD_ROWS_RATIO = EVICTION_RATIO / 2
 
 # The fraction of the disk budget that the archive may use. Its rows and values also count toward the ratios above.
@@ -331,13 +331,15 @@ class Retention:
         if self.is_maintenance_due:  # A burst must not make current values expire while replaced ones are waiting.
             self._sort_recent(database)
         unpruned_count = query_int(database, f"SELECT count(*) FROM {_UNPRUNED_ROWS}")
-        if self._reclaim(database, unpruned_count * MAX_DEAD_ROWS_RATIO, pause_requests):
+        # Beside a large tree, all of the complete history could be evicted before the dead rows reach their ratio.
+        if self._reclaim(database, unpruned_count, pause_requests):
             return True
         # DuckDB reuses free blocks but rarely shrinks its file. If the budget is exceeded only because of those free
         # blocks, removing rows would not help, so large values are expired instead.
         if value_bytes > row_bytes or row_bytes + value_bytes <= self._usable_bytes:
             return (
                 self._expire_replaced_values(database)
+                or self._reclaim(database, 0, pause_requests)
                 or self._shrink_archive(database)
                 or self._expire_current_values(database)
             )
@@ -365,8 +367,13 @@ class Retention:
         return False
 
     def _reclaim(self, database: duckdb.DuckDBPyConnection, max_dead_rows: float, pause_requests: Pause) -> bool:
-        """Free the space of rows that have already been deleted. Return whether a table was rewritten."""
-        tables = [table for table in ("archive", "sorted") if count_dead_rows(database, table) > max_dead_rows]
+        """Rewrite the tables whose dead rows exceed their ratio or ``max_dead_rows``. Return whether there were any."""
+        tables = [
+            table
+            for table in ("archive", "sorted")
+            if count_dead_rows(database, table)
+            > min(max_dead_rows, query_int(database, f"SELECT count(*) FROM {table}") * MAX_DEAD_ROWS_RATIO)
+        ]
         for table in tables:
             with pause_requests(), self._tables.rewrite_lock:
                 compact(database, table)

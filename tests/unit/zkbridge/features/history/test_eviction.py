@@ -6,10 +6,12 @@ import base64
 import random
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from tests.support.simulated_history import SimulatedHistory, sample_size
+from zkbridge.features.history import retention
 from zkbridge.features.history.messages import ReadChanges
 
 
@@ -38,3 +40,24 @@ def test_dropping_current_values_is_logged(tmp_path: Path, caplog: pytest.LogCap
             history.write("created", f"/n{number}", bytes([number]) * 400_000)
         history.run()
     assert "large current values" in caplog.text
+
+
+def test_large_tree_is_not_rewritten_for_each_eviction(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for number in range(3_000):
+            history.write("created", f"/n{number}", b"")
+        history.evict()
+        for _ in range(200):
+            history.write("data", "/n0", b"")
+        history.flush()
+        tree_zxid = history.zxid - 200
+
+        def measure(*_: object) -> retention._Usage:
+            is_full = history.store.reader.read(ReadChanges("/n1")).horizon_zxid < tree_zxid + 60
+            return retention._Usage(1e12 * is_full, 0, 1e12 * is_full)
+
+        monkeypatch.setattr(retention.Retention, "_measure", measure)
+        monkeypatch.setattr(retention, "compact", compact := Mock(wraps=retention.compact))
+        history.run()
+        assert measure().total_bytes == 0
+        assert "sorted" not in [call.args[1] for call in compact.call_args_list]
