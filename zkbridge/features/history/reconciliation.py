@@ -94,8 +94,10 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     if(is_current, missing, 'overwritten') AS missing,
     if(is_current, size, -1) AS size,
     if(snapshot.readable, snapshot.aversion, -1) AS aversion,
-    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $zxid AND last.aversion NOT IN (-1, snapshot.aversion),
-        false) OR (latest_zxid <= $zxid AND coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
+    -- /zookeeper/config really has the ACL version -1, which a row cannot tell from an implied one.
+    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $zxid AND last.aversion NOT IN (-1, snapshot.aversion)
+        AND snapshot.aversion <> -1, false)
+        OR (latest_zxid <= $zxid AND coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
     row_number() OVER () + $time_ms % 100000000 AS row_index,  -- The offset keeps IDs unique to this bridge.
     $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
 FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
