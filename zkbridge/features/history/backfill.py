@@ -64,7 +64,10 @@ class RevealedValues:
     def __init__(self, tree: Tree, hidden: PathFilter, history_bytes: float) -> None:
         self._tree = tree
         self._hidden = hidden
-        self._remaining_bytes = history_bytes * BASELINE_RATIO
+        self._budget_bytes = self._remaining_bytes = history_bytes * BASELINE_RATIO
+
+    def reset_budget(self) -> None:
+        self._remaining_bytes = self._budget_bytes
 
     def find(self, last_writes: Sequence[Row], was_missed: Callable[[int], bool]) -> tuple[list[Row], list[Row]]:
         """Return the rows to update, and unnumbered rows for later writes that an ACL concealed.
@@ -91,7 +94,7 @@ class RevealedValues:
         if self._hidden.redacts(join(row.parent, row.name)):
             return msgspec.structs.replace(row, missing="was-redacted")
         if znode.data_length > self._remaining_bytes:
-            return msgspec.structs.replace(row, missing="over-budget", size=znode.data_length)
+            return msgspec.structs.replace(row, missing="was-unreadable")  # The next reconciliation retries it.
         self._remaining_bytes -= znode.data_length
         return msgspec.structs.replace(row, missing="pending", size=znode.data_length)
 

@@ -945,6 +945,7 @@ class ChangeRecorder:
             self._has_dropped_rows = False
         if await response is None:
             raise _ProcessExitedError(PROCESS_EXITED_REASON)
+        self._revealed.reset_budget()
         self._unreadable_cursor = (-1, 0)
         self._backfill_due.set()
 

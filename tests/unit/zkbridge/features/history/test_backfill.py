@@ -114,6 +114,28 @@ async def test_unreadable_value_is_fetched_only_for_the_same_write_and_within_th
     store.writer.fill_values(updated)
     await server.backfill(store)
     assert server.fetched == ["/same"]
-    assert list(read_reasons(store).values()) == ["", "over-budget", "was-redacted", "was-unreadable", "was-unreadable"]
+    assert list(read_reasons(store).values()) == [
+        "",
+        "was-unreadable",
+        "was-redacted",
+        "was-unreadable",
+        "was-unreadable",
+    ]
     assert [(row.name, row.zxid) for row in added] == [("written", 9)]
+    store.close()
+
+
+async def test_revealed_value_that_does_not_fit_is_retried_with_the_next_budget(tmp_path: Path) -> None:
+    server = FakeServer({"/a": 6_000, "/b": 7_000})
+    store = open_store(tmp_path)
+    server.reconcile(store, unreadable=list(server.znodes))
+    tree = Tree()
+    tree.apply({"/": Znode()} | server.znodes, 9)
+    revealed = RevealedValues(tree, NO_FILTER, 10_000 / BASELINE_RATIO)
+    for expected in (["/a"], ["/a", "/b"]):
+        updated, _ = revealed.find(store.writer.read_unreadable_writes((-1, 0)).rows, lambda zxid: True)
+        store.writer.fill_values(updated)
+        await server.backfill(store)
+        assert server.fetched == expected
+        revealed.reset_budget()
     store.close()
