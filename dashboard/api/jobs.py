@@ -594,6 +594,9 @@ async def _find_moment(request: ApiRequest, body: RestoreRequest) -> FoundMoment
     found = await actions.query_bridge(request, calls.HISTORY_MOMENT, FindMoment(body.path, before, body.at))
     if found.moment or found.bursts:
         return found
+    if found.warnings:
+        message = f"Zooscope cannot tell which change to undo in {body.path}."
+        raise RequestError(errors.make_error("invalid-state", message, " ".join(found.warnings)))
     hint = "Check the path, or specify a time."
     hint = f"{await explain_reach(request)} {hint} {await explain_set_aside(request)}".strip()
     raise RequestError(errors.make_error("no-znode", f"Zooscope found no change to undo in {body.path}.", hint))

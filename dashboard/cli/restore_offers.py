@@ -52,6 +52,9 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     report = dry_run.get("report", {})
     for number, burst in enumerate(report.get("bursts", ()), 1):
         note(f"{number}. {format_burst(burst)}\n   {format_command(api, dry_run, before=burst['before'])}")
+    if "bursts" in report:
+        for warning in report.get("warnings", ()):
+            note(f"Warning: {warning}")
     if burst := report.get("moment", {}).get("burst"):
         note(f"Warning: This keeps the earlier part of a burst of changes, from {format_burst(burst)}.")
         note(f"To undo the whole burst, run: {format_command(api, dry_run, before=burst['before'])}")

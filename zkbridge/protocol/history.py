@@ -233,6 +233,8 @@ class FoundMoment(Message, frozen=True):
     moment: Moment | None = None
     bursts: list[Burst] = []
     """If there is no ``moment``, the candidates, newest first."""
+    warnings: list[str] = []
+    """What the search for ``bursts`` has left out."""
 
 
 class ReadTopic(ReadValues, frozen=True):

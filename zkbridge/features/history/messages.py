@@ -329,7 +329,7 @@ class ReadMoment(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadUndoable(msgspec.Struct, frozen=True, tag=True):
-    """Read the deletions, overwrites and ACL changes in a subtree, apart from routine ones, newest first."""
+    """Read the deletions, overwrites and ACL changes in a subtree, newest first."""
 
     path: Path
     since_ms: int = 0
@@ -618,6 +618,8 @@ class UndoableChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
     kind: Literal["data", "deleted", "acl"]
     # If the change is known only as the end of an archived version, the start of that version.
     archived_write: Position | None
+    # Of the routine changes of a znode or of its children, only the last is included.
+    is_routine: bool
 
 
 class UndoableChanges(msgspec.Struct, frozen=True, tag=True):

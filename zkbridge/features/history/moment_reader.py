@@ -69,14 +69,19 @@ WITH {_COMMON_TABLES}, removals AS MATERIALIZED (
             SELECT source, time_ms FROM writes UNION ALL SELECT DISTINCT source, time_ms // 1000 * 1000 FROM removals
         ) GROUP BY ALL HAVING count(*) >= {ROUTINE_COUNT}
     )
+), last_routine AS MATERIALIZED (
+    SELECT max(key) FROM (FROM removals UNION ALL FROM writes) AS change
+    SEMI JOIN routine ON change.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period GROUP BY source
 ), selected AS MATERIALIZED (
     SELECT key FROM (FROM removals UNION ALL FROM writes) AS change
     ANTI JOIN routine ON change.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period
+    UNION ALL FROM last_routine
     UNION ALL SELECT key FROM complete WHERE kind = 'acl' ORDER BY key DESC LIMIT {MAX_RESULT_ROWS + 1}
 )
-SELECT path(parent, name), key, time_ms, kind, NULL FROM complete WHERE key IN (FROM selected)
-UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written FROM archived
-WHERE key IN (FROM selected) ORDER BY key DESC
+SELECT path(parent, name), key, time_ms, kind, NULL, key IN (FROM last_routine)
+FROM complete WHERE key IN (FROM selected)
+UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written, key IN (FROM last_routine)
+FROM archived WHERE key IN (FROM selected) ORDER BY key DESC
 """
 
 # Pairs each deleted value with the one that the recursive delete from $first on removed at the same path.
@@ -137,8 +142,10 @@ def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tupl
 def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) -> UndoableChanges:
     records, is_truncated = _fetch(database, _SELECT_UNDOABLE, request)
     changes = [
-        UndoableChange(path, to_position(key), time_ms, kind, None if written is None else to_position(written))
-        for path, key, time_ms, kind, written in records
+        UndoableChange(
+            path, to_position(key), time_ms, kind, None if written is None else to_position(written), is_routine
+        )
+        for path, key, time_ms, kind, written, is_routine in records
     ]
     return UndoableChanges(changes, is_truncated)
 

@@ -31,6 +31,13 @@ LARGEST_BURST_COUNT = 2
 
 MAX_RECHECKED_ZNODES = 2_000
 
+ROUTINE_WARNING = (
+    "Frequently repeated changes were left out as routine, so an accident may be missing, or may have begun before "
+    "its burst. To undo those too, name a time (--at)."
+)
+TRUNCATED_WARNING = "There are too many changes to check. To undo earlier ones, name a time (--at)."
+UNCHECKED_ACLS_WARNING = "There are too many znodes to check for ACL changes. To undo those, name a time (--at)."
+
 
 class MomentCommands:
     def __init__(self, history: VisibleHistory, access: ValueAccess, tree: Tree) -> None:
@@ -46,13 +53,13 @@ class MomentCommands:
         validate_recorded_path(path)
         if request.before or request.at is not None:
             return FoundMoment(await self._describe(request))
-        await self._recheck(path)
+        warnings = set() if await self._recheck(path) else {UNCHECKED_ACLS_WARNING}
         if moment := await self._find_clean_deletion(path):
             return FoundMoment(moment)
-        bursts = [burst async for burst in self._iterate_bursts(ReadUndoable(path))]
+        bursts = [burst async for burst in self._iterate_bursts(ReadUndoable(path), warnings)]
         earlier = sorted(bursts[LATEST_BURST_COUNT:], key=lambda burst: -burst.deleted - burst.overwritten - burst.acls)
         listed = bursts[:LATEST_BURST_COUNT] + earlier[:LARGEST_BURST_COUNT]
-        return FoundMoment(bursts=sorted(listed, key=lambda burst: -burst.at))
+        return FoundMoment(bursts=sorted(listed, key=lambda burst: -burst.at), warnings=sorted(warnings))
 
     async def _describe(self, request: FindMoment) -> Moment | None:
         before = await find_before(self._history, request.before)
@@ -61,14 +68,14 @@ class MomentCommands:
         if past.first is None:
             return None
         query = ReadUndoable(request.path, past.time_ms - BURST_SEARCH_MS, past.first)
-        async with aclosing(self._iterate_bursts(query)) as bursts:
+        async with aclosing(self._iterate_bursts(query, set())) as bursts:
             burst = await anext(bursts, None)
         if burst and past.time_ms - burst.until > MAX_BURST_PAUSE_MS:
             burst = None
         return Moment(request.before or format_position(*past.first), past.time_ms, list(past.gaps), burst)
 
-    async def _recheck(self, root: Path) -> None:
-        """Catch up with the top of the subtree, because no watch reports an ACL change."""
+    async def _recheck(self, root: Path) -> bool:
+        """Catch up with the top of the subtree, because no watch reports an ACL change. Return whether that was all."""
         paths = [] if self._access.hidden.hides(root) else [root]
         for path in paths:
             names = islice(self._tree.children(path), MAX_RECHECKED_ZNODES - len(paths))
@@ -76,6 +83,7 @@ class MomentCommands:
         if not await self._access.recheck(paths or ["/"], SUBTREE_ACL_CHECK_TIMEOUT_SECONDS):
             message = "Zooscope cannot read the current state of these znodes right now."
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
+        return len(paths) < MAX_RECHECKED_ZNODES
 
     async def _find_clean_deletion(self, path: Path) -> Moment | None:
         """Return the moment before the deletion of ``path``, unless the user could mean another one."""
@@ -90,11 +98,16 @@ class MomentCommands:
             return None
         return Moment(format_change_id(rows[0]), past.time_ms)
 
-    async def _iterate_bursts(self, query: ReadUndoable) -> AsyncGenerator[Burst]:
-        """Yield the bursts whose start is known, newest first."""
+    async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[Burst]:
+        """Yield the bursts whose start is known, newest first. Add what is left out to ``warnings``."""
         changes: list[UndoableChange] = []
         async for result in self._history.iterate_undoable(query):
+            if result.is_truncated:
+                warnings.add(TRUNCATED_WARNING)
             for change in result.changes:
+                if change.is_routine:
+                    warnings.add(ROUTINE_WARNING)
+                    continue
                 if changes and changes[-1].time_ms - change.time_ms > MAX_BURST_PAUSE_MS:
                     yield _build_burst(changes)
                     changes = []

@@ -58,6 +58,7 @@ export class RestoreDialog extends Dialog {
   @state() private choices: RestoreChoices;
   /** The bursts stay listed after one has been chosen. */
   @state() private bursts: readonly Burst[] = [];
+  @state() private burstWarnings: readonly string[] = [];
   @state() private enteredTime = "";
 
   /** `parent.exists` is null while the parent is loading. */
@@ -69,7 +70,10 @@ export class RestoreDialog extends Dialog {
     onComplete: ({ job, error }) => {
       const report = job?.report;
       if (job) this.writeOptions.review(job);
-      if (report?.bursts) this.bursts = report.bursts;
+      if (report?.bursts) {
+        this.bursts = report.bursts;
+        this.burstWarnings = report.warnings ?? [];
+      }
       this.form.setError(report?.bursts ? null : error);
       // The user resolves a conflict by choosing, in the options, how to handle existing znodes.
       if (report?.counts["conflict"]) this.areOptionsOpen = true;
@@ -196,7 +200,8 @@ export class RestoreDialog extends Dialog {
         : "To restore to another moment.",
       onInput: (value) => (this.enteredTime = value),
     });
-    return html`${options.length ? bursts : nothing} ${time}`;
+    const warnings = this.burstWarnings.map((warning) => note(WARNING_TONE, warning));
+    return html`${options.length ? bursts : nothing} ${warnings} ${time}`;
   }
 
   private renderMoment(): TemplateResult | typeof nothing {

@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands, read_directly
+from zkbridge.features.history import moment_reader, moments
 from zkbridge.features.history.moments import MomentCommands
 from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.history.queries import ValueAccess
@@ -121,8 +122,10 @@ async def test_routine_and_later_changes_do_not_hide_an_accident(history: Histor
 async def test_changes_under_an_unreadable_znode_are_not_counted(history: History) -> None:
     history.write("created", "/x/vault", missing="was-unreadable", readable=False)
     history.write("created", "/x/vault/unseen", b"", readable=True)
+    for _ in range(20):
+        history.write("data", "/x/vault/unseen", b"")
     history.delete("/x/vault/unseen")
-    assert (await history.find("/x")).bursts == []
+    assert await history.find("/x") == FoundMoment()
     history.delete(*PATHS, "/x/vault")
     assert (await history.find()).moment
 
@@ -167,3 +170,17 @@ async def test_uncertain_acl_is_offered_only_for_unrestricted_data_in_the_comple
     assert list(page.uncertain_acls) == ["/x/a"]
     history.evict()
     assert not (await history.read_page(before)).uncertain_acls
+
+
+async def test_omitted_routine_changes_are_reported(history: History) -> None:
+    for _ in range(20):
+        history.write("data", "/x/a", b"wrong")
+    assert await history.find("/x") == FoundMoment(warnings=[moments.ROUTINE_WARNING])
+
+
+async def test_incomplete_search_is_reported(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(moment_reader, "MAX_RESULT_ROWS", 1)
+    monkeypatch.setattr(moments, "MAX_RECHECKED_ZNODES", 2)
+    assert await history.find(*PATHS) == FoundMoment(warnings=[moments.UNCHECKED_ACLS_WARNING])
+    history.delete("/x/a", "/x/b")
+    assert await history.find("/x") == FoundMoment(warnings=[moments.TRUNCATED_WARNING])
