@@ -185,11 +185,12 @@ async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = Fals
     client = BridgeClient(get_hub(request))
     if not dry_run:
         warning = "" if await client.record_acls([query.path]) else ACLS_NOT_RECORDED_NOTE
-    elif (missing_count := await client.count_unrestorable([query.path])) is None:
-        warning = NOT_RECORDING_NOTE
-    else:
-        warning = format_unrestorable(missing_count) if missing_count else ""
     done = await _write(request, calls.ZNODE_DELETE, query, dry_run)
+    if dry_run:  # This can be slow, so it follows the check that the znode exists.
+        if (missing_count := await client.count_unrestorable([query.path])) is None:
+            warning = NOT_RECORDING_NOTE
+        else:
+            warning = format_unrestorable(missing_count) if missing_count else ""
     return Done(msgspec.structs.replace(done.result, history_warning=warning))
 
 

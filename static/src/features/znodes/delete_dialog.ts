@@ -1,4 +1,5 @@
 // The dialogs that delete one znode, with or without its descendants.
+import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Job, JobResponse } from "../../api/endpoints";
@@ -103,6 +104,15 @@ export class DeleteDialog extends Dialog {
   private readonly znode = new ZnodeSubscription(this, () => this.path);
   /** Warns if the ACL cannot be restored after the deletion, because ZooKeeper hides its password digests. */
   private readonly hiddenAclWarning = new HiddenAclCheck(this, () => [this.path]);
+  /** Says if the history could not restore the value. */
+  private readonly historyWarning = new Task(this, {
+    args: () => [this.path] as const,
+    task: async ([path]) => {
+      const query = { path, version: -1, dry_run: true };
+      const { ok, value } = await this.services.api.request("DELETE", "/api/znodes", { query });
+      return ok ? value.history_warning : "";
+    },
+  });
   /** Offers to download an export of the znode before it is deleted. */
   private readonly backup = new BackupController(this, () => [this.path]);
   private readonly form = new FormController(this, {
@@ -146,6 +156,7 @@ export class DeleteDialog extends Dialog {
       html`${pathHeading("Delete", path, "?")} ${renderWriteWarning(this.view, path)}
       ${znode ? this.renderSummary(znode) : html`<p>${this.znode.error?.message ?? "Loading…"}</p>`}
       ${this.hiddenAclWarning.render()} ${this.childCount > 0 ? this.renderChildrenError() : this.backup.render()}
+      ${this.historyWarning.value ? renderWarning(this.historyWarning.value) : nothing}
       ${difference === "changed" ? renderWarning(changeWarning) : nothing}
       ${difference === "recreated" ? this.renderRecreatedWarning() : nothing}`,
       {

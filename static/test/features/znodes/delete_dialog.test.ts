@@ -1,5 +1,5 @@
 // In `page.fakeTree`, `add` sets up a znode silently, whereas `create`, `write` and `remove` are live
-// changes that the dialog is notified of. `page.writes` lists the requests other than GET.
+// changes that the dialog is notified of. `page.writes` lists the requests other than GET and the dry run of a DELETE.
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { RequestHandler } from "../../../gallery/fake_api";
 import { advanceClock, waitFor } from "../../support/clock";
@@ -73,7 +73,17 @@ describe("DeleteDialog", () => {
     await page.click("Delete recursively");
     await page.settle();
     expect(page.dialog?.kind).toBe("delete-recursively");
-    expect(page.server.requests.filter(({ method }) => method !== "GET")).toMatchObject([{ body: { dry_run: true } }]);
+    expect(page.server.requests.filter(({ method }) => method === "POST")).toMatchObject([{ body: { dry_run: true } }]);
+    expect(page.writes).toHaveLength(1);
+  });
+
+  it("warns if the value could not be restored", async () => {
+    const preview = { ...OK, history_warning: "The history lacks the value." };
+    const page = await mountAsOperator(({ method }) => (method === "DELETE" ? preview : undefined));
+    page.fakeTree.add("/app");
+    await page.runAction("delete", "/app");
+    expect(page.text()).toContain(preview.history_warning);
+    expect(page.writes).toEqual([]);
   });
 
   it("names the owner of an ephemeral znode", async () => {

@@ -37,7 +37,7 @@ export class ZnodeFixture extends Fixture {
   /** The requests other than GET, such as "POST /api/znodes". */
   get writes(): string[] {
     return this.server.requests
-      .filter(({ method }) => method !== "GET")
+      .filter(({ method, query }) => method !== "GET" && !(method === "DELETE" && query.has("dry_run")))
       .map(({ method, pathname }) => `${method} ${pathname}`);
   }
 
