@@ -51,7 +51,9 @@ OBSTACLES = {
     "no-acl": "Some ACLs cannot be copied. To choose one for those znodes, use --fallback-acl inherit or open.",
     "wider-acl": "Some existing znodes may grant more afterward. Use --existing-acls apply to give them the source's "
     "ACLs, or --existing-acls keep.",
-    "exposed": "Some private data would get more readers. Protect the destination first, or use --expose-data.",
+    "exposed": "Private data may get more readers. Use --expose-data, or leave those znodes out of a restore with "
+    "--exclude. Protecting the destination first helps only if the source's ACL is known, and the data is not for "
+    "admins only.",
 }
 
 INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."

@@ -239,6 +239,14 @@ class Applier:
             writes = [write for index, write in enumerate(writes) if index != result.failed[0].index]
         return []
 
+    async def finish_protected(self, writes: Sequence[Write]) -> None:
+        """After a failure, write to the unchanged znodes that have their new ACL, because it may forbid a retry."""
+        client = self._context.client
+        writes = [write for write in writes if write.op.path in self.temporary_acls]
+        pairs = zip(writes, await client.read_revisions([write.op.path for write in writes]), strict=True)
+        if writes := [write for write, current in pairs if not find_change(write.step.revision, current)]:
+            self._record(writes, await client.apply([write.op for write in writes], atomic=False))
+
     async def remove_temporary_acls(self, paths: Sequence[str]) -> None:
         """Give znodes their final ACLs, even if the job was canceled or the user has lost the permission."""
         client = self._context.client.unchecked

@@ -16,7 +16,7 @@ MAX_LISTED_ACLS = 10
 MAX_QUOTED_CHARACTERS = 300
 
 # - "wider-acl": An existing znode may grant more than it does now.
-# - "exposed": A client that cannot read the source's data can read the copy.
+# - "exposed": A client that cannot read the source's data may be able to read the copy.
 # - "exceeds-parent": A new znode grants more than its parent.
 Exposure = Literal["wider-acl", "exposed", "exceeds-parent"]
 
@@ -26,7 +26,7 @@ _WARNINGS: dict[Concern, str] = {
     "open": "Any client will be able to read and modify {znodes}.",
     "exceeds-parent": "The ACL of {znodes} grants more than the parent's. Check that this is intended: {acl}.",
     "wider-acl": "Overwriting {znodes} sets an ACL that may grant more than the current one: {acl}.",
-    "exposed": "The data of {znodes} is private at the source, and would be written under a wider ACL: {acl}.",
+    "exposed": "The data of {znodes} may be private at the source, and get more readers under this ACL: {acl}.",
     "unchanged": "The current ACL of {znodes} stays, and may be less strict than the source's, which is unavailable.",
 }
 
@@ -66,10 +66,19 @@ def find_exposures(
     if new_acl and not target and _grants_more(new_acl, parent_acl):
         exposures.append("exceeds-parent")
     resulting_acl = new_acl or (target.acl if target else None) or OPEN_ACL
-    adds_reader = source.acl and _grants_more(resulting_acl, source.acl, "r")
-    if writes_data and source.data and (adds_reader or source.is_restricted):
+    if writes_data and source.data and (source.is_restricted or _may_add_reader(source, target, resulting_acl)):
         exposures.append("exposed")
     return exposures
+
+
+def _may_add_reader(source: ZnodeItem, target: ZnodeItem | None, resulting_acl: Sequence[AclEntry]) -> bool:
+    if not (acl := source.uncertain_acl or source.acl):
+        return False
+    if is_unknown_acl(acl):
+        return target is not None  # A new znode gets another ACL only if the user has asked for one.
+    if source.uncertain_acl or has_masked_digests([*acl, *resulting_acl]):
+        return _may_grant_more(resulting_acl, acl, "r")
+    return _grants_more(resulting_acl, acl, "r")
 
 
 def may_remove_reader(current_acl: Sequence[AclEntry] | None, new_acl: Sequence[AclEntry]) -> bool:

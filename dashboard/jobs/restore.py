@@ -10,12 +10,12 @@ from msgspec.structs import replace
 
 from dashboard.core.ages import format_age
 from dashboard.jobs.context import JobContext, JobFailedError, format_utc, format_znodes
-from dashboard.jobs.new_acls import Tally, may_remove_reader
+from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.sources import HistorySource
 from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
 from dashboard.jobs.transfer import Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import OPEN_ACL, Operation
+from zkbridge.protocol.editing import Operation
 from zkbridge.protocol.history import FoundMoment, Moment
 
 UncertainAcls = Literal["fail", "apply", "ignore"]
@@ -85,7 +85,7 @@ class Restore(Transfer):
         if "moment" not in self._report.fields:
             raise JobFailedError(MOMENT_IS_AMBIGUOUS)
         source = self._source
-        if source.acl and await self._context.client.get_znode(source.path):
+        if await self._context.client.get_znode(source.path):
             # Reading the history makes the bridge notice ACL changes, which only the next read takes into account.
             async for _ in source.items():
                 self._context.raise_if_canceled()
@@ -114,11 +114,7 @@ class Restore(Transfer):
         # A znode that has existed since then, and whose ACL has never changed, needs no record of it.
         if target.aversion == 0 and 0 < target.czxid <= source.mzxid and self._root == self._source.path:
             return replace(source, acl=target.acl)
-        if source.uncertain_acl:
-            may_be_opened = may_remove_reader(target.acl, source.uncertain_acl)
-        else:
-            may_be_opened = target.aversion != 0 and not may_remove_reader(OPEN_ACL, target.acl)
-        return replace(source, is_restricted=source.is_restricted or may_be_opened)
+        return source
 
     async def _plan_znode(self, decision: Decision) -> None:
         await super()._plan_znode(decision)

@@ -44,8 +44,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     is_drained: bool = False
     # Why the data is unavailable. Set only if the znode comes from the history or from the tree's last known state.
     missing_reason: MissingDataReason = ""
-    # Whether the data is for admins only, because an ACL made the znode unreadable afterward. A restore also
-    # sets this if the data may have been private under an ACL that it cannot bring back.
+    # Whether the data is for admins only, because an ACL made the znode unreadable afterward.
     is_restricted: bool = False
     # These are 0 unless the znode was read from the ensemble.
     czxid: int = 0

@@ -302,7 +302,8 @@ PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
 
 EXPOSURE_HINTS: dict[Exposure, str] = {
     "wider-acl": "Choose whether to apply the source's ACLs, or to keep those of existing znodes (existing_acls).",
-    "exposed": "Protect the destination first, or choose to expose the data (expose_data).",
+    "exposed": "Choose to expose the data (expose_data), or leave those znodes out of a restore (exclude). Protecting "
+    "the destination first helps only if the source's ACL is known, and the data is not for admins only.",
 }
 
 FALLBACK_ACL_HINT = (

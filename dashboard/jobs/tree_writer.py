@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from dashboard.jobs.applier import MAX_BATCH_OPERATIONS, Applier, Write, estimate_size, is_full
-from dashboard.jobs.context import ResultLostError
+from dashboard.jobs.context import JobFailedError, ResultLostError
 from dashboard.jobs.subtree import is_below, parent_of
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.editing import AclEntry
@@ -101,8 +101,12 @@ class TreeWriter:
         self._batch_bytes += size_bytes
 
     async def _flush(self) -> None:
-        await self._applier.write(self._early_acls)
-        await self._applier.write(self._protected_data)
+        try:
+            await self._applier.write(self._early_acls)
+            await self._applier.write(self._protected_data)
+        except JobFailedError:
+            await self._applier.finish_protected(self._protected_data)
+            raise
         if not self._list_acl_changes():
             await self._applier.write(self._batch)
         elif await self._applier.send(self._batch, atomic=True):
@@ -139,7 +143,7 @@ def _swap(data: Write, acl: Write) -> tuple[Write, Write]:
     revision = data.step.revision
     assert revision is not None
     step = replace(data.step, revision=replace(revision, aversion=revision.aversion + 1))
-    return replace(data, op=acl.op), replace(data, step=step, status="")
+    return replace(data, op=acl.op, status=""), replace(data, step=step)
 
 
 def _allows_anyone_to_create(acl: Sequence[AclEntry]) -> bool:

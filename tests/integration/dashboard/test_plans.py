@@ -168,7 +168,13 @@ class PlanMachine(RuleBasedStateMachine):
                 "delete_extra": delete_extra,
             },
             "upload": {"path": self.target, "delete_extra": delete_extra},
-            "restore": {"path": self.target, "before": after_setup, "existing": existing, "existing_acls": "apply"},
+            "restore": {
+                "path": self.target,
+                "before": after_setup,
+                "existing": existing,
+                "existing_acls": "apply",
+                "expose_data": True,
+            },
             "acl": {**in_place, "mode": "replace", "acl": [{"scheme": "ip", "id": "127.0.0.1", "perms": "cdrwa"}]},
         }[operation]
         tree = self.site.read_tree(self.root)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import posixpath
 import random
 import re
 import threading
@@ -59,8 +61,12 @@ class Zooscope(ExitStack):
             history.evict(history.store.writer.resume_info.end[0])
 
 
-def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> str:
-    """Follow the advice of the command line, and return the transcript. The accident began soon after ``earlier``."""
+def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> tuple[str, list[str]]:
+    """Follow the advice of the command line. The accident began soon after ``earlier``.
+
+    Return the transcript, and the paths that were left out because their data would have been exposed.
+    """
+    excluded: list[str] = []
     with_time = f"restore {root} --at {datetime.fromtimestamp(earlier, UTC).isoformat()}"
     command = with_time if starts_with_time else f"restore {root}"
     transcript = ""
@@ -77,10 +83,15 @@ def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> s
             f"{command} {name} {value}" for name, value in ANSWERS.items() if name in output and name not in command
         ]
         choices += [with_time] if command == f"restore {root}" else []
+        if not choices and "--expose-data" in output:
+            rows = json.loads(cli.run(f"{command} --dry-run --format json").stdout)["report"]["differences"]
+            exposed = [posixpath.join(root, row["path"]).rstrip("/") for row in rows if row["status"] == "exposed"]
+            excluded += exposed
+            choices = [" --exclude ".join([command, *exposed])]
         if not choices:
             break
         command = choices[0]
-    return transcript
+    return transcript, excluded
 
 
 @pytest.fixture(scope="module")
@@ -152,14 +163,13 @@ def test_accidents_are_undone(
                 zooscope.start()
             newer = client.exists(subtree.root) and client.create(f"{subtree.root}/newer")
             watcher = Watcher(anonymous, subtree.paths)
-            transcript = undo(zooscope.cli, subtree.root, earlier, starts_with_time=rng.random() < 0.3)
+            transcript, excluded = undo(zooscope.cli, subtree.root, earlier, starts_with_time=rng.random() < 0.3)
             busy_roots.remove(subtree.root)
             current = subtree.read()
             cause = CIRCUMSTANCES[circumstance]
             different = [path for path in copy if current.get(path) != copy[path]]
             wrong_data = [path for path in different if path not in current or current[path][0] != copy[path][0]]
-            if "--expose-data" in transcript.rpartition("$ zooscope")[2]:
-                wrong_data = []
+            wrong_data = [path for path in wrong_data if path not in excluded]
             problems = {
                 "unexplained": len(wrong_data if cause and re.search(cause, transcript) else different),
                 "leaked": len(watcher.list_leaks()),

@@ -193,7 +193,7 @@ def test_interrupted_restore_prints_a_command_with_its_change_id(
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
     monkeypatch.setattr(Api, "send", send)
-    line = "restore '/a b' --no-acl --existing skip --exclude '/a b/$c'"
+    line = "restore '/a b' --no-acl --expose-data --existing skip --exclude '/a b/$c'"
     with pytest.raises(click.ClickException):
         zooscope.main(shlex.split(f"{line} --at 2h -y"), standalone_mode=False)
     assert parse(capsys.readouterr().err.rpartition("zooscope ")[2]) == parse(f"{line} --before 1f-0")

@@ -45,7 +45,7 @@ async def test_fallback_applies_only_to_new_znodes_without_a_usable_acl(
     file = make_file({"": UNKNOWN, "hidden": HIDDEN, "known": READ_ONLY, "unknown": UNKNOWN})
     assert await failure_code(make_import(tree, file, "/p", existing="overwrite").run()) == "bad-acl"
     assert tree.batches == []
-    await make_import(tree, file, "/p", existing="overwrite", fallback_acl=fallback).run()
+    await make_import(tree, file, "/p", existing="overwrite", fallback_acl=fallback, expose_data=True).run()
     assert [acl for _, _, acl in tree.contents("/p").values()] == [NEW, expected, READ_ONLY, expected]
 
 
@@ -173,6 +173,7 @@ async def test_exposure_does_not_reveal_whether_digests_are_equal(choice: str) -
     ]
     assert wrong == right
     assert ("wider-acl" in right.report["counts"]) == (choice == "fail")
+    assert ("exposed" in right.report["counts"]) == (choice == "keep")
 
 
 async def test_fallback_does_not_make_another_acl_identical() -> None:
@@ -209,3 +210,18 @@ async def test_private_data_is_not_written_if_its_acl_is_rejected() -> None:
         await failure_code(make_import(tree, make_file({"": LOCAL}), "/p", existing="overwrite").run()) == "acl-denied"
     )
     assert tree.nodes["/p"].data == b""
+
+
+@pytest.mark.parametrize(("batch_count", "field"), [(1, "aversion"), (1, "version"), (2, "version")])
+async def test_conflict_does_not_leave_other_znodes_with_a_new_acl_and_old_data(batch_count: int, field: str) -> None:
+    tree = FakeTree("/p/a")
+    job = make_import(tree, make_file({"": LOCAL, "a": LOCAL}), "/p", existing="overwrite")
+
+    def interfere(_: object) -> None:
+        if len(tree.batches) == batch_count:
+            setattr(tree.nodes["/p/a"], field, 1)
+
+    tree.before_batch = interfere
+    assert await failure_code(job.run()) == "wrong-version"
+    assert [data for data, _, _ in tree.contents("/p").values()] == [b"lost", b""]
+    assert (job.report["counts"]["overwrite"], list(job.conflicts), tree.nodes["/p"].acl) == (1, ["a"], LOCAL)

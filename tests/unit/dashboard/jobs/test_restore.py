@@ -30,10 +30,10 @@ class TreeWithHistory(FakeTree):
         return await super().respond(method, params, username)
 
 
-def make_restore(tree: FakeTree, **choices: Any) -> PlannedJob:
-    source = HistorySource(BridgeClient(tree), "/a", "0xffff", acl=True)
+def make_restore(tree: FakeTree, to: str = "/a", *, acl: bool = True, **choices: Any) -> PlannedJob:
+    source = HistorySource(BridgeClient(tree), "/a", "0xffff", acl=acl)
     found = FoundMoment(Moment("0xffff", 60_000, [(60_000, 120_000)]))
-    return PlannedJob(tree, Restore, source, "/a", TransferRules("overwrite"), found, **choices)
+    return PlannedJob(tree, Restore, source, to, TransferRules("overwrite", acl=acl), found, **choices)
 
 
 @pytest.mark.parametrize("later", [replace(ENTRY, mzxid="0x6", data=b"new"), replace(ENTRY, acl=READ_ONLY)])
@@ -93,9 +93,31 @@ async def test_uncertain_acl_is_masked_counted_separately_and_applied_only_by_ch
         assert [item.acl async for item in BridgeClient(tree).iterate_items("/a")] == [expected]
 
 
-async def test_data_with_an_unknown_acl_is_not_written_to_a_znode_that_was_opened() -> None:
+@pytest.mark.parametrize(
+    ("to", "fields", "status"),
+    [
+        ("/a", {}, "overwrite"),
+        ("/a", {"aversion": 1}, "exposed"),
+        ("/a", {"czxid": 9}, "exposed"),
+        ("/a", {"aversion": 1, "acl": [AclEntry("ip", "0.0.0.0/0", "cdrwa")]}, "exposed"),
+        ("/other", {}, "exposed"),
+    ],
+)
+async def test_data_with_an_unknown_acl_is_safe_only_in_the_same_znode_with_the_same_acl(
+    to: str, fields: dict[str, Any], status: str
+) -> None:
     tree = TreeWithHistory()
-    await make_restore(tree).run()
-    await BridgeClient(tree).apply([Operation("acl", "/a", acl=list(OPEN_ACL), version=0)], atomic=False)
-    tree.past = replace(tree.past, entries=[replace(ENTRY, data=b"secret", acl=list(UNKNOWN_ACL))])
-    assert await failure_code(make_restore(tree).run()) == "bad-acl"
+    tree.add(to, **fields)
+    tree.past = replace(tree.past, entries=[replace(ENTRY, acl=list(UNKNOWN_ACL))])
+    assert [row["status"] for row in (await make_restore(tree, to).plan()).report["differences"]] == [status]
+
+
+@pytest.mark.parametrize("to", ["/a", "/new"])
+async def test_uncertain_acl_protects_data_that_is_restored_without_acls(to: str) -> None:
+    tree = TreeWithHistory()
+    tree.add("/a", aversion=1)
+    acls = {"/a": [AclEntry("digest", "bob:c2VjcmV0", "r")]}
+    tree.past = replace(tree.past, entries=[replace(ENTRY, acl=list(UNKNOWN_ACL))], uncertain_acls=acls)
+    report = (await make_restore(tree, to, acl=False).plan()).report
+    assert report["counts"]["exposed"] == 1
+    assert "(exclude)" in report["plan"]["obstacle"]["hint"]

@@ -68,7 +68,7 @@ async def test_acl_change_between_pages_never_omits_znodes_silently(
         async with running_bridge(ensemble.hosts, on_demand=on_demand) as bridge:
             await bridge.watch("status", lambda value: value["state"] in ("live", "on-demand"))
             hub: Any = LockingHub(bridge, zk, locked, cursor)
-            items = BridgeClient(hub).iterate_items(root, acl=False)
+            items = (item async for page, _ in BridgeClient(hub).iterate_pages(root, acl=False) for item in page)
             try:
                 assert [item.path + " (unreadable)" * item.unreadable async for item in items] == expected
             except CallError as error:
