@@ -33,6 +33,11 @@ MAX_RESULT_PATH_CHARACTERS = 20_000_000
 _KEY = "sort_key(zxid, number)"
 _END_KEY = "sort_key(end_zxid, end_number)"
 
+# Without the transaction stream, a lock is often gone before it can be read. Nothing of it could be restored.
+_IS_EPHEMERAL = (
+    "znode_kind = 'ephemeral' OR (missing = 'overwritten' AND aversion = -1 AND regexp_matches(name, '[0-9]{10}$'))"
+)
+
 # There can be millions of rows, so the intermediate results have an `id` instead of a path.
 _COMMON_TABLES = f"""
 subtree AS NOT MATERIALIZED (
@@ -46,7 +51,7 @@ subtree AS NOT MATERIALIZED (
 ), deletions AS (
     SELECT deletion.*, created_key, created_ms
     FROM (SELECT id, key, parent_hash, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
-        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: znode_kind = 'ephemeral' FROM subtree
+        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {_IS_EPHEMERAL} FROM subtree
         WHERE kind = 'created'
             AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
     ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true

@@ -184,3 +184,11 @@ async def test_incomplete_search_is_reported(history: History, monkeypatch: pyte
     assert await history.find(*PATHS) == FoundMoment(warnings=[moments.UNCHECKED_ACLS_WARNING])
     history.delete("/x/a", "/x/b")
     assert await history.find("/x") == FoundMoment(warnings=[moments.TRUNCATED_WARNING])
+
+
+@pytest.mark.parametrize(("path", "is_clean"), [("/x/lock-0000000001", True), ("/x/config", False)])
+async def test_lock_that_was_never_read_is_no_accident(history: History, path: str, is_clean: bool) -> None:
+    history.write("created", path, missing="overwritten")
+    history.delete(path)
+    history.delete(*PATHS)
+    assert ((await history.find()).moment is not None) == is_clean
