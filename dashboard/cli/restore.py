@@ -17,7 +17,12 @@ from dashboard.cli.restore_offers import list_conflicts
 @options.at
 @click.option("--before", metavar="ID", help="Use the state just before the change with this ID or zxid.")
 @click.option("--to", metavar="PATH", help="Write the subtree to this path instead.")
-@click.option("--exclude", metavar="PATH", multiple=True, help="Leave this znode as it is. Can be repeated.")
+@click.option(
+    "--exclude",
+    metavar="PATH",
+    multiple=True,
+    help="Leave this znode as it is. A final * matches any rest of a path. Can be repeated.",
+)
 @click.option(
     "--uncertain-acls",
     type=click.Choice(["apply", "ignore"]),

@@ -17,6 +17,7 @@ from dashboard.jobs.transfer import Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
 from zkbridge.protocol.history import FoundMoment, Moment
+from zkbridge.protocol.znodes import get_sequence_number
 
 UncertainAcls = Literal["fail", "apply", "ignore"]
 
@@ -48,7 +49,8 @@ class Restore(Transfer):
 
     Args:
         found: For a dry run, the moment of ``source``, or else the bursts from which the user must choose.
-        excluded: The absolute paths at the destination to leave as they are. This does not cover their descendants.
+        excluded: The absolute paths at the destination to leave as they are. This does not cover their descendants,
+            but a final * stands for any rest of a path.
     """
 
     _source: HistorySource
@@ -69,6 +71,8 @@ class Restore(Transfer):
         if context.approved is not None:  # The job can fail while it is queued, before it inherits this report.
             self._report.fields["moment"] = context.approved["moment"]
         self._excluded = frozenset(excluded)
+        self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
+        self._reused_name_count = 0
         self._uncertain_acls = uncertain_acls
         self._uncertain = Tally()
         self._unknown_acl_count = 0
@@ -94,6 +98,11 @@ class Restore(Transfer):
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
         if source.is_archived:
             self._warnings.messages.append(ARCHIVED_DATA_WARNING)
+        if self._reused_name_count:
+            self._warnings.messages.append(
+                f"This leaves out {format_znodes(self._reused_name_count)} whose sequence number now belongs to a "
+                "newer znode. To get the old data, restore to another path (--to)."
+            )
         if source.before_missed_write:
             self._report.fields["before_missed_write"] = source.before_missed_write
         if uncertain := [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts]:
@@ -105,7 +114,13 @@ class Restore(Transfer):
             yield source and self._apply_choices(source, target), target
 
     def _apply_choices(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
-        if join_path(self._root, source.path) in self._excluded:
+        path = join_path(self._root, source.path)
+        if path in self._excluded or path.startswith(self._excluded_prefixes):
+            return ZnodeItem(source.path, is_excluded=True)
+        # A re-created parent numbers its children from 0 again, so this is an unrelated item and no placeholder.
+        is_newer = target and target.czxid > source.mzxid and target.data != source.data
+        if is_newer and self._root == self._source.path and get_sequence_number(source.path) is not None:
+            self._reused_name_count += 1
             return ZnodeItem(source.path, is_excluded=True)
         if source.uncertain_acl and self._rules.acl and self._uncertain_acls != "ignore":
             return replace(source, acl=source.uncertain_acl) if self._uncertain_acls == "apply" else source

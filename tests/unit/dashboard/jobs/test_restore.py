@@ -121,3 +121,23 @@ async def test_uncertain_acl_protects_data_that_is_restored_without_acls(to: str
     report = (await make_restore(tree, to, acl=False).plan()).report
     assert report["counts"]["exposed"] == 1
     assert "(exclude)" in report["plan"]["obstacle"]["hint"]
+
+
+@pytest.mark.parametrize(
+    ("name", "czxid", "excluded", "expected"),
+    [
+        ("job-0000000001", 9, [], b"current"),
+        ("job-0000000001", 4, [], b"old"),
+        ("placeholder", 9, [], b"old"),
+        ("worker-1", 4, ["/a/worker-*"], b"current"),
+    ],
+)
+async def test_reused_sequence_number_and_excluded_prefix_stay(
+    name: str, czxid: int, excluded: list[str], expected: bytes
+) -> None:
+    tree = TreeWithHistory()
+    await make_restore(tree).run()
+    tree.add(f"/a/{name}", data=b"current", czxid=czxid)
+    tree.past = replace(tree.past, entries=[ENTRY, replace(ENTRY, path=f"/a/{name}")])
+    await make_restore(tree, excluded=excluded).run()
+    assert [item.data async for item in BridgeClient(tree).iterate_items("/a")] == [b"old", expected]
