@@ -100,7 +100,8 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
             while job["state"] == "running":
                 time.sleep(POLL_INTERVAL_SECONDS)
                 job = _poll(api, job, cancel=bool(interrupts) and not job["canceling"])
-                progress.show_line("Canceling" if interrupts else sanitize_name(job["message"], MAX_PROGRESS_CHARS))
+                if job["state"] == "running":
+                    progress.show_line("Canceling" if interrupts else sanitize_name(job["message"], MAX_PROGRESS_CHARS))
     finally:
         for number, handler in previous_handlers.items():
             signal.signal(number, handler)

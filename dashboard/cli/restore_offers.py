@@ -5,6 +5,7 @@ import shlex
 
 from dashboard.cli.api import Api, Json
 from dashboard.cli.output import format_time, note
+from dashboard.cli.reporting import escape
 from dashboard.core.ages import format_age
 from zkbridge.model.text import format_count
 from zkbridge.protocol import CLI_COMMAND
@@ -33,7 +34,15 @@ def format_command(api: Api, job: Json, **changes: object) -> str:
         words += ["--exclude", path]
     words += [] if parameters["acl"] else ["--no-acl"]
     words += ["--expose-data"] if parameters["expose_data"] else []
-    return f"{CLI_COMMAND} restore {shlex.join(words)}"
+    return f"{CLI_COMMAND} restore {' '.join(map(_quote, words))}"
+
+
+def _quote(word: str) -> str:
+    """Quote for a shell. The output escapes invisible characters, which only $'...' turns back into their bytes."""
+    if word.isprintable() and escape(word) == word:
+        return shlex.quote(word)
+    parts = (chr(byte) if bytes([byte]).isalnum() or byte in b"/.-_" else f"\\x{byte:02x}" for byte in word.encode())
+    return f"$'{''.join(parts)}'"
 
 
 def format_burst(burst: Json) -> str:
@@ -76,5 +85,7 @@ def write_continuation(api: Api, job: Json) -> None:
     elif conflicts := list_conflicts(job):
         command = format_command(api, job, exclude=parameters["exclude"] + conflicts)
         note(f"To leave out the znodes that changed, run: {command}")
+        if parameters["exclude"]:
+            note("If many znodes keep changing, end an excluded path with *, as in --exclude '/app/workers/*'.")
     else:
         note(f"To resume, run: {format_command(api, job)}")
