@@ -297,9 +297,10 @@ async def test_large_backlog_triggers_new_walk() -> None:
     await wait_for_requests(session)
     assert statuses[-1].state == "catching-up"
     assert len(tree) == 2
-    reply_until_read(session, "/7")
+    session.reply(2)  # The root and its list of children. These are then read in random order.
+    first_path = session.sent[0][0].data[0]
     session.reply(1)
-    session.deliver(session.put("/7", None))
+    session.deliver(session.put(first_path, None))
     session.reply()
     assert statuses[-1].state == "live"
     assert dict(tree.walk()) == session.states
