@@ -130,7 +130,7 @@ def test_accidents_are_undone(
     print(f"\nSEED={SEED}, {circumstance}")
     rng = random.Random(f"{SEED} {circumstance}")
     subtrees = [
-        Subtree(client, f"/undo/{each.__name__}", random.Random(rng.random()), LEAF_COUNT) for each in ACCIDENTS
+        Subtree(client, f"/undo/{accident.__name__}", random.Random(rng.random()), LEAF_COUNT) for accident in ACCIDENTS
     ]
     for subtree in subtrees:
         subtree.deploy()
