@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from dashboard.jobs.context import JobCanceledError, ResultLostError
@@ -20,6 +22,20 @@ async def test_recursive_delete_proceeds_bottom_up_and_keeps_other_subtrees() ->
     assert all(deleted_paths.index(path) < deleted_paths.index("/a") for path in deleted_paths[:-1])
     assert len(deleted_paths) == 8
     assert all(atomic for _, atomic in tree.batches)
+
+
+async def test_recording_of_acls_shows_a_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dashboard.jobs.plan.MAX_PAGE_STEPS", 3)
+    job = PlannedJob(FakeTree(*SMALL_TREE), Deletion, "/a")
+    counts = []
+
+    async def record_acls(paths: list[str], **options: Any) -> bool:
+        counts.append(numbers_in(job.context.message))
+        return True
+
+    monkeypatch.setattr(job.context.client, "record_acls", record_acls)
+    await job.run()
+    assert counts == [[0, 8], [3, 8], [6, 8]]
 
 
 async def test_concurrently_deleted_znode_is_not_counted() -> None:

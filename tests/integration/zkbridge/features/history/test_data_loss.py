@@ -240,6 +240,42 @@ def test_lost_volume_is_recovered_by_following_the_messages(
         assert client.get("/app/rewritten")[0] == b"new"
 
 
+@pytest.mark.parametrize("has_terminal", [True, False])
+def test_accept_exposes_nothing_without_a_choice(make_ensemble: Factory, tmp_path: Path, has_terminal: bool) -> None:
+    ensemble = make_ensemble(1, standaloneEnabled="true")
+    cli = Client(tmp_path / "home")
+    private = [make_acl("ip", "127.0.0.1", all=True)]
+    new_acls = {"/was-open": private, "/was-private": OPEN_ACL_UNSAFE}
+    with ensemble.client(10) as client:
+        for _ in range(200):  # Zooscope's own sessions must not overtake the zxid.
+            client.set("/", b"")
+        client.create("/was-open", b"lost")
+        client.create("/was-private", b"lost", private)
+    with serving(cli.home, "--zookeeper", ensemble.hosts, "--allow-changes"):
+        wait_for_acls(cli, "/")
+        replace_data(ensemble, None)
+        with ensemble.client(10) as client:
+            for path, acl in new_acls.items():
+                client.create(path, b"new", acl)
+        wait_for("the loss is reported", lambda: b"data-loss" in cli.run("status --format json").stdout)
+        command = f"accept --export {tmp_path}/lost.ndjson"
+        if has_terminal:
+            terminal = Command(cli.home, *command.split(), terminal=True)
+            answers = {"Overwrite them?": "y", "ACLs of existing": "keep", "Expose the data": "y", "Apply this": "y"}
+            for question, answer in answers.items():
+                terminal.wait_for_output(question)
+                terminal.type(f"{answer}\n")
+            terminal.wait_for_output("Imported 2 of 2")
+        else:
+            advice = cli.run(command).stderr.decode()
+            assert "--existing-acls" in advice
+            _, overwrite = re.findall(r"run: \S*zooscope (.*)", advice)
+            cli.text(f"{overwrite} --yes", 2)
+    with ensemble.client(10) as client:
+        assert {path: client.get_acls(path)[0] for path in new_acls} == new_acls
+        assert {client.get(path)[0] for path in new_acls} == {b"lost" if has_terminal else b"new"}
+
+
 def test_second_loss_offers_the_state_before_it_unless_a_path_is_protected(
     make_ensemble: Factory, tmp_path: Path
 ) -> None:
