@@ -70,6 +70,7 @@ class Restore(Transfer):
         self._report.fields |= msgspec.to_builtins(found)
         if context.approved is not None:  # The job can fail while it is queued, before it inherits this report.
             self._report.fields["moment"] = context.approved["moment"]
+        self._applier.conflict_hint = "Review a new plan, which can leave out what keeps changing."
         self._excluded = frozenset(excluded)
         self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
         self._reused_name_count = 0

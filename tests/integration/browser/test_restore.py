@@ -54,6 +54,11 @@ def test_half_finished_deletion_and_bulk_overwrite_are_undone(operator: Page, cl
     submit.click()
     dialog.get_by_role("button", name="Leave out 1 znode").click()
     expect(dialog).to_contain_text("1 znode will be skipped: left out")
+    dialog.get_by_label("Also leave out").fill(f"{OVERWRITTEN}/18*")
+    expect(submit).to_be_disabled()
+    dialog.get_by_role("button", name="Preview without this").click()
+    expect(dialog).to_contain_text("2 znodes will be skipped: left out")
+    client.set(f"{OVERWRITTEN}/18", b"value 18")
     submit.click()
     expect(dialog).to_contain_text("Restored 12 of 12 znodes")
     assert read_subtree(client, "/accidents") == original

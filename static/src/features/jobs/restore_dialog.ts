@@ -4,7 +4,7 @@ import { customElement, state } from "lit/decorators.js";
 import type { Burst, Difference, Job, JobResponse, Report } from "../../api/endpoints";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import { parentOf } from "../../format/paths";
+import { getPathError, parentOf } from "../../format/paths";
 import { formatList } from "../../format/text";
 import { fromInputValue } from "../../format/time_zone";
 import { formatTimeAgo } from "../../format/times";
@@ -60,6 +60,7 @@ export class RestoreDialog extends Dialog {
   @state() private bursts: readonly Burst[] = [];
   @state() private burstWarnings: readonly string[] = [];
   @state() private enteredTime = "";
+  @state() private enteredExclusion = "";
 
   /** `parent.exists` is null while the parent is loading. */
   private readonly parent = new ZnodeSubscription(this, () => parentOf(this.path));
@@ -86,7 +87,8 @@ export class RestoreDialog extends Dialog {
       !this.report?.counts["conflict"] &&
       !needsAclChoice(this.dryRun!) &&
       !this.hasUndecidedAcls &&
-      !this.hasUnusedTime,
+      !this.hasUnusedTime &&
+      !this.enteredExclusion,
     send: () => this.services.jobs.start("/api/jobs/restore", this.buildRequest({ dry_run_id: this.dryRun!.id })),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
   });
@@ -137,8 +139,9 @@ export class RestoreDialog extends Dialog {
   protected override render(): TemplateResult {
     const { dryRun, report, writeCount } = this;
     const fields = html`${pathHeading("Restore", this.path)} ${this.renderMomentFields()} ${this.renderMoment()}
-      ${this.renderSummary()} ${this.renderUncertainAcls()} ${this.writeOptions.renderAclChoices()}
-      ${renderCounterWarning(report)} ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
+      ${this.renderSummary()} ${this.renderExclusionField()} ${this.renderUncertainAcls()}
+      ${this.writeOptions.renderAclChoices()} ${renderCounterWarning(report)}
+      ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
       <details ?open=${this.areOptionsOpen}>
         <summary>Options</summary>
         ${this.writeOptions.renderAll()}
@@ -221,6 +224,27 @@ export class RestoreDialog extends Dialog {
     if (beforeMissedWrite) notes.push(offer("A value was missed.", "Go back to before that write", beforeMissedWrite));
     return html`<p>This restores the state of <b>${this.formatTime(at)}</b>. Newer znodes stay.</p>
       ${notes}`;
+  }
+
+  /** With many heartbeats, each attempt conflicts with other ones, so leaving them out one by one would never end. */
+  private renderExclusionField(): TemplateResult | typeof nothing {
+    const { exclude = [] } = this.choices;
+    if (!exclude.length) return nothing;
+    const entered = this.enteredExclusion;
+    const isInside = entered === this.path || entered.startsWith(this.path.replace(/\/?$/, "/"));
+    const leaveOut = (): void => {
+      this.choices = { ...this.choices, exclude: [...exclude, entered] };
+      this.enteredExclusion = "";
+    };
+    return textField({
+      label: "Also leave out",
+      value: entered,
+      hint:
+        isInside && !getPathError(entered)
+          ? renderLink("Preview without this", leaveOut)
+          : "A full path in this subtree. End it with * for all paths that begin that way.",
+      onInput: (value) => (this.enteredExclusion = value),
+    });
   }
 
   private renderUncertainAcls(): TemplateResult | typeof nothing {
