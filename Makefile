@@ -168,14 +168,14 @@ test-firefox: .venv/.zooscope-test .venv/.java .venv/.firefox .venv/.selenium $(
 
 # The tests start their own PostgreSQL server.
 test-postgres: NEEDS += postgres
-test-postgres: .venv/.zooscope-test .venv/.postgres
+test-postgres: .venv/.zooscope-test .venv/.postgres $(DIST)
 	.venv/bin/python -m tests.support.postgres tests/unit/dashboard tests/integration/dashboard/test_settings.py \
 		tests/integration/dashboard/cli/test_manage.py
 	.venv/bin/python -m pytest -m "" tests/integration/dashboard/test_postgres.py
 
 # The tests start their own KDC, which needs the Debian packages krb5-kdc and krb5-admin-server.
 test-kerberos: NEEDS += kerberos
-test-kerberos: .venv/.zooscope-test .venv/.java .venv/.kerberos
+test-kerberos: .venv/.zooscope-test .venv/.java .venv/.kerberos $(DIST)
 	@.ci/install "gssapi" $(INSTALL) --editable '.[kerberos]'
 	.venv/bin/python -m pytest tests/integration/zkbridge/zookeeper/test_kerberos.py
 
@@ -189,7 +189,7 @@ INSTALL_SOLR = [ -n "$$SOLR_TIP" ] || [ -d .venv/solr/libexec/apache-solr ] || .
 	micromamba create --yes --no-deps --prefix $(CURDIR)/.venv/solr --override-channels --channel conda-forge apache-solr=9.10.1
 
 # If an application cannot be installed, its test fails and the others still run.
-test-applications: .venv/.zooscope-test .venv/.java
+test-applications: .venv/.zooscope-test .venv/.java $(DIST)
 	-@.ci/need patroni
 	-@.ci/need clickhouse
 	-@.ci/need curator
@@ -201,7 +201,7 @@ test-applications: .venv/.zooscope-test .venv/.java
 # Runs on the installed ZooKeeper, and then on ZooKeeper 3.9.
 DATADIR_TESTS = .venv/bin/python -m pytest -m "" tests/integration/zkbridge/datadir/test_*.py tests/integration/zkbridge/datadir/random_damage.py
 test-datadir: NEEDS += javac
-test-datadir: .venv/.zooscope-test .venv/.java .venv/.javac .venv/.zookeeper-3.9
+test-datadir: .venv/.zooscope-test .venv/.java .venv/.javac .venv/.zookeeper-3.9 $(DIST)
 	$(DATADIR_TESTS)
 	ZOOKEEPER_HOME=$(CURDIR)/.venv/zookeeper-3.9 $(DATADIR_TESTS)
 
@@ -239,7 +239,7 @@ test-release: .venv/.zooscope-test .venv/.java $(RELEASE_NEEDS:%=.venv/.%) .venv
 	.venv/bin/python -m pytest -m "" tests/long/release
 
 # Starts its own ensemble. "make test-all" runs the fuzzer for a few seconds.
-fuzz: .venv/.zooscope-test .venv/.java
+fuzz: .venv/.zooscope-test .venv/.java $(DIST)
 	FUZZ_SECONDS=$(or $(SECONDS),600) FUZZ_SEED=$(SEED) .venv/bin/python -m pytest -m "" tests/integration/dashboard/test_fuzz.py
 
 # Runs both audits, even if the first one fails.
@@ -247,7 +247,7 @@ audit: .venv/.pip-audit .venv/.node
 	@.venv/pip-audit/bin/pip-audit --strict --disable-pip --no-deps --requirement .constraints.txt; status=$$?; \
 		(cd static && npm audit) && exit $$status
 
-soak: .venv/.zooscope-test .venv/.java
+soak: .venv/.zooscope-test .venv/.java $(DIST)
 	.venv/bin/python -m tests.long.soak
 
 # As a prerequisite of another target, such as "check", this fails if a file was out of date.

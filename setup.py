@@ -70,9 +70,8 @@ def add_front_end(destination: Path) -> None:
         for page in SERVED_PAGES:
             Path(directory, page).parent.mkdir(parents=True)
             shutil.copy(ROOT / page, Path(directory, page))
-        for arguments in (["ci", "--include=dev", "--no-audit", "--no-fund"], ["run", "build"]):
-            if subprocess.run([npm, *arguments], cwd=source).returncode != 0:
-                raise ExecError(f"'npm {' '.join(arguments)}' failed. {NODE_REQUIREMENT}.")
+        if subprocess.run([npm, "run", "setup"], cwd=source).returncode != 0:
+            raise ExecError(f"'npm run setup' failed. {NODE_REQUIREMENT}.")
         shutil.copytree(source / "dist", destination)
 
 

@@ -1,6 +1,6 @@
 // Builds each page separately, so that it has one script and one style sheet. That matters when hundreds of users open
 // it at once.
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { build } from "vite";
 import { buildDocumentation } from "./build_reference.js";
 
@@ -25,9 +25,11 @@ const liveReloadPlugin = {
 };
 
 rmSync("dist", { recursive: true, force: true });
+mkdirSync("dist");
+buildDocumentation();
+// "file" must be last, because dashboard/cli/site.py takes its recording.html as the sign of a complete build.
 for (const mode of ["main", "pages", "phone", "signed_in", "api_docs", "standalone", "file"]) {
   // A recording file has no server to poll.
   const hasLiveReload = process.argv.includes("--live-reload") && mode !== "file";
   await build({ mode, logLevel: "warn", plugins: hasLiveReload ? [liveReloadPlugin] : [] });
 }
-buildDocumentation();

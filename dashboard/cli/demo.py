@@ -30,6 +30,7 @@ def demo(host: str, port: int, no_browser: bool, servers: int, nodes: int, trace
     reject_cluster(environ, "ZOOSCOPE_PREVIEW_BYTES", "in the demo", "Unset it, or use 'zooscope serve'.")
     configuration = startup.load_configuration(environ)
     preview_bytes = configuration.clusters[0].preview_bytes
+    site.require_front_end()  # Before the download.
     runtime = download.find_or_download()
     return site.run_site(
         configuration,

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import shlex
 import sys
 from collections.abc import Callable
 
@@ -11,6 +12,7 @@ from dashboard.cli import flags, startup
 from dashboard.cli.reporting import EXIT_ERROR
 from dashboard.configuration import Configuration, get_secret_key_file
 from dashboard.core import state_dir
+from dashboard.paths import STATIC_DIR
 from zkbridge.launcher import browser, run_dir, site
 from zkbridge.launcher.process_logs import JsonTerminal, LogFiles, LogStream
 from zkbridge.launcher.terminal import Terminal
@@ -24,6 +26,9 @@ COMMANDS = site.Commands(
     web=(sys.executable, "-m", "dashboard.server"),
 )
 
+# static/build.js writes this file last, so an interrupted build lacks it too.
+LAST_BUILT_FILE = "recording.html"
+
 trace_port = flags.option(
     "--trace-port",
     "PORT",
@@ -32,6 +37,15 @@ trace_port = flags.option(
     default=site.DEFAULT_TRACE_PORT,
 )
 no_browser = flags.option("--no-browser", None, "Do not open the dashboard in the desktop's browser.", is_flag=True)
+
+
+def require_front_end() -> None:
+    """Stop if a clone's front end is unbuilt, because signing in would use up the link, and end on a blank page."""
+    if not (STATIC_DIR / LAST_BUILT_FILE).exists():
+        command = shlex.join(["npm", "--prefix", str(STATIC_DIR.parent), "run", "setup"])
+        raise click.ClickException(
+            f"The front end has not been built. With Node.js 20.19, or 22.12 or newer, run: {command}"
+        )
 
 
 def run_site(
@@ -54,6 +68,7 @@ def run_site(
         is_persistent: Whether users, the audit log and the logs outlive the run.
         opens_browser: Whether to open the dashboard if there is a desktop.
     """
+    require_front_end()
     if configuration.prefix:
         with startup.use_django(configuration):
             from dashboard import urls

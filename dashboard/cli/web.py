@@ -36,6 +36,7 @@ def web(host: str, port: int, socket: Path | None) -> None:
             if isinstance(error, database.NotMigratedError) or not database.is_server_down():
                 raise
             click.echo(f"Starting without the database. Nobody can sign in until it is reachable. {error}", err=True)
+    site.require_front_end()
     listen_options = ["--socket", os.path.abspath(socket)] if socket else ["--host", host, "--port", str(port)]
     command = [*site.COMMANDS.web, *listen_options]
     os.chdir(IMPORT_ROOT)

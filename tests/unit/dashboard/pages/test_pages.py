@@ -356,7 +356,7 @@ async def test_app_page_references_built_assets(
     configure_cluster(monkeypatch, title='"><script>alert(1)</script>')
     response = await operator.browser.get("/")
     assert response.status_code == 503
-    assert b"make demo" in response.content
+    assert b"run setup" in response.content
     manifest = {"src/main.ts": {"file": "assets/main-1.js", "css": ["assets/main-2.css"], "isEntry": True}}
     (tmp_path / "main.json").write_text(json.dumps(manifest))
     for client, role in ((operator, "operator"), (viewer, "viewer")):
