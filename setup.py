@@ -38,7 +38,7 @@ class BuildWithFrontEnd(build_py):
         super().run()
         dashboard = Path(self.build_lib, "dashboard")
         shutil.copytree(ROOT / "templates", dashboard / "templates")
-        shutil.copytree(ROOT / "docs", dashboard / "docs", ignore=shutil.ignore_patterns("images", "requirements.txt"))
+        shutil.copytree(ROOT / "docs", dashboard / "docs", ignore=shutil.ignore_patterns("images"))
         shutil.copytree(ROOT / "deploy", dashboard / "deploy")
         add_front_end(dashboard / "static")
 
