@@ -1,8 +1,10 @@
 #!/usr/bin/env python
-"""Run Django's commands, and those of ``zooscope``, from a clone. ``runserver`` runs ``zooscope serve``."""
+"""Run Django's commands, and those of ``zooscope``, from a clone. ``runserver`` runs ``serve``, and ``test`` pytest."""
 
 import os
 import sys
+from importlib.util import find_spec
+from typing import NoReturn
 
 from dashboard.cli.main import SUMMARIES, run, zooscope
 
@@ -25,6 +27,14 @@ def run_django() -> None:
         execute_from_command_line()
 
 
+def run_pytest(arguments: list[str]) -> NoReturn:
+    """Run the unit tests, or the given paths or modules. A ``TEST_RUNNER`` would give them the instance's settings."""
+    if not find_spec("pytest_django"):
+        sys.exit("The test tools are not installed. With pip 25.1 or newer, run: pip install --group test")
+    command = [sys.executable, "-m", "pytest", "--pyargs", "--override-ini=testpaths=tests/unit", *arguments]
+    os.execv(command[0], command)
+
+
 def main() -> int:
     match sys.argv[1:]:
         case ["runserver", *options] | ["help", "runserver", *options]:
@@ -36,6 +46,10 @@ def main() -> int:
                 host = "0.0.0.0" if host == "0" else host.strip("[]")  # Django's shorthand.
                 options += ["--port", port, *(["--host", host] if host else [])]
             return run(zooscope, ["serve", *options])
+        case ["test", *arguments]:
+            run_pytest(arguments)
+        case ["help", "test"]:
+            run_pytest(["--help"])
         case ["help", name, *_] | [name, *_] if name in SUMMARIES.keys() - {"help", "migrate"}:
             return run(zooscope, sys.argv[1:])
     from dashboard.cli import flags
