@@ -108,6 +108,12 @@ MIDDLEWARE = [
     *(["dashboard.core.middleware.proxy_auth_middleware"] if REMOTE_USER else []),
     *(["allauth.account.middleware.AccountMiddleware"] if OIDC else []),
 ]
+# These look for the names of Django's own classes. tests/unit/dashboard/pages/test_pages.py tests each protection.
+SILENCED_SYSTEM_CHECKS = [
+    "security.W001",  # `security_middleware` runs SecurityMiddleware.
+    "security.W002",  # The CSP's frame-ancestors 'none' prevents clickjacking, and supersedes X-Frame-Options.
+    "security.W003",  # `CsrfMiddleware` extends CsrfViewMiddleware.
+]
 TEMPLATES = [
     {
         "BACKEND": "django.template.backends.django.DjangoTemplates",

@@ -17,7 +17,7 @@ import pytest
 from asgiref.sync import SyncToAsync
 from django.conf import settings
 from django.contrib.sessions.backends.db import SessionStore
-from django.core import signing
+from django.core import checks, signing
 from django.test import AsyncRequestFactory
 from django.urls import URLPattern, URLResolver, get_resolver
 
@@ -274,6 +274,15 @@ async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUs
         assert "no-store" in response["Cache-Control"].split(", ")
         assert "Server" not in response
         assert b"Traceback" not in response.content
+
+
+def test_deployment_checks_silence_only_the_middleware_that_is_replaced(settings: Any) -> None:
+    """The test above covers the first two, and `test_every_write_route_rejects_cookies_without_csrf_token` the last."""
+    settings.SESSION_COOKIE_SECURE = True  # As with an HTTPS URL.
+    settings.SECRET_KEY = "0123456789" * 5
+    messages = checks.run_checks(tags=[checks.Tags.security], include_deployment_checks=True)
+    expected = ["security.W001", "security.W002", "security.W003"]
+    assert sorted(message.id for message in messages) == settings.SILENCED_SYSTEM_CHECKS == expected
 
 
 async def test_error_responses_have_security_headers(
