@@ -65,8 +65,8 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
         for warning in report.get("warnings", ()):
             note(f"Warning: {warning}")
     if burst := report.get("moment", {}).get("burst"):
-        note(f"Warning: This keeps the earlier part of a burst of changes, from {format_burst(burst)}.")
-        note(f"To undo the whole burst, run: {format_command(api, dry_run, before=burst['before'])}")
+        note(f"Warning: This keeps a burst of changes just before that moment, from {format_burst(burst)}.")
+        note(f"If that was part of the accident, run: {format_command(api, dry_run, before=burst['before'])}")
     if before := report.get("before_missed_write"):
         note(f"A value was missed. For the state before that write, run: {format_command(api, dry_run, before=before)}")
     for sentence in report.get("uncertain_acls", ()):

@@ -78,7 +78,9 @@ def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> t
             break
         bursts = re.findall(r"^\d\. (\S+) .*\n.*?zooscope (.*)", output, re.MULTILINE)
         choices = [offer for at, offer in sorted(bursts) if datetime.fromisoformat(at).timestamp() > earlier]
-        choices += re.findall(r"run: .*?zooscope (.*)", output)[::-1]
+        # A burst from before the accident is the last good deploy.
+        offers = re.findall(r"(?:This keeps a burst .*?from (\S+) .*\n.*)?run: .*?zooscope (.*)", output)[::-1]
+        choices += [offer for at, offer in offers if not at or datetime.fromisoformat(at).timestamp() > earlier]
         choices += [
             f"{command} {name} {value}" for name, value in ANSWERS.items() if name in output and name not in command
         ]

@@ -218,7 +218,7 @@ export class RestoreDialog extends Dialog {
       return note(WARNING_TONE, `The state may have changed unseen in the gap from ${period}.`);
     });
     if (burst) {
-      const text = `This keeps the earlier part of a burst: ${formatBurst(burst)} since ${this.formatTime(burst.at)}.`;
+      const text = `This keeps a burst just before that: ${formatBurst(burst)} since ${this.formatTime(burst.at)}.`;
       notes.push(offer(text, "Undo the whole burst", burst.before));
     }
     if (beforeMissedWrite) notes.push(offer("A value was missed.", "Go back to before that write", beforeMissedWrite));
