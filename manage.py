@@ -28,10 +28,10 @@ def run_django() -> None:
 
 
 def run_pytest(arguments: list[str]) -> NoReturn:
-    """Run the unit tests, or the given paths or modules. A ``TEST_RUNNER`` would give them the instance's settings."""
+    """Run the unit tests, or the given paths. A ``TEST_RUNNER`` would give them the instance's settings."""
     if not find_spec("pytest_django"):
         sys.exit("The test tools are not installed. With pip 25.1 or newer, run: pip install --group test")
-    command = [sys.executable, "-m", "pytest", "--pyargs", "--override-ini=testpaths=tests/unit", *arguments]
+    command = [sys.executable, "-m", "pytest", "--override-ini=testpaths=tests/unit", *arguments]
     os.execv(command[0], command)
 
 

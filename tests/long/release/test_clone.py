@@ -50,7 +50,7 @@ def test_standard_route_ends_on_a_live_page(clone: Path, tmp_path: Path, monkeyp
     assert not (clone / ".run").exists()
 
     run(find_advice(run("python manage.py test", 1)))
-    run("python manage.py test tests.unit.dashboard.pages tests/unit/dashboard/cli")
+    run("python manage.py test tests/unit/dashboard/pages/test_pages.py")
     run("ZOOSCOPE_URL=https://example.org python manage.py check --deploy --fail-level WARNING")
 
     run(build)
@@ -73,7 +73,7 @@ def test_standard_route_ends_on_a_live_page(clone: Path, tmp_path: Path, monkeyp
 
 
 def test_uv_runs_a_unit_test_and_make_can_use_its_environment() -> None:
-    test = "tests/unit/dashboard/pages/test_pages.py"
+    test = "tests/unit/dashboard/pages/test_api_docs.py"
     subprocess.run([Path(sys.executable).with_name("uv"), "run", "pytest", test], check=True)
     run("make .venv/.zooscope")
     assert run("git status --porcelain") == ""

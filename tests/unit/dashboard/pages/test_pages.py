@@ -26,6 +26,7 @@ from dashboard.accounts.models import ApiToken
 from dashboard.api import api, openapi_view
 from dashboard.audit.models import AuditEntry
 from dashboard.core import csrf
+from dashboard.core.assets import Assets
 from dashboard.core.static_files import StaticFiles
 from dashboard.pages import views
 from tests.unit.dashboard.support import (
@@ -353,7 +354,8 @@ async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monke
         return thread_handler(wrapper, *arguments, **options)
 
     monkeypatch.setattr(SyncToAsync, "thread_handler", record_call)
-    assert (await viewer.browser.get("/")).status_code in (200, 503)  # 503 if the front end has not been built.
+    monkeypatch.setattr(views, "load_assets", lambda *_: Assets())
+    assert (await viewer.browser.get("/")).status_code == 200
     django_calls = {"sync_send", "close", "process_request", "process_view", "process_response"}
     assert [name for name in sync_calls if name not in django_calls] == ["load_session_access"]
 
