@@ -52,7 +52,7 @@ class Flags:
     """The options that `command` adds."""
 
     cluster: str = ""
-    format: str = "text"
+    format: str = ""
     dry_run: bool = False
     yes: bool = False
 

@@ -45,6 +45,7 @@ version_option = click.option("--version", type=int, metavar="N", help="Fail unl
 file_option = click.option(
     "--file", type=click.File("rb"), metavar="FILE", help="Read the data from a file, or from stdin with -."
 )
+allow_empty_option = click.option("--allow-empty", is_flag=True, help="Accept empty data from stdin or another pipe.")
 
 # The names that zkCli prints, in its order.
 STAT_LABELS = {
@@ -135,17 +136,17 @@ def _write_table(znodes: list[Json]) -> None:
     )
 
 
-@options.command("zooscope get /configs/books/solrconfig.xml --at 14:05 --raw >solrconfig.xml")
+@options.command("zooscope get /configs/books/solrconfig.xml --at 14:05 >solrconfig.xml")
 @options.znode
 @options.at
 @click.option("--as", "decoder", metavar="DECODER", help="Use this decoder instead of detecting the format.")
-@click.option("--raw", is_flag=True, help="Print the exact bytes. On a terminal, they are still escaped.")
+@click.option("--raw", is_flag=True, help="Do not decode the data on a terminal either. It is still escaped there.")
 def get(znode: Znode, at: int | None, decoder: str | None, raw: bool) -> None:
-    """Print the decoded data of a znode."""
+    """Print the data of a znode: decoded on a terminal or with --as or --format, and otherwise its exact bytes."""
     if raw and (decoder or is_json()):
         raise click.UsageError("--raw cannot be combined with --as or --format json.")
     api = Api(znode.cluster)
-    if raw:
+    if raw or not (sys.stdout.isatty() or decoder or options.get_flags().format):
         with api.open("GET", "/data", path=znode.path, at=at) as response:
             warn_if_stale(response.headers.get("Zooscope-Stale-Since"))
             data = response.data
@@ -255,6 +256,7 @@ acl = click.Group("acl", [get_acl, set_acl], help="Print or change ACLs.", epilo
 @options.znode
 @click.argument("value", required=False)
 @file_option
+@allow_empty_option
 @click.option("-s", "--sequential", is_flag=True, is_eager=True, help="Append a sequence number to the name.")
 @click.option("-c", "--container", is_flag=True, help="Let ZooKeeper delete it after its last child.")
 @click.option(
@@ -270,6 +272,7 @@ def create(
     znode: Znode,
     value: str | None,
     file: BinaryIO | None,
+    allow_empty: bool,
     container: bool,
     ttl: int | None,
     entries: list[Json] | None,
@@ -280,7 +283,7 @@ def create(
         raise click.UsageError("Specify either VALUE or --file.")
     if ttl == 0 or (container and (ttl or fields["sequential"])):
         raise click.UsageError("--ttl cannot be zero, and a container can have neither --ttl nor --sequential.")
-    data = _encode(file.read() if file else os.fsencode(value or ""))
+    data = _encode(_read_input(value, file, allow_empty=allow_empty))
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     _show_write_warning(api.get("/znodes", path=znode.path + ("0" * 10 if fields["sequential"] else "")))
@@ -293,13 +296,16 @@ def create(
 @options.znode
 @click.argument("value", required=False)
 @file_option
+@allow_empty_option
 @version_option
 @click.option("--create", is_flag=True, help="Create the znode and its parents if it does not exist.")
-def set_data(znode: Znode, value: str | None, file: BinaryIO | None, version: int | None, create: bool) -> None:
+def set_data(
+    znode: Znode, value: str | None, file: BinaryIO | None, allow_empty: bool, version: int | None, create: bool
+) -> None:
     """Write the data of a znode. The write fails if the znode changes after its diff was shown."""
     if (value is None) == (file is None):
         raise click.UsageError("Specify either VALUE or --file.")
-    data = file.read() if file else os.fsencode(value or "")
+    data = _read_input(value, file, allow_empty=allow_empty)
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     current = api.get("/znodes", path=znode.path, allow_stale=False)
@@ -349,6 +355,18 @@ def edit(znode: Znode) -> None:
             note(f"Your edit was kept. To compare it with the current data and write it, run: {command}")
 
 
+def _read_input(value: str | None, file: BinaryIO | None, *, allow_empty: bool) -> bytes:
+    if file is None:
+        return os.fsencode(value or "")
+    data = file.read()
+    if not (data or allow_empty) and (file is sys.stdin.buffer or not file.seekable()):
+        raise click.ClickException(
+            "The input is empty, perhaps because the command that produces it has failed. Nothing was changed. "
+            "To write empty data, add --allow-empty."
+        )
+    return data
+
+
 def _get_editable_data(current: Json) -> bytes:
     path = current["path"]
     if "data" not in current:
@@ -357,7 +375,7 @@ def _get_editable_data(current: Json) -> bytes:
     text = data.decode(errors="replace")
     if text.encode() != data or _CONTROL_CHARACTERS.search(text):
         raise click.ClickException(
-            f"The data of {path} is binary. Save it with 'zooscope get --raw', "
+            f"The data of {path} is binary. Save it with 'zooscope get PATH >FILE', "
             "and write it with 'zooscope set --file FILE'."
         )
     return data

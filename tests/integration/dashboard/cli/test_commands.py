@@ -100,7 +100,7 @@ def test_reads_decode_escape_and_reach_the_past(cli: Client, zk: KazooClient) ->
     packed = gzip.compress(b'{"a": 1}')
     zk.create("/read/dir/packed", packed, makepath=True)
     zk.create("/read/evil\u202e", b"red\x1b[31m")
-    assert cli.text("get /read/dir/packed") == '{\n  "a": 1\n}\n'
+    assert cli.text("get /read/dir/packed --format text") == '{\n  "a": 1\n}\n'
     assert cli.run("get /read/dir/packed --raw").stdout == packed
     assert "\x1b" not in cli.text("get /read/evil\u202e --as text")
     listing = ["/read/dir", "/read/evil\\u202e"]
@@ -119,6 +119,19 @@ def test_reads_decode_escape_and_reach_the_past(cli: Client, zk: KazooClient) ->
     assert "/read/dir" not in cli.paths(f"ls --at {then}")
     assert cli.paths(f"find --name 'pack*' --at {then}") == ["/read/dir/packed"]
     assert cli.run(f"get /read/dir/packed --raw --at {then}").stdout == packed
+
+
+def test_piped_value_keeps_its_bytes_and_a_failed_pipe_writes_nothing(cli: Client, zk: KazooClient) -> None:
+    zk.create("/piped/from", makepath=True)
+    zk.create("/piped/to")
+    for value in (b"a\r\nb", b"1700000000000", b'{"a":1}', gzip.compress(b"a"), bytes(range(256))):
+        zk.set("/piped/from", value)
+        cli.run("set /piped/to --file - -y", cli.run("get /piped/from").stdout)
+        zk.sync("/")
+        assert zk.get("/piped/to")[0] == value
+    for command in ("set /piped/to --file -", "set /piped/to --file /dev/stdin", "create /piped/new --file -"):
+        cli.text(f"{command} -y", 2)
+    assert cli.json("set /piped/to --file - --allow-empty --version 5 -y")["stat"]["data_length"] == 0
 
 
 def test_listing_passes_names_that_do_not_fit_into_a_url(cli: Client, zk: KazooClient) -> None:
