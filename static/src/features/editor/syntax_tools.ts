@@ -94,6 +94,14 @@ export const FORMATTABLE_SYNTAXES: readonly Syntax[] = ["json", "xml", "yaml", "
 
 /** Formats text without changing its meaning, or explains why it cannot. */
 export async function formatText(text: string, syntax: Syntax, api: ApiClient): Promise<FormatResult> {
+  const result = await runFormatter(text, syntax, api);
+  // Hex is only a view of the bytes.
+  if (result.text === undefined || syntax === "hex") return result;
+  const [before, after] = [text, result.text].map((each) => each.replace(/[ \t\r\n]+/g, ""));
+  return before === after ? result : { error: "The result would differ in more than whitespace." };
+}
+
+async function runFormatter(text: string, syntax: Syntax, api: ApiClient): Promise<FormatResult> {
   switch (syntax) {
     case "json":
       return formatJsonText(text);

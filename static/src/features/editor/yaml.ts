@@ -9,7 +9,7 @@ const MAX_ALIAS_COUNT = 1_000;
 
 export function findYamlIssues(text: string): SyntaxIssue[] {
   if (text.length > MAX_TEXT_LENGTH) return [];
-  return parseDocuments(text)
+  return parseDocuments(text, "core")
     .flatMap(({ errors }) => errors)
     .map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message: stripLocation(message) }));
 }
@@ -17,21 +17,25 @@ export function findYamlIssues(text: string): SyntaxIssue[] {
 /** Formats YAML and keeps its comments. Returns an error if the result would not parse to the same values. */
 export function formatYaml(text: string): FormatResult {
   if (text.length > MAX_TEXT_LENGTH) return { error: "The data is too large." };
-  const documents = parseDocuments(text);
+  // With this schema, every scalar is a string. Any other would write 0644 as 644, which YAML 1.1 reads differently.
+  const documents = parseDocuments(text, "failsafe");
+  if (!documents.length) return { text }; // There are only comments.
   const [firstError] = documents.flatMap(({ errors }) => errors);
   if (firstError) return { error: stripLocation(firstError.message) };
   try {
     const formatted = documents.map((document) => document.toString({ lineWidth: 0 })).join("");
-    const isEquivalent = serializeValues(parseDocuments(formatted)) === serializeValues(documents);
+    const isEquivalent = serializeValues(parseDocuments(formatted, "failsafe")) === serializeValues(documents);
     return isEquivalent ? { text: formatted } : { error: "Formatting would change its meaning." };
   } catch {
     return { error: "The YAML formatter failed." };
   }
 }
 
-function parseDocuments(text: string): Document[] {
+function parseDocuments(text: string, schema: "core" | "failsafe"): Document[] {
   return parseAllDocuments(text, {
     lineCounter: new LineCounter(),
+    schema,
+    resolveKnownTags: schema === "core",
     intAsBigInt: true,
     keepSourceTokens: false,
     prettyErrors: true,
@@ -39,16 +43,12 @@ function parseDocuments(text: string): Document[] {
   });
 }
 
-/** Serializes documents for comparison, including the order of keys, big integers, infinities and NaN. */
+/** Serializes documents for comparison, including the order of keys. */
 function serializeValues(documents: readonly Document[]): string {
   const values = documents.map((document): unknown =>
     document.toJS({ maxAliasCount: MAX_ALIAS_COUNT, mapAsMap: true }),
   );
-  return JSON.stringify(values, (_, value: unknown) => {
-    if (typeof value === "bigint") return `${value}n`;
-    if (value instanceof Map) return [...value];
-    return typeof value === "number" && !Number.isFinite(value) ? String(value) : value;
-  });
+  return JSON.stringify(values, (_, value: unknown) => (value instanceof Map ? [...value] : value));
 }
 
 /** Removes the position and the source excerpt from a message, because the editor shows them itself. */

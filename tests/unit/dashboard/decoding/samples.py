@@ -48,7 +48,7 @@ STORM = gzip.compress(
 SAMPLES: dict[str, tuple[bytes, list[str], str]] = {
     "json": (PLAIN, ["json"], '  "name": "worker-3",\n  "ports": [\n    8080,'),
     "json numbers": (b"[1.10, 1e3, 12345678901234567890123]", ["json"], "1.10,\n  1e3,\n  12345678901234567890123"),
-    "xml": (b"<a x='1'><b>t</b><c/></a>", ["xml"], '<a x="1">\n  <b>t</b>\n  <c/>\n</a>'),
+    "xml": (b"<a x='1'><b>t</b><c/></a>", ["xml"], "<a x='1'>\n  <b>t</b>\n  <c/>\n</a>"),
     "mixed xml": (b"<?xml version='1.0'?><p>a <b>c</b> &amp; d</p>", ["xml"], "<p>a <b>c</b> &amp; d</p>"),
     "cdata": (b"<a><![CDATA[1 < 2]]></a>", ["xml"], "<a><![CDATA[1 < 2]]></a>"),
     "xml in latin-1": (
