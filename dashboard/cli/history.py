@@ -1,5 +1,6 @@
 """``zooscope events`` and ``zooscope history``: what happened, oldest first."""
 
+import base64
 import time
 from collections.abc import Iterator
 from typing import get_args
@@ -12,8 +13,7 @@ from dashboard.cli.options import Location, Znode
 from dashboard.cli.output import (
     Row,
     Table,
-    format_decoded,
-    format_diff,
+    diff_values,
     format_time,
     is_json,
     note,
@@ -143,14 +143,17 @@ def _diff_change(api: Api, change: Json) -> str | None:
     if change["missing_reason"]:
         return f"(The new value is not available: {change['missing_reason']}.)"
     path = change["path"]
+    new = base64.b64decode(change["data"] or "")
+    if change["kind"] == "created":
+        return diff_values(api, path, b"", new) if new else ""
     try:
-        old = format_decoded(api.get("/decoded", path=path, before=change["id"])) if change["kind"] == "data" else ""
+        with api.open("GET", "/data", path=path, before=change["id"]) as response:
+            old = response.data
     except ApiError as error:
         if error.code not in ("no-znode", "no-recording"):
             raise
         return "(The previous value is not available.)"
-    new = api.send("POST", "/decode", {"path": path, "data": {"encoding": "base64", "value": change["data"] or ""}})
-    return format_diff(old, format_decoded(new))
+    return diff_values(api, path, old, new)
 
 
 def _write_entries(entries: list[Json], *, follow: bool) -> None:

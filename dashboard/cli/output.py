@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import difflib
 import json
 import re
@@ -17,6 +18,7 @@ from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode, get_flags
 from dashboard.cli.reporting import escape
 from zkbridge.common.abbreviation import escape_invisible
+from zkbridge.model.text import format_count
 
 # A longer cell is printed in full, but does not widen its column.
 MAX_COLUMN_CHARS = 100
@@ -113,6 +115,36 @@ def format_diff(old: str, new: str) -> str:
     """Return the hunks of a unified diff."""
     old_lines, new_lines = (text.split("\n") if text else [] for text in (old, new))
     return "\n".join(list(difflib.unified_diff(old_lines, new_lines, lineterm=""))[2:])
+
+
+def diff_values(api: Api, path: str, old: bytes, new: bytes, decoder: str = "auto") -> str:
+    """Return the diff of two decoded values. If it does not show how their bytes differ, add a line that says so."""
+    if old == new:
+        return "(The data is the same.)"
+    sides = [
+        api.send("POST", "/decode", {"path": path, "data": encode_data(data), "as": decoder}) for data in (old, new)
+    ]
+    old_text, new_text = map(format_decoded, sides)
+    diff = format_diff(old_text, new_text)
+    if _normalize_appearance(old_text) == _normalize_appearance(new_text):
+        finding = "The values look the same, but their bytes differ"
+    elif old and sides[0]["layers"][:-1] != sides[1]["layers"][:-1]:
+        finding = "The encoding changes too"
+    else:
+        return diff
+    return f"{diff}\n({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)".lstrip()
+
+
+def _normalize_appearance(text: str) -> list[str]:
+    return [line.expandtabs().rstrip() for line in unicodedata.normalize("NFKC", escape(text)).rstrip().split("\n")]
+
+
+def _describe_value(data: bytes, decoded: Json) -> str:
+    return f"{format_count(len(data), 'byte')} of {' in '.join(layer['label'] for layer in decoded['layers'][::-1])}"
+
+
+def encode_data(data: bytes) -> Json:
+    return {"encoding": "base64", "value": base64.b64encode(data).decode()}
 
 
 def warn_if_stale(stale_since: float | str | None) -> None:

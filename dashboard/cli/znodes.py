@@ -21,9 +21,10 @@ from dashboard.cli.output import (
     Table,
     announce_cluster,
     approve,
+    diff_values,
+    encode_data,
     format_acl,
     format_decoded,
-    format_diff,
     format_time,
     is_json,
     note,
@@ -283,7 +284,7 @@ def create(
         raise click.UsageError("Specify either VALUE or --file.")
     if ttl == 0 or (container and (ttl or fields["sequential"])):
         raise click.UsageError("--ttl cannot be zero, and a container can have neither --ttl nor --sequential.")
-    data = _encode(_read_input(value, file, allow_empty=allow_empty))
+    data = encode_data(_read_input(value, file, allow_empty=allow_empty))
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     _show_write_warning(api.get("/znodes", path=znode.path + ("0" * 10 if fields["sequential"] else "")))
@@ -311,11 +312,11 @@ def set_data(
     current = api.get("/znodes", path=znode.path, allow_stale=False)
     _show_write_warning(current)
     if create and version is None and not current["exists"]:
-        _create(api, {"path": znode.path, "data": _encode(data), "parents": True})
+        _create(api, {"path": znode.path, "data": encode_data(data), "parents": True})
         return
     _check_version(current, version, "Use --create to create it.")
     _send_data(api, current, data, dry_run=True)
-    _replace(api, znode, current, data, _preview(api, current, _encode(data)))
+    _replace(api, znode, current, data, "auto")
 
 
 @options.command("zooscope edit /app/config", writes=True)
@@ -345,7 +346,7 @@ def edit(znode: Znode) -> None:
         if new == old:
             write_result(current, "Nothing was changed.")
         else:
-            is_written = _replace(api, znode, current, new, format_diff(old.decode(), new.decode(errors="replace")))
+            is_written = _replace(api, znode, current, new, "text")
     finally:
         if is_written or not file.exists() or file.read_bytes() == old:
             shutil.rmtree(directory)
@@ -381,9 +382,13 @@ def _get_editable_data(current: Json) -> bytes:
     return data
 
 
-def _replace(api: Api, znode: Znode, current: Json, data: bytes, diff: str) -> bool:
+def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -> bool:
     """Show the diff, and write the data if the user agrees. Return whether it was written."""
-    if _is_json_document(base64.b64decode(current.get("data", ""))) and (error := _find_json_error(data)):
+    old = base64.b64decode(current.get("data", ""))
+    diff = (
+        diff_values(api, znode.path, old, data, decoder) if "data" in current else "(The current data is not readable.)"
+    )
+    if _is_json_document(old) and (error := _find_json_error(data)):
         note(f"Warning: This replaces valid JSON with invalid JSON: {error}.")
     if not approve(znode, current, f"Version {current['stat']['version']} of {znode.path} would be replaced:\n{diff}"):
         return False
@@ -393,12 +398,8 @@ def _replace(api: Api, znode: Znode, current: Json, data: bytes, diff: str) -> b
 
 
 def _send_data(api: Api, current: Json, data: bytes, *, dry_run: bool = False) -> Any:
-    request = {"data": _encode(data), "version": current["stat"]["version"], "mzxid": current["stat"]["mzxid"]}
+    request = {"data": encode_data(data), "version": current["stat"]["version"], "mzxid": current["stat"]["mzxid"]}
     return api.send("PUT", "/znodes", request, path=current["path"], dry_run=dry_run)
-
-
-def _encode(data: bytes) -> Json:
-    return {"encoding": "base64", "value": base64.b64encode(data).decode()}
 
 
 def _is_json_document(data: bytes) -> bool:
@@ -427,16 +428,6 @@ def _create(api: Api, request: Json) -> None:
 def _show_write_warning(znode: Json) -> None:
     if warning := znode.get("write_warning"):
         note(f"Warning: {warning['message']}")
-
-
-def _preview(api: Api, current: Json, data: Json) -> str:
-    if "data" not in current:
-        return "(The current data is not readable.)"
-    old, new = (
-        format_decoded(api.send("POST", "/decode", {"path": current["path"], "data": value}))
-        for value in ({"encoding": "base64", "value": current["data"]}, data)
-    )
-    return format_diff(old, new) or "(The decoded data is the same.)"
 
 
 def _check_version(current: Json, version: int | None, hint: str = "") -> Json:

@@ -125,7 +125,8 @@ def _describe_stream(data: bytes) -> Iterator[str]:
     if parser.strings:
         yield ""
         yield "Strings:"
-        yield from (f"    {_truncate(string)}" for string in parser.strings[:_MAX_STRINGS])
+        is_lone = len(parser.strings) == 1  # ZkClient's default serializer stores a whole configuration this way.
+        yield from (f"    {string if is_lone else _truncate(string)}" for string in parser.strings[:_MAX_STRINGS])
         if len(parser.strings) > _MAX_STRINGS:
             yield f"    and {len(parser.strings) - _MAX_STRINGS:,} more"
     if values is None:

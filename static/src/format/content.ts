@@ -1,6 +1,7 @@
 // Prepares a znode's data for display: detects its format, indents JSON, and splits and searches lines.
 import { fromBase64 } from "./bytes";
 import { splitEscapedRuns, type TextRun } from "./names";
+import { pluralize } from "./numbers";
 
 // Without these limits, the indentation of deeply nested JSON could exhaust the memory.
 const MAX_DEPTH = 200;
@@ -88,6 +89,25 @@ function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
     }
   }
   return null;
+}
+
+/** Whether two texts differ at most in line endings, trailing spaces, or the composition of their characters. */
+export function looksSame(left: string, right: string): boolean {
+  const normalize = (text: string) =>
+    text
+      .normalize("NFKC")
+      .trimEnd()
+      .split("\n")
+      .map((line) => line.trimEnd())
+      .join("\n");
+  return normalize(left) === normalize(right);
+}
+
+export const LOOKS_SAME_MESSAGE = "The values look the same, but their bytes differ";
+
+/** Completes a finding that a diff cannot show with the sizes and encodings of its two sides. */
+export function describeSides(finding: string, ...sides: Pick<DataContent, "bytes" | "description">[]): string {
+  return `${finding}: ${sides.map(({ bytes, description }) => `${pluralize(bytes.length, "byte")} (${description})`).join(" and ")}.`;
 }
 
 /** A search result in a znode's data, with its surrounding text. */

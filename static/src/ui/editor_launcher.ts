@@ -28,7 +28,7 @@ export type DiffRenderer = (
   path: string,
   left: Uint8Array,
   right: Uint8Array,
-) => Promise<{ destroy(): void }>;
+) => Promise<{ destroy(): void; note: string }>;
 
 /**
  * The entry points of the data editor, which loads on demand. They are null in a recording file (a standalone HTML

@@ -3,12 +3,14 @@ import { getChunks, MergeView, unifiedMergeView } from "@codemirror/merge";
 import { EditorState, type Extension, Text } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, lineNumbers } from "@codemirror/view";
 import { bytesEqual } from "../../format/bytes";
+import { describeSides, LOOKS_SAME_MESSAGE, looksSame } from "../../format/content";
 import type { DiffRenderer } from "../../ui/editor_launcher";
 import { convertSyntax, type EditableValue, loadValue, toContentBytes } from "./editable_value";
 import { editorTheme } from "./editor_theme";
+import { describeEncodings } from "./encodings";
 import { formatHexLines, hexColumns } from "./hex";
 import { languageSupport, newlineSeparator, type Syntax } from "./syntax";
-import { normalizeEol, type TextLayout, toStoredText } from "./text_layout";
+import { describeLayout, normalizeEol, type TextLayout, toStoredText } from "./text_layout";
 
 export interface DiffTexts {
   left: string;
@@ -36,6 +38,26 @@ export function chooseDiffTexts(
   if (!bytesEqual(theirDecodedBytes, myDecodedBytes)) return toHexDumps(theirDecodedBytes, myDecodedBytes);
 
   return toHexDumps(theirData, myData);
+}
+
+/** Says how two values differ if their texts do not show it. Otherwise returns "". See `chooseDiffTexts`. */
+export function describeUnseenDifference(
+  theirs: EditableValue,
+  mine: EditableValue,
+  theirData: Uint8Array,
+  myData: Uint8Array,
+): string {
+  if (bytesEqual(theirData, myData)) return "";
+  const sides = [describeSide(theirs, theirData), describeSide(mine, myData)];
+  if (looksSame(theirs.text, mine.text)) return describeSides(LOOKS_SAME_MESSAGE, ...sides);
+  const isReencoded =
+    theirData.length && myData.length && describeEncodings(theirs.encodings) !== describeEncodings(mine.encodings);
+  return isReencoded ? describeSides("The encodings differ too", ...sides) : "";
+}
+
+function describeSide({ layout, encodings }: EditableValue, bytes: Uint8Array) {
+  const encoding = describeEncodings(encodings);
+  return { bytes, description: layout ? describeLayout(layout, encoding || undefined) : encoding || "binary" };
 }
 
 /** Returns the bytes without encodings such as gzip. Text that cannot be saved, such as invalid hex, counts as empty. */
@@ -180,10 +202,11 @@ export const renderSideBySideDiff: DiffRenderer = async (container, api, path, l
     leftData,
     rightData,
   );
-  return createDiffView(container, texts, {
+  const view = createDiffView(container, texts, {
     widthPx: container.clientWidth,
     collapseUnchanged: true,
     leftLabel: "Left side",
     rightLabel: "Right side",
   });
+  return { destroy: () => view.destroy(), note: describeUnseenDifference(left, right, leftData, rightData) };
 };

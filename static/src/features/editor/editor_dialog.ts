@@ -253,9 +253,11 @@ function renderCheckbox(label: string, { isChecked, isDisabled, onChange }: Chec
 function renderEditorNotices(editor: EditorController, view: ViewState): TemplateResult {
   const { session, changes, metadata } = editor;
   const { error } = session;
+  const { review } = editor.saveWorkflow;
   return html`<div class="edit-notes">
     ${renderWriteWarning(view, editor.path)} ${renderRestoredDraft(editor)}
     ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
+    ${review?.note ? renderNotice("plain", review.note) : nothing}
     ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
     ${error ? renderNotice("problem", html`<b>${error.message}</b> ${error.hint ?? ""}`) : nothing}
     ${renderUnknownSave(session)}

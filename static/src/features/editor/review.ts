@@ -1,7 +1,7 @@
 // Prepares the review, which is the diff that the user confirms before saving. As in a merge, "mine" is the user's
 // value, and "theirs" is the value in ZooKeeper, which another client may have changed.
 import { bytesEqual } from "../../format/bytes";
-import { chooseDiffTexts, type DiffTexts } from "./diff_view";
+import { chooseDiffTexts, describeUnseenDifference, type DiffTexts } from "./diff_view";
 import { convertSyntax, type EditableValue, toContentBytes } from "./editable_value";
 import { applyEncodings, EncodeError } from "./encodings";
 import { findJsonIssue } from "./json";
@@ -34,6 +34,8 @@ export interface Review extends DiffTexts {
   incomingLines: readonly number[];
   /** Whether `data` equals the data of `target`, so that there is nothing to save. */
   isIdentical: boolean;
+  /** A difference that the texts do not show, or "". */
+  note: string;
 }
 
 /**
@@ -64,6 +66,7 @@ export async function createReview(
     conflictLines: merged?.conflictLines ?? [],
     incomingLines: merged?.incomingLines ?? [],
     isIdentical: bytesEqual(data, target.data),
+    note: describeUnseenDifference(theirs, mine, target.data, data),
   };
 }
 

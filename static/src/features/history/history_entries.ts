@@ -2,7 +2,7 @@
 import { diffLines } from "diff";
 import type { RecordedChange } from "../../api/endpoints";
 import { hexDump } from "../../format/bytes";
-import { detectContent } from "../../format/content";
+import { describeSides, detectContent, LOOKS_SAME_MESSAGE, looksSame } from "../../format/content";
 
 const DIFF_TIMEOUT_MS = 100;
 const CONTEXT_LINE_COUNT = 1;
@@ -76,6 +76,8 @@ export interface HistoryEntry {
   change: RecordedChange;
   /** The diff of a write, or the last value of a deleted znode. */
   lines: readonly DiffLine[];
+  /** A difference that the lines do not show. */
+  note?: string;
 }
 
 export type HistoryGroup = [HistoryEntry, ...HistoryEntry[]];
@@ -87,10 +89,10 @@ export type HistoryGroup = [HistoryEntry, ...HistoryEntry[]];
  * compared with may have been loaded since then.
  */
 export function buildEntries(changes: readonly RecordedChange[], previous: readonly HistoryEntry[]): HistoryEntry[] {
-  const cache = new Map(previous.slice(0, -1).map(({ change, lines }) => [cacheKey(change), lines]));
+  const cache = new Map(previous.slice(0, -1).map((entry) => [cacheKey(entry.change), entry]));
   return changes.map((change, index) => ({
+    ...(cache.get(cacheKey(change)) ?? diffChange(change, changes.slice(index + 1))),
     change,
-    lines: cache.get(cacheKey(change)) ?? diffChange(change, changes.slice(index + 1)),
   }));
 }
 
@@ -124,10 +126,14 @@ function areRelated(first: RecordedChange, second: RecordedChange): boolean {
   return areDeletions && first.session === second.session && first.author === second.author;
 }
 
-function diffChange(change: RecordedChange, olderChanges: readonly RecordedChange[]): DiffLine[] {
+function diffChange(change: RecordedChange, olderChanges: readonly RecordedChange[]): Omit<HistoryEntry, "change"> {
   const oldValue = findOldValue(change, olderChanges);
-  if (change.kind === "deleted") return diffValues(null, oldValue ?? "");
-  return isDataWrite(change) && !change.missing_reason ? diffValues(oldValue, change.data ?? "") : [];
+  if (change.kind === "deleted") return { lines: diffValues(null, oldValue ?? "") };
+  if (!isDataWrite(change) || change.missing_reason) return { lines: [] };
+  const newValue = change.data ?? "";
+  const lines = diffValues(oldValue, newValue);
+  if (oldValue === null || oldValue === newValue || !looksSame(toText(oldValue), toText(newValue))) return { lines };
+  return { lines, note: describeSides(LOOKS_SAME_MESSAGE, detectContent(oldValue), detectContent(newValue)) };
 }
 
 /** Returns the value that a change replaced or deleted, or null if there was none or it is unknown. */

@@ -76,7 +76,7 @@ export class ValueDiff extends AppComponent {
   });
   /** Holds the merge view, which is CodeMirror's side-by-side diff. Lit does not render this element's content. */
   private readonly mergeContainer = Object.assign(document.createElement("div"), { className: "value-diff-data" });
-  private mergeView: { destroy(): void } | undefined;
+  @state() private mergeView: { destroy(): void; note: string } | undefined;
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
@@ -99,6 +99,7 @@ export class ValueDiff extends AppComponent {
         <div>${this.renderCaption(left, LEFT_CLASS)} ${leftButton}</div>
         <div>${this.renderCaption(right, RIGHT_CLASS)} ${rightButton}</div>
       </div>
+      ${this.mergeView?.note ? html`<p class="field-message">${this.mergeView.note}</p>` : nothing}
       ${message ? html`<p class="field-message">${message}</p>` : this.mergeContainer}
       ${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
       ${

@@ -46,6 +46,16 @@ describe("createReview", () => {
     expect(toText(result.data)).toBe('{"a":1, "b":3}\n');
   });
 
+  test.each([
+    ["e\u0301", ["2", "3"]],
+    ["\u00e9 \n", ["2", "4"]],
+    ["\u00e9", null],
+    ["e", null],
+  ])("gives both sizes only if %j looks like the original, but differs", async (text, sizes) => {
+    const { note } = await review({ original: "\u00e9", edit: () => text, decoded: decodedAsText });
+    expect(note.match(/\d+(?= bytes)/g)).toEqual(sizes);
+  });
+
   test("merges another client's change to a different line, and adopts that client's spacing", async () => {
     const result = await review({
       original: '{"a":1,"b":2,"c":3}',

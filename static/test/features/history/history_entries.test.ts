@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { diffValues } from "../../../src/features/history/history_entries";
+import type { RecordedChange } from "../../../src/api/endpoints";
+import { buildEntries, diffValues } from "../../../src/features/history/history_entries";
 
 /** Returns the lines of a diff, each prefixed with "-", "+" or a space. `oldValue` is null if there is none. */
 const diff = (oldValue: string | null, newValue: string): string[] =>
@@ -33,4 +34,16 @@ it("shows only an addition if the old value is empty", () => {
 
 it("shows a change to binary data as a removed line and an added line", () => {
   expect(diff("\xff\x00", "\xff\x01").map((line) => line[0])).toEqual(["-", "+"]);
+});
+
+it.each([
+  ["[1,2]", "[1, 2]", ["5", "6"]],
+  ["host", "host\n", ["4", "5"]],
+  ["a\r\nb", "a\nb", ["4", "3"]],
+  ["host", "\xef\xbb\xbfhost", ["4", "7"]],
+  ["host", "host", undefined],
+  ["host", "other", undefined],
+])("a write from %j to %j gives both sizes only if they look the same, but differ", (before, after, sizes) => {
+  const changes = [after, before].map((value) => ({ kind: "data", path: "/a", data: btoa(value) }) as RecordedChange);
+  expect(buildEntries(changes, [])[0]!.note?.match(/\d+(?= bytes)/g)).toEqual(sizes);
 });

@@ -134,6 +134,19 @@ def test_piped_value_keeps_its_bytes_and_a_failed_pipe_writes_nothing(cli: Clien
     assert cli.json("set /piped/to --file - --allow-empty --version 5 -y")["stat"]["data_length"] == 0
 
 
+def test_diffs_give_the_sizes_and_encodings_of_values_that_look_the_same(cli: Client, zk: KazooClient) -> None:
+    zk.create("/alike", gzip.compress(b"[1]"))
+    mark_time(cli, "/alike", 1)
+    sizes = "23 bytes of JSON in gzip, then 3 bytes of JSON"
+    assert sizes in cli.text("set /alike [1] --dry-run")
+    assert sizes in cli.text("set /alike [2] --dry-run")
+    zk.set("/alike", b"[1]")
+    mark_time(cli, "/alike", 2)
+    assert sizes in cli.json("history /alike --diff")[-1]["diff"]
+    zk.set("/alike", b"host:80")
+    assert b"7 bytes of text, then 8" in cli.run("set /alike --file - --dry-run", b"host:80\n").stdout
+
+
 def test_listing_passes_names_that_do_not_fit_into_a_url(cli: Client, zk: KazooClient) -> None:
     for name in ("a" * 300_000, "b" * 300_000, "c"):
         zk.create(f"/huge/{name}", makepath=True)

@@ -117,6 +117,12 @@ def test_truncated_gzip_falls_back_to_raw() -> None:
     assert decode(GZIP[:-9]).decoder == "raw"
 
 
+@pytest.mark.parametrize(("tag", "length_bytes", "length"), [(b"t", 2, 1_000), (b"|", 8, 500_000)])
+def test_lone_java_string_is_shown_in_full(tag: bytes, length_bytes: int, length: int) -> None:
+    string = "end".rjust(length, "x")
+    assert decode(b"\xac\xed\0\5" + tag + length.to_bytes(length_bytes) + string.encode()).text.endswith(string)
+
+
 def test_xml_doctype_is_rejected() -> None:
     data = b'<!DOCTYPE a [<!ENTITY f SYSTEM "file:///etc/passwd">]><a>&f;</a>'
     result = decode(data, "xml")
