@@ -43,7 +43,7 @@ export class DataPresenter {
       const size = `first ${loadedSize} of ${formatBytes(totalBytes)}`;
       return { value, language, format, size, copyLabel: `Copy the first ${loadedSize}` };
     }
-    const copyLabel = typeof value === "string" ? "Copy data" : "Copy as hex";
+    const copyLabel = typeof value === "string" ? "Copy as shown" : "Copy as hex";
     return { value, language, format, size: formatSize(totalBytes), copyLabel };
   }
 
