@@ -8,6 +8,7 @@ Session ids and zxids are signed 64-bit integers here, as in ZooKeeper. They are
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from collections.abc import Collection, Mapping
 from typing import Literal, NamedTuple
@@ -39,6 +40,15 @@ def parse_hex(text: str) -> int:
         return 0
     number = int(text, 16)
     return number - (1 << 64) if number >> 63 else number
+
+
+def is_loopback(host: str) -> bool:
+    if host == "localhost":
+        return True
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
 
 
 def format_address(host: str, port: int) -> str:

@@ -11,7 +11,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.model.observations import format_address, format_hex
+from zkbridge.model.observations import format_address, format_hex, is_loopback
 from zkbridge.model.text import format_count
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.status import ACCEPT_HINT, ELECTION_HINT, SEPARATE_INSTALLATIONS_HINT
@@ -77,6 +77,11 @@ STALL_SAMPLE_INTERVAL_SECONDS = 0.5
 
 # A deposed leader steps down within one tick of resuming from a pause. The default tickTime is 2 or 3 seconds.
 DATA_LOSS_CONFIRMATION_MS = 3_000.0
+
+LOOPBACK_HINT = (
+    "Check that the server is running and that the port is correct. If Zooscope runs in a container, a loopback "
+    "address means the container itself, so use the server's host name. Zooscope keeps retrying."
+)
 
 STANDALONE_STALLED_HINT = (
     "The disk that holds the transaction log (dataLogDir, or else dataDir) may be stalled. Check it, and look for "
@@ -189,7 +194,8 @@ def to_final_error(error: ErrorInfo) -> CommandError:
 
 def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attempt:
     if isinstance(error, ConnectionRefusedError):
-        return Attempt(host, port, "nothing-listening", "nothing is listening there (connection refused)")
+        hint = LOOPBACK_HINT if is_loopback(host) else ""
+        return Attempt(host, port, "nothing-listening", "nothing is listening there (connection refused)", hint)
     if isinstance(error, TimeoutError):
         return Attempt(host, port, "no-answer", "connection timed out")
     message = getattr(error, "strerror", None) or str(error) or type(error).__name__

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 import math
 import time
 from collections.abc import Awaitable, Callable
@@ -13,7 +12,7 @@ from msgspec.structs import replace
 
 from zkbridge.common.backoff import Backoff
 from zkbridge.model.clock_steps import shift_values
-from zkbridge.model.observations import MAX_CURRENT_LIST_AGE_MS, ClientConnection, Member, Probe
+from zkbridge.model.observations import MAX_CURRENT_LIST_AGE_MS, ClientConnection, Member, Probe, is_loopback
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
 from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_cons
@@ -203,7 +202,7 @@ class SessionLists:
         offset is estimated as the time of its response minus its newest timestamp. That timestamp is in the past, so
         the estimate can only be too large. The smallest estimate from any poll is therefore the best.
         """
-        if _is_loopback(self._member.host):
+        if is_loopback(self._member.host):
             self._clock_offset_ms = self._clock() - time.monotonic() * 1000
         elif newest := max((connection.last_response_time for connection in connections), default=0.0):
             self._clock_offset_ms = min(self._clock_offset_ms, self._clock() - newest)
@@ -216,12 +215,3 @@ def _to_client_connection(connection: ConnectionInfo, clock_offset: float) -> Cl
     return ClientConnection(
         connection.session_id or 0, client, connection.session_timeout, last_seen, connection.packets_received
     )
-
-
-def _is_loopback(host: str) -> bool:
-    if host == "localhost":
-        return True
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return False

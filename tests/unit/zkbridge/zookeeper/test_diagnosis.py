@@ -31,6 +31,7 @@ from zkbridge.zookeeper.diagnosis import (
     DiagnosisCode,
     DiagnosisMemory,
     NoSessionGranted,
+    diagnose_connect_error,
 )
 from zkbridge.zookeeper.errors import NO_NODE, SASL_REQUIRED, UNIMPLEMENTED
 from zkbridge.zookeeper.session import Session
@@ -159,3 +160,8 @@ def test_data_loss_is_reported_only_if_it_persists() -> None:
     # A restored ensemble keeps responding in the same way.
     assert get_reported_code("moved-backwards", 10_000) == "session-refused"
     assert get_reported_code("moved-backwards", 10_000 + DATA_LOSS_CONFIRMATION_MS) == "moved-backwards"
+
+
+@pytest.mark.parametrize(("host", "expected"), [("localhost", True), ("127.0.0.2", True), ("::1", True), ("zk", False)])
+def test_refused_loopback_address_mentions_containers(host: str, expected: bool) -> None:
+    assert ("container" in diagnose_connect_error(host, 2181, ConnectionRefusedError()).hint) == expected
