@@ -11,12 +11,12 @@ import logging
 import os
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import click
 import msgspec
 
-from dashboard.cli import clusters, flags
+from dashboard.cli import clusters, flags, variables
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS, Progress, get_report_width, write_report
 from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
@@ -25,8 +25,9 @@ from zkbridge.doctor.addresses import add_silent_addresses
 from zkbridge.doctor.examination import Doctor
 from zkbridge.doctor.report import SCAN_FLAGS, format_text
 from zkbridge.launcher.readiness import read_topic
-from zkbridge.launcher.run_dir import find_web_dirs
+from zkbridge.launcher.run_dir import find_web_dirs, is_in_use
 from zkbridge.launcher.site import CONFIG_FILE
+from zkbridge.launcher.state_layout import get_web_dir
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.problems import Health, ScanName
@@ -56,8 +57,8 @@ def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) ->
     """Print the status, the problems and the advice for a cluster.
 
     If Zooscope is monitoring the cluster on this machine, its results are printed. Otherwise, or with a scan, the
-    checks run once. Nothing is written to ZooKeeper or to disk. The cluster is configured as for serve, by default in
-    the Connect form; see 'zooscope docs clusters'.
+    checks run once. Nothing is written to ZooKeeper or to disk. The cluster is configured as for serve; see
+    'zooscope docs clusters'. By default, it is that of the running serve, or else that of the Connect form.
 
     The exit status is 1 if the status is --fail-on or worse, 2 if it is unknown or the checks could not run, and
     otherwise 0.
@@ -65,13 +66,21 @@ def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) ->
     # Suppress the bridge's warnings about connection problems, which would duplicate the report.
     logging.basicConfig(level=logging.ERROR)
     environ = flags.get_environment()
-    cluster, file = clusters.find_cluster(environ, name)
-    clusters.validate_connection(cluster, file)
+    is_bare = not (clusters.names_cluster(environ) or flags.is_given("jute_maxbuffer"))
+    if is_bare and (served := _list_served_clusters()):
+        variables.check_names(served)
+        cluster, file = clusters.select_cluster(served, name or environ.get("ZOOSCOPE_CLUSTER", "").strip()), ""
+        sockets: Iterable[str] = [cluster.socket]
+    else:
+        cluster, file = clusters.find_cluster(environ, name)
+        clusters.validate_connection(cluster, file)
+        sockets = _list_bridge_sockets(cluster, is_from_file=bool(get_file(environ)))
     scans = sorted(scan for scan in SCAN_FLAGS if is_requested[scan])
-    sockets = _list_bridge_sockets(cluster, is_from_file=bool(get_file(environ)))
     try:
         health = None if scans else asyncio.run(_read_running_bridge(sockets))
-        health = health or asyncio.run(_run_checks(cluster, scans))
+        if health is None:
+            clusters.validate_connection(cluster, file)  # A password of `serve` may be only in its own environment.
+            health = asyncio.run(_run_checks(cluster, scans))
     except CommandError as error:
         message = f"Cannot check the cluster: {error.info.message}\n{error.info.hint}"
         raise click.ClickException(message.rstrip()) from None
@@ -93,6 +102,13 @@ async def _read_running_bridge(sockets: Iterable[str]) -> Health | None:
             print(f"These are the results of the running Zooscope ({socket}).", file=sys.stderr)
             return health.with_security(security)
     return None
+
+
+def _list_served_clusters() -> Sequence[Cluster]:
+    directory = get_selected_state_dir(os.environ) or get_web_dir(get_home(os.environ))
+    file = directory / CONFIG_FILE
+    served = read_config_file(file) if os.path.exists(file) and is_in_use(directory) else ()
+    return [cluster for cluster in served if cluster.zookeeper]
 
 
 def _list_bridge_sockets(cluster: Cluster, *, is_from_file: bool) -> Iterator[str]:

@@ -162,7 +162,7 @@ def test_report_is_that_of_a_running_zooscope(server: RunningEnsemble, tmp_path:
         client.create("/large", bytes(1_040_000))
         client.create("/other")
     home = str(tmp_path)
-    serve = Command(tmp_path, "serve", "--zookeeper", server.hosts)
+    serve = Command(tmp_path, "serve", "--zookeeper", server.hosts, ZOOSCOPE_DIGEST=BOB_CREDENTIALS)
     try:
         serve.wait_until_ready()
         serve.wait_for_output("status critical")
@@ -173,6 +173,8 @@ def test_report_is_that_of_a_running_zooscope(server: RunningEnsemble, tmp_path:
         result = run_doctor("--zookeeper", server.hosts, "--format", "json", cwd=None, ZOOSCOPE_HOME=home)
         assert result.returncode == 1
         assert parse_report(result).problems[0].silence
+        assert parse_report(run_doctor("--format", "json", cwd=None, ZOOSCOPE_HOME=home)).problems[0].silence
+        assert_cannot_run(run_doctor("--scan-acls", cwd=None, ZOOSCOPE_HOME=home), "ZOOSCOPE_DIGEST")
         assert get_verdict(f"{server.hosts}/other", ZOOSCOPE_HOME=home) == (0, "healthy", [])
     finally:
         serve.destroy()
