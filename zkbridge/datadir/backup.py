@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import fcntl
+import filecmp
 import os
 import shlex
 import shutil
@@ -259,13 +260,26 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         sync(output)
         # A shared server is reason enough to compare two backups, but not to delete one.
         own = [backup for backup in older if backup.zookeeper == source.name]
-        # The new backup goes last even if the clock was set back. Renaming first means that none is ever half deleted.
-        rotating = [backup for backup in (*own, manifest) if backup.name not in protected]
-        for expired in rotating[:-keep_count] if keep_count else ():
-            (output / expired.name).rename(work / expired.name)
+        rotating = [backup for backup in own if backup.name not in protected]
+        for expired in _find_expired(output, rotating, manifest, keep_count) if keep_count else ():
+            (output / expired.name).rename(work / expired.name)  # This way, none is ever half deleted.
         return manifest, [*recovery.warnings, *warnings]
     finally:
         shutil.rmtree(work, ignore_errors=True)
+
+
+def _find_expired(output: Path, older: list[Manifest], new: Manifest, keep_count: int) -> list[Manifest]:
+    """Return the backups that ``new`` replaces. Copies of a stopped server must not displace its earlier states."""
+    copies = [backup for backup in older if _has_same_content(output, backup, new)][-1:]
+    # The new backup goes last even if the clock was set back.
+    return copies + [backup for backup in (*older, new) if backup not in copies][:-keep_count]
+
+
+def _has_same_content(output: Path, old: Manifest, new: Manifest) -> bool:
+    if (old.zxid, old.files) != (new.zxid, new.files):
+        return False
+    equal, _, _ = filecmp.cmpfiles(output / old.name, output / new.name, new.files, shallow=False)
+    return len(equal) == len(new.files)
 
 
 def _has_undone_changes(backup: Path, database: Database) -> bool:

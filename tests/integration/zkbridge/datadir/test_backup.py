@@ -451,6 +451,27 @@ def test_logs_without_a_snapshot_are_backed_up_if_they_are_complete(
         )
 
 
+def test_backups_of_a_stopped_server_replace_each_other(make_ensemble: Factory, tmp_path: Path) -> None:
+    server = make_ensemble(1, standaloneEnabled="true", preAllocSize="64")
+    output = tmp_path / "backups"
+
+    def take(*options: str) -> Path:
+        result = run_backup("--data-dir", server.home("1") / "data", "--output", output, *options)
+        assert result.returncode == 0, result.stderr
+        return Path(result.stdout.strip())
+
+    with server.client(10) as client:
+        client.create("/config", b"old")
+        earlier = take()
+        client.set("/config", b"new")
+        for number in range(3):
+            client.create(f"/lock-{number}", ephemeral=True)
+        server.stop()
+    *_, latest = (take("--keep", "2") for _ in range(3))
+    assert list_entries(output) == {earlier, latest}
+    assert {earlier, latest, take()} == list_entries(output)
+
+
 def test_backup_of_a_busy_standalone_server_equals_a_replay_of_its_logs(make_ensemble: Factory, tmp_path: Path) -> None:
     logs, output = tmp_path / "logs", tmp_path / "backups"
     settings = SETTINGS | {"snapCount": "2000", "preAllocSize": "4096"}
