@@ -33,6 +33,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120 # arm64 is emulated.
     if: vars.IMAGE_REGISTRY != ''
+    environment: image
     permissions:
       contents: read
       packages: write
