@@ -24,7 +24,7 @@ def get_home(environ: Mapping[str, str]) -> Path:
 
 
 def get_selected_state_dir(environ: Mapping[str, str]) -> Path | None:
-    """Return ZOOSCOPE_STATE_DIR. The settings of 1.0.0rc2 named the home with it, which now means the default."""
+    """Return ZOOSCOPE_STATE_DIR, or None for the default. The home itself also means the default."""
     selected = environ.get("ZOOSCOPE_STATE_DIR", "").strip()
     return Path(selected) if selected and Path(selected) != get_home(environ) else None
 

@@ -46,11 +46,10 @@ def adopt(directory: str, key: str, yes: bool, history_root: Path | None) -> Non
     Without arguments, it lists the directories. The cluster is one of the last 'serve', unless options describe it.
     """
     environ = flags.get_environment()
-    startup.upgrade_layout(environ)
+    startup.check_layout(environ)
     configuration = load(require_cluster(environ) if names_cluster(environ) else environ, Role.DATABASE)
     root = str(history_root or state.get_history_root(configuration.state_dir))
     clusters, kind = _find_clusters(configuration, environ, key)
-    state.label_rc2_directories(configuration.state_dir, clusters, kind)
     if names_cluster(environ):
         clusters = state.assign_keys(root, clusters, kind)
     directories = ClusterDirectories(root, clusters, kind)

@@ -74,7 +74,7 @@ def bridge(
     It mirrors one ZooKeeper cluster and streams its state to the web processes, until SIGTERM or SIGINT.
     """
     environ = flags.get_environment()
-    startup.upgrade_layout(environ)
+    startup.check_layout(environ)
     # With --cluster, the cluster has the same name as in the web process, even without a file.
     configuration = startup.load_configuration(environ if cluster else clusters.require_cluster(environ), Role.BRIDGE)
     logging.getLogger("websockets").setLevel(logging.WARNING)
@@ -82,7 +82,7 @@ def bridge(
     if not (cluster or configuration.file or socket):
         raise click.UsageError("--zookeeper requires --socket, the Unix socket to listen on.")
     clusters.validate_cluster(selected, configuration.file)
-    # The history of 1.0.0rc2 was in the home itself, and has just been moved.
+    # With this --data-dir, 1.0.0rc4 stored the history in the default place.
     is_default = not history_root or Path(history_root).absolute() == configuration.home / "history"
     if is_default and not get_selected_state_dir(environ):
         state_dir.create(configuration.state_dir)

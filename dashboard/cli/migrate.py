@@ -28,9 +28,6 @@ def migrate(check: bool, history_root: Path | None, database_only: bool, verbosi
         raise click.UsageError("--data-dir cannot be used with --database-only.")
     if history_root and not history_root.is_dir():
         raise click.UsageError(f"--data-dir: {history_root} is not a directory.")
-    if check and startup.upgrade_layout(os.environ, is_dry_run=True):
-        click.echo("The state of an earlier release has yet to be moved to the directory 'state'.", err=True)
-        return EXIT_PROBLEMS
     configuration = startup.load_configuration(startup.find_instance(os.environ), Role.DATABASE)
     with startup.use_django(configuration):
         from django.core.management import call_command
@@ -49,7 +46,7 @@ def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) 
         try:
             outdated = ", ".join(file.name for file in migrate_directory(directory, is_dry_run=is_dry_run))
         except StorageError as error:
-            failures.append(f"Cannot migrate {directory}: {error}.")
+            failures.append(f"Cannot migrate {directory}: {str(error).removesuffix('.')}.")
             continue
         if outdated and is_dry_run:
             click.echo(f"Migrations are pending in {directory}: {outdated}.", err=True)

@@ -48,7 +48,7 @@ def serve(host: str, port: int, no_browser: bool, trace: bool, trace_port: int) 
     if flags.is_given("trace_port") and not trace:
         raise click.UsageError("--trace-port requires --trace.")
     environ = flags.get_environment()
-    startup.upgrade_layout(environ, for_serve=True)
+    startup.check_layout(environ, for_serve=True)
     store = None
     if names_cluster(environ):
         configuration = startup.load_configuration(require_cluster(environ))

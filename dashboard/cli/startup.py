@@ -20,6 +20,7 @@ from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
 from zkbridge.launcher import state_layout
 from zkbridge.launcher.run_dir import HomeDirectoryError, find_web_dirs, is_in_use
 from zkbridge.launcher.site import CONFIG_FILE
+from zkbridge.storage import old_state
 
 # The settings of the web process that can be relative paths. It runs in another directory than the command.
 _PATH_SETTINGS = ("config", "home", "database_password_file", "oidc_client_secret_file", "auth_proxy_password_file")
@@ -43,42 +44,39 @@ def _configure_logging(configuration: Configuration) -> None:
     logging.config.dictConfig(logs.build_config(configuration.general))
 
 
-def upgrade_layout(environ: Mapping[str, str], *, for_serve: bool = False, is_dry_run: bool = False) -> bool:
-    """Move the state of 1.0.0rc2 into place, and return whether there was any. Call this before loading the settings.
+def check_layout(environ: Mapping[str, str], *, for_serve: bool = False) -> None:
+    """Check where the state is. Call this before loading the settings.
 
     Raises:
-        ConfigError: The state cannot be moved, or the command would start with an empty database beside it.
+        ConfigError: The state is too old, or the command would start with an empty database beside it.
     """
     home, selected = get_home(environ), get_selected_state_dir(environ)
     database = environ.get("DATABASE_URL", "").strip().removeprefix("sqlite:///")
     pinned = [Path(path) for path in (database, environ.get("ZOOSCOPE_SECRET_KEY_FILE", "").strip()) if path]
+    own = state_layout.get_web_dir(home) / state_layout.DATABASE_FILE
     try:
         if selected and not for_serve:
             state_layout.reject_home_as_state_dir(selected)
-            return False
+            return
+        state_layout.reject_misplaced_state(home)
         if for_serve or not find_web_dirs(home)[1]:  # The other commands act on a running demo.
-            state_layout.reject_rc1_home(home)
-        has_moves = state_layout.upgrade(home, pinned, is_dry_run=is_dry_run)
-    except HomeDirectoryError as error:
+            old_state.reject_home(home, own, pinned)
+    except (HomeDirectoryError, old_state.OldStateError) as error:
         raise ConfigError(str(error)) from None
-    own = state_layout.get_web_dir(home) / state_layout.DATABASE_FILE
     if selected and os.path.exists(selected / own.name) and not os.path.exists(own):
         raise ConfigError(
             f"ZOOSCOPE_STATE_DIR has a database, but serve would create another in {own.parent}. To keep the users, "
-            f"set ZOOSCOPE_HOME={selected}. Otherwise, unset ZOOSCOPE_STATE_DIR."
+            "move its files there. Otherwise, unset ZOOSCOPE_STATE_DIR."
         )
-    if has_moves and not is_dry_run:
-        click.echo(f"Moved the state of an earlier release to {own.parents[1]}.", err=True)
-    return has_moves
 
 
 def find_instance(environ: Mapping[str, str]) -> Mapping[str, str]:
     """Set ZOOSCOPE_STATE_DIR, if it is unset, to the instance in ZOOSCOPE_HOME. Running instances take precedence.
 
     Raises:
-        ConfigError: There are several instances, or the home is from 1.0.0rc1.
+        ConfigError: There are several instances, or `check_layout` fails.
     """
-    upgrade_layout(environ)
+    check_layout(environ)
     if get_selected_state_dir(environ):
         return environ
     home = get_home(environ)
@@ -96,7 +94,7 @@ def use_instance() -> Iterator[None]:
     with use_django(load(find_instance(os.environ), Role.DATABASE)):
         from dashboard.core import database
 
-        database.reject_rc1_schema()
+        database.reject_old_schema()
         yield
 
 

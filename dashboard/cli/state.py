@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from dashboard.configuration import get_file, read_config_file
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.launcher.connection_store import ConnectionStore
-from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.storage.ownership import ClusterDirectories, Directory, OwnerKind
 
 # In the web process's directory: the path of the last run's configuration file, or nothing after a --zookeeper run.
@@ -44,17 +43,6 @@ def assign_keys(history_root: str, clusters: Sequence[Cluster], kind: OwnerKind)
     return tuple(replace(cluster, name=directories.find_run_key(cluster)) for cluster in clusters)
 
 
-def label_rc2_directories(state_dir: Path, clusters: Sequence[Cluster], kind: OwnerKind) -> None:
-    """Record what the last run knew, if that was ``serve`` of 1.0.0rc2. The next run overwrites its file."""
-    if (state_dir / SOURCE_FILE).exists():
-        return
-    last_run, form_file = read_clusters(state_dir / CONFIG_FILE), get_form_file(state_dir)
-    form = read_clusters(form_file)
-    if not form and form_file.exists() and form_file.stat().st_size:  # It is invalid, and may have those entries.
-        form = last_run
-    ClusterDirectories(str(get_history_root(state_dir)), clusters, kind).label_rc2(last_run, form)
-
-
 def read_clusters(file: Path) -> tuple[Cluster, ...]:
     """Return the clusters of a file, or none if it is missing or invalid."""
     try:
@@ -82,13 +70,12 @@ def prepare_run(
     Each bridge does this too, but an error there would appear only as a crash.
     """
     history_root = str(get_history_root(state_dir))
-    label_rc2_directories(state_dir, clusters, kind)
-    with contextlib.suppress(OSError):  # A full disk must not stop the monitoring.
-        (state_dir / SOURCE_FILE).write_text(file and os.path.abspath(file))
     clusters = assign_keys(history_root, clusters, kind)
     directories = ClusterDirectories(history_root, clusters, kind, report)
     for cluster in clusters:
         directories.claim(cluster)
+    with contextlib.suppress(OSError):  # A full disk must not stop the monitoring.
+        (state_dir / SOURCE_FILE).write_text(file and os.path.abspath(file))
     matches = {path for cluster in clusters for path, _ in directories.list_matches(cluster)}  # Bridges report these.
     if unused := [str(path) for path, _ in list_unused(directories, state_dir) if path not in matches]:
         advice = f"Retention, 'hidden' and 'redacted' do not apply there. For details, run: {format_adopt_command()}"

@@ -23,7 +23,7 @@ def web(host: str, port: int, socket: Path | None) -> None:
     """
     if socket and (flags.is_given("host") or flags.is_given("port")):
         raise click.UsageError("--socket cannot be used with --host or --port.")
-    startup.upgrade_layout(os.environ)
+    startup.check_layout(os.environ)
     configuration = startup.load_configuration(os.environ)
     for cluster in configuration.clusters:
         resolve_redis_url(cluster)

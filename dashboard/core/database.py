@@ -14,7 +14,7 @@ from django.db import Error, OperationalError, connection
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
-from zkbridge.common import RC1_HINT, is_rc1_schema
+from zkbridge.common import format_too_old, is_old_schema
 from zkbridge.protocol import CLI_COMMAND
 
 POSTGRES_DISK_FULL = "53100"
@@ -53,7 +53,7 @@ def check() -> None:
         raise NotMigratedError(_format_uninitialized())
     reject_newer_schema(applied)
     if not applied.keys() >= set(_load_migrations().graph.leaf_nodes()):
-        reject_rc1_schema()
+        reject_old_schema()
         raise NotMigratedError(f"The database schema is out of date. Run '{CLI_COMMAND} migrate'.")
 
 
@@ -71,11 +71,11 @@ def reject_newer_schema(applied: Iterable[tuple[str, str]]) -> None:
             )
 
 
-def reject_rc1_schema() -> None:
-    """Raise `NotMigratedError` if 1.0.0rc1 was the last release to migrate the database."""
+def reject_old_schema() -> None:
+    """Raise `NotMigratedError` if the database is from before 1.0.0rc4."""
     applied = {} if _is_sqlite_file_missing() else MigrationRecorder(connection).applied_migrations()
-    if is_rc1_schema(applied):
-        raise NotMigratedError(f"The database {_get_database_name()} was written by 1.0.0rc1. {RC1_HINT}")
+    if is_old_schema(applied):
+        raise NotMigratedError(f"The database {format_too_old(_get_database_name())}.")
 
 
 def check_columns() -> None:

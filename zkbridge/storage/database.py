@@ -18,7 +18,6 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.common import RC1_HINT
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import Ms
 from zkbridge.storage import erasure
@@ -83,27 +82,7 @@ def _connect(file: str) -> sqlite3.Connection:
 
 
 # The version also covers the JSON in the tables: the records, the edited rules, the markers and the recorded topics.
-DATABASE_FORMAT = FileFormat(
-    DATABASE_FILE,
-    _connect,
-    SQLITE_COLUMNS_QUERY,
-    _SCHEMA,
-    migrations=(lambda connection: None, lambda connection: None),
-    oldest_version=2,
-)
-
-
-def reject_rc1_directory(directory: Path) -> None:
-    """Raise `StorageError`, with the path, if 1.0.0rc1 wrote a cluster's directory. Call this before changing it.
-
-    Its other files have the current formats, so nothing else would keep a bridge from writing to them.
-    """
-    uri = f"{(directory / DATABASE_FILE).absolute().as_uri()}?mode=rw"
-    # `Database` reports a file that is locked or damaged.
-    with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(uri, timeout=0, uri=True)) as file:
-        file.execute("PRAGMA locking_mode = EXCLUSIVE")
-        if file.execute("SELECT version FROM format").fetchall() == [(1,)]:
-            raise StorageError(f"{directory} was written by 1.0.0rc1. {RC1_HINT}")
+DATABASE_FORMAT = FileFormat(DATABASE_FILE, _connect, SQLITE_COLUMNS_QUERY, _SCHEMA, oldest_version=4)
 
 
 class Database:
@@ -182,7 +161,7 @@ class Database:
         if self._expiry_clock is None:
             try:
                 state = msgspec.json.decode(read_state(connection, "clock") or b"", type=ClockState)
-            except msgspec.DecodeError:  # Earlier releases stored only the time of their last save.
+            except msgspec.DecodeError:  # A handover, or `migrate` of 1.0.0rc4, leaves only this time.
                 state = ClockState(float(read_state(connection, "saved_at") or 0))
             self._expiry_clock = ExpiryClock(state, self._monotonic)
         expiry_ms = self._expiry_clock.advance(now_ms)

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from zkbridge.common import format_too_old
 from zkbridge.storage.directory import StorageError
 
 # Lists the table, name and type of each column, in the order of the columns.
@@ -42,7 +43,7 @@ class FileFormat:
         schema: The statements that create the current version. Each ends with a semicolon and a newline.
         migrations: The first step converts ``oldest_version`` to the next one, and so on. All pending steps run in one
             transaction, so a step must not commit, which `sqlite3.Connection.executescript` does.
-        oldest_version: The version that 1.0.0rc2 wrote. Older files are refused.
+        oldest_version: The version that 1.0.0rc4 wrote. Older files are refused.
     """
 
     name: str
@@ -89,7 +90,7 @@ class FileFormat:
                     f"(format {version}, but this release reads up to {self.version})"
                 )
             case [(int(version),)] if 0 < version < self.oldest_version:
-                raise FormatError(f"{self.name} was written by 1.0.0rc1 (start Zooscope 1.0.0rc2 on it once)")
+                raise FormatError(format_too_old(self.name))
             case [(int(version),)] if version > 0:
                 if version == self.version:
                     self._check_tables(tables)

@@ -24,11 +24,11 @@ from typing import Literal, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.common.clusters import Cluster, derive_name
+from zkbridge.common.clusters import Cluster
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
 from zkbridge.model.hidden import PathFilter
-from zkbridge.storage import erasure, handover
-from zkbridge.storage.database import DATABASE_FILE, reject_rc1_directory
+from zkbridge.storage import erasure, handover, old_state
+from zkbridge.storage.database import DATABASE_FILE
 from zkbridge.storage.directory import SET_ASIDE_FILE, StorageError, format_os_error, wait_until_unused
 from zkbridge.zookeeper.auth import read_principals
 
@@ -38,8 +38,6 @@ ADOPTION_FILE = "adoption.json"
 HANDOVER_FILE = "handover"
 # In the history root: for each directory name, every ``history_dir`` that it has had. The last is the current one.
 LOCATIONS_FILE = ".locations.json"
-# All that 1.0.0rc2 recorded about a directory. It is removed when the directory is first used.
-RC2_CONNECT_STRING_FILE = "connect-string"
 
 _REPLACED = "~replaced-"
 
@@ -55,8 +53,8 @@ class Owner(msgspec.Struct, frozen=True):
 
     Attributes:
         principals: See `zkbridge.zookeeper.auth.read_principals`.
-        concealed: The hidden and redacted paths, as encoded by `erasure.encode_paths`. It is empty if only the connect
-            string is known.
+        concealed: The hidden and redacted paths, as encoded by `erasure.encode_paths`. It is empty if the settings
+            were not recorded.
     """
 
     kind: OwnerKind
@@ -195,17 +193,19 @@ class ClusterDirectories:
         new = Owner.from_cluster(cluster, self._kind)
         with self._lock(target.parent):
             current = self._find_current(target)
-            if adopted := self._find_adopted(new):
+            adopted = self._find_adopted(new)
+            for directory in filter(None, (current, adopted)):
+                _reject_old(directory.path)
+            if adopted:
                 self._adopt(adopted, current, target, new)
             elif current is not None:
                 self._continue(current, target, new)
-            else:  # 1.0.0rc1 had the same names for runs, and added a checksum unless there was a history_dir.
+            else:  # In the old layouts, a run's directory had no suffix, or a name ended with a checksum.
                 for path in (target.with_name(cluster.name), *target.parent.glob(f"{cluster.name}-{'[0-9a-f]' * 8}")):
-                    reject_rc1_directory(path)
+                    _reject_old(path)
             try:
                 _write(target / OWNER_FILE, new)
                 self._remember_location(target.name, cluster.history_dir)
-                (target / RC2_CONNECT_STRING_FILE).unlink(missing_ok=True)
                 if adopted:
                     (target / ADOPTION_FILE).unlink()
             except OSError as error:  # A full or read-only disk must not stop the monitoring. The stores report it.
@@ -241,7 +241,7 @@ class ClusterDirectories:
             raise StorageError(f"Zooscope has no state at {source} that it can move. {advice}")
         if user := self._find_user(Directory(source, old)):
             raise StorageError(f"{source} is the state of {user.name}, which is still configured to use it.")
-        reject_rc1_directory(source)
+        _reject_old(source)
         return Adoption(old, Owner.from_cluster(cluster, self._kind))
 
     def request_adoption(self, source: Path, adoption: Adoption) -> None:
@@ -268,7 +268,7 @@ class ClusterDirectories:
         matches = []
         for path, old in self.list_unused():
             # An entry is likely to be started again after a run, and the run's settings could erase its history.
-            is_resting = self._kind != "entry" and path.name == old.key and not _is_from_rc2(path)
+            is_resting = self._kind != "entry" and path.name == old.key
             adoption = _read(path / ADOPTION_FILE, Adoption)
             state = f"The history and rules of {old.describe()} in {path}"
             if adoption is not None and adoption.new.directory_name == new.directory_name:
@@ -281,31 +281,6 @@ class ClusterDirectories:
             elif old.has_same_tree(new) and not self._is_offered_to_its_owner(old):
                 matches.append((path, f"{state} are not in use."))
         return matches
-
-    def label_rc2(self, last_run: Sequence[Cluster], form: Sequence[Cluster]) -> None:
-        """Record the owners of the directories that ``serve`` of 1.0.0rc2 knew. The others are files' entries.
-
-        That release did not record whether its last run had a file, so this is inferred from the cluster.
-        """
-        for cluster in {cluster.name: cluster for cluster in (*form, *last_run)}.values():
-            is_entry = len(last_run) > 1 or any(entry.name == cluster.name for entry in form)
-            owner = Owner.from_cluster(cluster, "entry" if is_entry else self._infer_rc2_kind(cluster))
-            path = self._resolve(cluster.history_dir) / cluster.name
-            with self._lock(path.parent):
-                if _is_from_rc2(path):
-                    if not (path / OWNER_FILE).exists():
-                        _write(path / OWNER_FILE, replace(owner, zookeeper=_read_rc2_connect_string(path)))
-                    name = (_read_owner(path) or owner).directory_name
-                    self._remember_location(name, cluster.history_dir)
-                    _move(path, path.with_name(name))
-
-    def _infer_rc2_kind(self, last: Cluster) -> OwnerKind:
-        default_title = parse_connect_string(last.zookeeper).first_server[:60]
-        if last.title != last.name and (last.title, last.name) == (default_title, derive_name(default_title)):
-            return "unnamed-run"
-        # A run with --name looks like an entry. It counts as a run only if this is the same run again.
-        repeated = [Owner.from_cluster(cluster, self._kind) for cluster in self._clusters]
-        return "named-run" if repeated == [Owner.from_cluster(last, "named-run")] else "entry"
 
     def _find_current(self, target: Path) -> Directory | None:
         """Return the directory at ``target``, or else the one of that name under the previous ``history_dir``."""
@@ -343,7 +318,6 @@ class ClusterDirectories:
         self._report(f"{new.key} has adopted the history and rules of {adopted.owner.describe()}.")
 
     def _continue(self, current: Directory, target: Path, new: Owner) -> None:
-        reject_rc1_directory(current.path)
         if reason := current.owner.explain_set_aside(new):
             path = _retire(current.path, "~")
             self._report(f"{new.key} starts a new history, because {reason}. The previous one is in {path}.")
@@ -405,18 +379,17 @@ def _read_owner(path: Path) -> Owner | None:
     """Return None if ``path`` holds no state. The key is empty if the record is damaged."""
     if os.path.exists(path / OWNER_FILE):
         return _read(path / OWNER_FILE, Owner) or Owner("entry", "")
-    if not (_is_from_rc2(path) or os.path.exists(path / DATABASE_FILE)):
+    if not os.path.exists(path / DATABASE_FILE):
         return None
     key, _, suffix = path.name.partition("~")
-    return Owner("named-run" if suffix.startswith("run") else "entry", key, _read_rc2_connect_string(path))
+    return Owner("named-run" if suffix.startswith("run") else "entry", key)
 
 
-def _is_from_rc2(path: Path) -> bool:
-    return os.path.exists(path / RC2_CONNECT_STRING_FILE)
-
-
-def _read_rc2_connect_string(path: Path) -> str:
-    return (path / RC2_CONNECT_STRING_FILE).read_text(errors="replace").strip() if _is_from_rc2(path) else ""
+def _reject_old(path: Path) -> None:
+    old_state.reject_directory(path)
+    # This file has the owner in an old format. Ignoring it could give the history to another ensemble.
+    if os.path.exists(path / "connect-string") and not os.path.exists(path / OWNER_FILE):
+        raise old_state.OldStateError(path)
 
 
 def _retire(path: Path, suffix: str) -> Path:

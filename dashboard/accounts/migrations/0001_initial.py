@@ -5,7 +5,7 @@ from django.conf import settings
 from django.db import migrations, models
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 
-# The permissions of 1.0.0rc2. This list never changes, so that new and upgraded databases have the same groups.
+# This list never changes, so that new and upgraded databases have the same groups.
 ALL_PERMISSIONS = (
     "node.add",
     "server.add",

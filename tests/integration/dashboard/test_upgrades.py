@@ -77,14 +77,14 @@ def test_new_and_upgraded_databases_have_the_same_roles_and_admins_hold_every_pe
         ("ZOOSCOPE_STATE_DIR", "bridge --zookeeper 127.0.0.1:1 --name saved --socket {0}/s --data-dir {0}/history"),
     ],
 )
-def test_state_of_rc1_is_refused_untouched(tmp_path: Path, variable: str, command: str) -> None:
+def test_old_state_is_refused_untouched(tmp_path: Path, variable: str, command: str) -> None:
     state = tmp_path / "kept-8000"
-    support.unpack(support.RC1, state)
+    support.unpack_as_too_old(state)
     before = support.read_tree(state)
     location = tmp_path if variable == "ZOOSCOPE_HOME" else state / "web"
     result = run([*MANAGE, *command.format(state).split()], **{variable: str(location)})
     assert result.returncode != 0
-    assert "1.0.0rc2" in result.stderr
+    assert "8799b745" in result.stderr
     assert "Traceback" not in result.stderr
     assert support.read_tree(state) == before
     assert {path.name for path in tmp_path.iterdir()} <= {state.name, ".lock"}

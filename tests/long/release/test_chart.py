@@ -141,14 +141,12 @@ def test_release_starts_again_after_an_upgrade_and_takes_a_backup(tmp_path: Path
         }
         install(values)
         volume = tmp_path / "volumes/zooscope"
-        support.unpack_as_separate_services(volume, volume / "zooscope")
+        support.unpack_as_home(volume)
         run("chown", "--recursive", f"{IMAGE_UID}:{IMAGE_UID}", *volume.iterdir())
         with start_pod(port) as web:
             user = web.sign_in()
             assert support.USERNAME in web.execute("zooscope", "users", "list").stdout
             assert user.get("/api/alerts")["rules"].keys() == {"edited"}
-        assert (volume / "state/web/zooscope.sqlite3").exists()
-        assert (volume / "state/history/prod").exists()
         first_pod = get("deployment")["spec"]["template"]
 
         values["clusters"]["prod"] |= {"digest_file": "/etc/zooscope/secrets/digest", "mirror_memory_mb": 1_000_000}

@@ -64,11 +64,11 @@ def test_unit_waits_for_the_history_to_be_written(unit: str) -> None:
 
 
 @pytest.mark.parametrize("units", [["serve"], ["web", "bridge"]], ids="+".join)
-def test_processes_upgrade_the_old_layout_and_use_only_the_allowed_system_calls_and_address_families(
+def test_processes_upgrade_the_state_and_use_only_the_allowed_system_calls_and_address_families(
     units: list[str], tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     state = tmp_path_factory.mktemp("state")
-    support.unpack_as_separate_services(state, state)
+    support.unpack_as_home(state)
     with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 1) as ensemble, contextlib.ExitStack() as cleanup:
         (port,) = free_ports(1)
         # A hostname makes the bridge use the resolver.
@@ -104,7 +104,6 @@ def test_processes_upgrade_the_old_layout_and_use_only_the_allowed_system_calls_
         wait_for("the history is available", lambda: user.send("GET", "/api/history?path=/")[0] == 200)
         assert user.post("/api/decode", {"data": {"encoding": "text", "value": "x" * 2 * SMALL_VALUE_BYTES}})[0] == 200
 
-    assert not (state / "history").exists()
     for unit in units:
         trace = (state / f"{unit}.trace").read_text()
         # SQLite calls fchown only as root, which this test may be, but the services are not.

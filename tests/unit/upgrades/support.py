@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import json
-import shutil
+import sqlite3
 import tarfile
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+# The first archive began earlier, and only `migrate` of 1.0.0rc4 has run on it. That differs most from a new state.
 RELEASES = sorted((Path(__file__).parent / "releases").glob("*.tar.xz"))
 assert RELEASES, "Without an archive, pytest would skip the tests of the releases."
-
-# This state is refused.
-RC1 = Path(__file__).parent / "1.0.0rc1.tar.xz"
 
 SMALL_VALUES = [b"first", b"second"]
 LARGE_VALUE = bytes(range(256)) * 4
@@ -39,13 +38,20 @@ def read_tree(directory: Path) -> dict[Path, bytes | None]:
     return {path: path.read_bytes() if path.is_file() else None for path in directory.rglob("*")}
 
 
-def unpack_as_separate_services(home: Path, web: Path) -> None:
-    """Lay out the state of 1.0.0rc2 as its units and its chart did, with the edited rules of a cluster ``prod``."""
-    unpack(RELEASES[0], home / "unpacked")
-    for directory in (web, home / "history/prod"):
-        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    for file in list((home / "unpacked/web").iterdir()):
-        file.rename(web / file.name)
-    # The recorded changes have the zxids of another ensemble.
-    (home / "unpacked/history/saved/state.sqlite").rename(home / "history/prod/state.sqlite")
-    shutil.rmtree(home / "unpacked")
+def unpack_as_home(home: Path) -> None:
+    """Lay out the newest release's users, and its edited rules as those of a cluster ``prod``."""
+    unpack(RELEASES[-1], home / "state")
+    directory = (home / "state/history/saved").rename(home / "state/history/prod")
+    for name in ("changes.duckdb", "values.sqlite"):  # They have the zxids of another ensemble.
+        (directory / name).unlink()
+
+
+def unpack_as_too_old(directory: Path) -> None:
+    """Unpack a state whose user database and history have the versions of a release before 1.0.0rc4."""
+    unpack(RELEASES[0], directory)
+    for file, statement in (
+        ("web/zooscope.sqlite3", "DELETE FROM django_migrations WHERE name = '0004_link_credentials'"),
+        ("history/saved/state.sqlite", "UPDATE format SET version = 3"),
+    ):
+        with closing(sqlite3.connect(directory / file)) as connection, connection:
+            connection.execute(statement)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gzip
 import json
 import os
-import random
 import sqlite3
 import subprocess
 import sys
@@ -18,25 +17,19 @@ import msgspec
 import pytest
 
 from tests import ROOT
-from tests.support.busy_workload import Operation
-from tests.support.rare_changes import RareChanges
 from tests.support.simulated_history import START_MS, SimulatedHistory
 from tests.unit.upgrades import support
 from zkbridge.bridge import Bridge, BridgeConfig
-from zkbridge.features.history.change_tables import CHANGES_FILE
+from zkbridge.features.history import lifetimes
+from zkbridge.features.history.change_tables import CHANGES_FILE, ChangeTables
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS
-from zkbridge.features.history.messages import ReadChanges, Reconcile
-from zkbridge.features.history.retention import ROWS_FILL_RATIO
-from zkbridge.features.history.values import VALUES_FILE
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.runtime.connection import ConnectionConfig
-from zkbridge.storage.config import DAY_MS, HistoryConfig
+from zkbridge.storage.config import HistoryConfig
 
 for_each_release = pytest.mark.parametrize("archive", support.RELEASES, ids=lambda archive: archive.name)
-
-RC3 = Path(__file__).parent / "releases/1.0.0rc3.tar.xz"
 
 READ_DATABASE_SCRIPT = """
 import datetime, json, sys
@@ -93,56 +86,13 @@ def test_changes_are_readable_and_outlast_the_complete_history(archive: Path, tm
     assert values == [*support.SMALL_VALUES, support.LARGE_VALUE, b"new" * 100]
 
 
-def test_downtime_is_a_gap_although_rc3_once_saw_a_clock_that_was_ahead(tmp_path: Path) -> None:
-    stopped_ms = int(support.unpack(RC3, tmp_path)["stopped_at"])
+def test_index_that_the_migration_of_rc4_left_empty_is_built(tmp_path: Path) -> None:
+    support.unpack(support.RELEASES[0], tmp_path)
     with duckdb.connect(tmp_path / "history/saved" / CHANGES_FILE) as database:
-        database.execute("UPDATE watermark SET until_ms = until_ms + ?", [365 * DAY_MS])
-    with closing(SimulatedHistory(tmp_path / "history/saved")) as history:
-        history.store.reconciler.reconcile(Reconcile(1 << 40, stopped_ms + DAY_MS))
-        *_, gap = history.store.reader.read(ReadChanges("/absent", include_gaps=True)).rows
-    assert stopped_ms - DAY_MS < gap.since_ms <= stopped_ms
-    assert gap.time_ms == stopped_ms + DAY_MS
-
-
-@pytest.mark.thorough
-def test_full_history_of_rc3_keeps_its_rare_changes_and_current_values(tmp_path: Path) -> None:
-    source = tmp_path / "source"
-    current = random.Random(1).randbytes(50_000)
-    with closing(SimulatedHistory(source)) as history:
-        rare = RareChanges(history, old_count=1_000, config_bytes=20_000)
-        history.apply([Operation("create", "/current", current)], 1)
-        history.running_ms += 2 * DAY_MS
-        rare.make_mistakes()
-        rare_zxid = history.zxid
-        generate = random.Random(2).randbytes
-        paths = (f"/queue/item-{generate(16).hex()}" for _ in range(50_000))
-        items = ((Operation("create", path, generate(200)), Operation("delete", path)) for path in paths)
-        history.apply((operation for item in items for operation in item), 10)
-
-    # Move the rows into a file that rc3 has created, and choose the limit at which rc3 would consider it full.
-    support.unpack(RC3, tmp_path)
-    directory = tmp_path / "history/saved"
-    (source / VALUES_FILE).replace(directory / VALUES_FILE)
-    with duckdb.connect(directory / CHANGES_FILE, config={"threads": 1}) as database:
-        database.execute(
-            f"""ATTACH '{source / CHANGES_FILE}' AS source;
-            DELETE FROM sorted; DELETE FROM recent; DELETE FROM watermark;
-            INSERT INTO sorted SELECT * EXCLUDE (aversion) FROM (FROM source.sorted UNION ALL FROM source.recent)
-                ORDER BY 1, 2, 3;
-            INSERT INTO watermark FROM source.watermark; DETACH source; CHECKPOINT"""
-        )
-        assert database.execute("FROM format").fetchall() == [(1,)]
-        ((used_bytes,),) = database.execute("SELECT used_blocks * block_size FROM pragma_database_size()").fetchall()
-    max_bytes = int(used_bytes / ROWS_FILL_RATIO)
-
-    with closing(SimulatedHistory(directory, max_bytes)) as upgraded:
-        upgraded.running_ms = history.running_ms
-        upgraded.run()
-        assert upgraded.store.reader.read(ReadChanges("/")).horizon_zxid > rare_zxid
-        history.store = upgraded.store
-        rare.verify()
-        assert upgraded.list_values("/current") == [current]
-        assert sum(file.stat().st_size for file in directory.rglob("*")) <= max_bytes
+        database.execute("INSERT INTO sorted FROM recent; DELETE FROM recent")  # As in a larger history.
+    with closing(ChangeTables(tmp_path / "history/saved", (), ())) as tables:
+        query = f"SELECT hash_path('/app/config') IN {lifetimes.select_existing(1 << 40)}"
+        assert tables.database.execute(query).fetchall() == [(True,)]
 
 
 def add_unknown_fields(file: Path) -> None:

@@ -35,7 +35,7 @@ def add(database: duckdb.DuckDBPyConnection, rows: str) -> None:
 
 
 def build_if_empty(database: duckdb.DuckDBPyConnection) -> None:
-    """Build the index after an upgrade. Call this in a transaction."""
+    """Build the index, which ``migrate`` of 1.0.0rc4 leaves empty. Call this in a transaction."""
     if not database.execute("FROM lifetimes LIMIT 1").fetchall():
         query = f"SELECT min(rowid), max(rowid) FROM sorted GROUP BY rowid // {BUILD_BATCH_ROWS} ORDER BY 1"
         for first, last in database.execute(query).fetchall():

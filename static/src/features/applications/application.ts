@@ -22,7 +22,7 @@ interface HasState {
 }
 
 export function getApplicationState(group: HasState): ApplicationState {
-  // "healthy" is the state of a table's row without a problem, and of an application in a recording of 1.0.0rc2.
+  // "healthy" is the state of a table's row without a problem.
   return group.state === "healthy" ? "detected" : (group.state ?? "unknown");
 }
 

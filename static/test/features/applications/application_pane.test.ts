@@ -82,11 +82,3 @@ it("proposes a pattern with the parent's name if the members' names have no comm
   const pythonCode = buildDeclaration({ path: "/x/jobs", kind: "", layout: "", members });
   expect(pythonCode).toContain('"jobs/.+"');
 });
-
-it("shows an application that 1.0.0rc2 recorded as healthy as detected, without its list of checks", async () => {
-  const recorded = { path: PATH, kind: "election", layout: "Patroni", members: [], state: "healthy", checks: ["Lag"] };
-  const groups = { groups: { [PATH]: recorded as unknown as Group } };
-  const pane = await mount(html`<zs-application-pane .path=${PATH}></zs-application-pane>`, { view: { groups } });
-  expect(pane.find(".state-icon").dataset.state).toBe("detected");
-  expect(pane.text()).not.toContain("Lag");
-});

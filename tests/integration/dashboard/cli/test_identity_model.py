@@ -23,7 +23,6 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     RuleBasedStateMachine,
-    initialize,
     invariant,
     precondition,
     rule,
@@ -118,13 +117,6 @@ class Installation(RuleBasedStateMachine):
     @property
     def data_dir(self) -> str:
         return str(self.home / "state/history")
-
-    @initialize(rc2_keys=st.sets(keys))
-    def start_with_directories_of_rc2(self, rc2_keys: set[str]) -> None:
-        for key in sorted(rc2_keys):
-            (directory := Path(self.data_dir, key)).mkdir(parents=True)
-            (directory / "connect-string").write_text("zk1:2181\n")
-            self.uses[self.write_token(directory)] = Use("entry", key, Setup())
 
     @rule(file=files, key=keys, change=changes)
     def add_or_edit_entry(self, file: str, key: str, change: dict[str, Any]) -> None:

@@ -144,7 +144,6 @@ def test_saved_state_follows_configuration_changes(ensemble: RunningEnsemble, tm
     saved = home / "state/history/saved"
     for name in ("changes.duckdb", "values.sqlite"):  # They have the zxids of another ensemble.
         (saved / name).unlink()
-    (saved / "connect-string").write_text(f"{one},removed:2181\n")
 
     def wait_for_history() -> None:
         wait_for("the old value is recorded", lambda: b"+first" in cli.run("history /value --diff").stdout)

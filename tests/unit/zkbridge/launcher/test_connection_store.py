@@ -161,7 +161,7 @@ def test_new_cluster_is_tested_without_the_certificate_of_its_namesake(store: Co
     ("name", "is_deleted"),
     [("a.secret", False), ("a-20260131.secret", False), ("../a-0123abcd.secret", False), ("a-0123abcd.secret", True)],
 )
-def test_only_secrets_of_the_form_or_of_rc2_are_deleted(store: ConnectionStore, name: str, is_deleted: bool) -> None:
+def test_only_secrets_of_the_form_are_deleted(store: ConnectionStore, name: str, is_deleted: bool) -> None:
     secret = store.file.parent / name
     secret.write_text("ann:hers")
     store.file.write_text("".join(f'[clusters.{key}]\nzookeeper = "zk1"\ndigest_file = "{name}"\n' for key in "ab"))

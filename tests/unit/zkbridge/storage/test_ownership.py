@@ -20,7 +20,6 @@ from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.tls import TlsContext
 
 PROD = Cluster("prod", "zk1:2181", "prod")
-DEFAULT = Cluster("zk1-2181", "zk1:2181", "zk1:2181")
 
 
 def has_earlier_state(root: Path, cluster: Cluster, kind: OwnerKind = "entry") -> bool:
@@ -30,40 +29,6 @@ def has_earlier_state(root: Path, cluster: Cluster, kind: OwnerKind = "entry") -
     was_used = (path / "used").exists()
     (path / "used").touch()
     return was_used
-
-
-@pytest.mark.parametrize(
-    ("last", "form", "first", "kind", "owner"),
-    [
-        (DEFAULT, [], DEFAULT, "entry", "unnamed-run"),
-        (DEFAULT, [], DEFAULT, "unnamed-run", "unnamed-run"),
-        (DEFAULT, [DEFAULT], DEFAULT, "unnamed-run", "entry"),
-        (PROD, [], PROD, "entry", "entry"),
-        (replace(PROD, title="zk1:2181"), [], PROD, "entry", "entry"),
-        (PROD, [], PROD, "named-run", "named-run"),
-        (replace(PROD, history_retention_days=365), [], PROD, "named-run", "entry"),
-        (Cluster("other", "zk2"), [], PROD, "named-run", "entry"),
-    ],
-)
-def test_directory_of_rc2_belongs_to_its_cluster_in_the_last_run_or_the_form_or_else_to_an_entry(
-    tmp_path: Path, last: Cluster, form: list[Cluster], first: Cluster, kind: OwnerKind, owner: OwnerKind
-) -> None:
-    (tmp_path / first.name).mkdir()
-    (tmp_path / first.name / "connect-string").write_text("zk1:2181\n")
-    (tmp_path / first.name / "used").touch()
-    ClusterDirectories(str(tmp_path), [first], kind).label_rc2([last], form)
-    assert has_earlier_state(tmp_path, first, kind) == (kind == owner)
-    assert has_earlier_state(tmp_path, first, owner)
-
-
-@pytest.mark.parametrize("old", [replace(PROD, private=True), replace(PROD, digest_env="NO_LONGER_SET")])
-def test_restriction_that_is_removed_during_the_upgrade_sets_the_history_aside(tmp_path: Path, old: Cluster) -> None:
-    (tmp_path / "prod").mkdir()
-    (tmp_path / "prod/connect-string").write_text("zk1:2181\n")
-    directories = ClusterDirectories(str(tmp_path), [PROD])
-    directories.label_rc2([old], [])
-    directories.claim(PROD)
-    assert [path.name for path, _ in directories.list_matches(PROD)] == ["prod~1"]
 
 
 def test_only_another_subject_or_scheme_sets_the_history_aside(tmp_path: Path) -> None:
