@@ -109,7 +109,7 @@ class Features:
         self.applications.history.persist(records)
         self.events.attach(services, records)
         self.history.record_changes(services, config.history, recorders.changes)
-        self.znodes.attach(services, self.history.change_recorder.read_latest)
+        self.znodes.attach(services, self.history.change_recorder.queries.read_latest)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)
         self.sessions.attach(services, records, self.znodes.job_reader)

@@ -279,7 +279,7 @@ class LabExtension:
         await recorder.reconciled.wait()
         for path in feature.correlator.undated_deletions:
             with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
-                result = await recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
+                result = await recorder.queries.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
                 for row in result.rows:
                     # Skip deletions that were inferred afterward, because their time is only the time of discovery.
                     if row.number < MIN_RECONCILED_NUMBER:

@@ -29,31 +29,30 @@ class ChangeImporter(ChangeRecorder):
 
     def require_history(self) -> None:
         """Raise `CommandError` unless the import has completed."""
-        if self._error is not None:
-            raise CommandError(self._error.code, self._error.message, self._error.hint)
+        if (error := self._process.error) is not None:
+            raise CommandError(error.code, error.message, error.hint)
         if not self.reconciled.is_set():
             raise CommandError(
                 HISTORY_LOADING_CODE, "The history is still loading.", "It is available once the logs have been read."
             )
 
-    async def _query(self, request: messages.Request, timeout_seconds: float) -> messages.Response:
+    def _prepare_query(self) -> None:
         self.require_history()
-        return await super()._query(request, timeout_seconds)
+        super()._prepare_query()
 
     def _create_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
         return [self._import(opened)]
 
-    def _flush(self) -> None:
+    def flush(self) -> None:
         """Do nothing, because no rows are buffered."""
 
     async def _import(self, opened: asyncio.Future[messages.Response | None]) -> None:
         self.reconciled.clear()
         await opened
         # Delete all rows, because an earlier import may have left some.
-        await self._request(messages.Append([], 0, overwrite_from_zxid=-1))
-        await self._import_history(self._request)
+        await self._process.request(messages.Append([], 0, overwrite_from_zxid=-1))
+        await self._import_history(self._process.request)
         self._state = RecordingState.COMPLETE
-        self._error = None
-        self._report_error(None)
+        self._process.report_recovery()
         self.reconciled.set()
         await asyncio.Future()  # Wait forever, because returning would stop the history process.

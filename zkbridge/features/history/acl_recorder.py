@@ -92,7 +92,7 @@ class AclRecorder:
         paths = {path for path in request.paths if (znode := self._tree.get(path)) and not znode.session}
         # An unreadable znode may have been written unseen.
         if readable := [path for path in paths if path not in self._tree.unreadable]:
-            rows = await self._recorder.read_last_writes(readable)
+            rows = await self._recorder.queries.read_last_writes(readable)
             paths -= {join(row.parent, row.name) for row in rows if not row.missing}
         return Restorable(len(paths))
 
@@ -109,7 +109,7 @@ class AclRecorder:
                 while not self._recorder.is_current:  # noqa: ASYNC110
                     await asyncio.sleep(RECONCILIATION_POLL_SECONDS)
                 generation = self._tree.generation
-                rows = await self._recorder.read_missing_acls_of(ReadMissingAclsOf(request.paths))
+                rows = await self._recorder.queries.read_missing_acls_of(ReadMissingAclsOf(request.paths))
                 results = await self._record(rows, generation)
                 is_readable = not any(path in self._tree.unreadable for path in request.paths)
                 return RecordedAcls(is_complete=is_readable and all(map(_is_restorable, results)))
@@ -119,7 +119,7 @@ class AclRecorder:
 
     async def _record_page(self, start: Position, old_zxid: int) -> None:
         generation = self._tree.generation
-        page = await self._recorder.read_missing_acls(ReadMissingAcls(start, self._is_first_pass))
+        page = await self._recorder.queries.read_missing_acls(ReadMissingAcls(start, self._is_first_pass))
         due = [row for row in page.rows if row.zxid <= old_zxid]
         self._report(page.total)
         for offset in range(0, len(due), READS_PER_SECOND):
@@ -149,7 +149,7 @@ class AclRecorder:
         if generation != self._tree.generation or not self._recorder.is_current:
             raise CommandError("not-live", "The tree was reloaded while its ACLs were being read.")
         if filled := [row for row in results if row.acl]:
-            await self._recorder.fill_acls(filled)
+            await self._recorder.queries.fill_acls(filled)
         failed = [row.path for row in results if not _is_restorable(row)]
         self._failed_paths.difference_update(row.path for row in filled)
         self._failed_paths.update(failed[: MAX_FAILED_PATHS - len(self._failed_paths)])

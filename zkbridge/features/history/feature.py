@@ -154,7 +154,7 @@ class HistoryFeature:
             directory = self._context.session.data_directory
             return services.clock() if directory is None else directory.at
 
-        history = VisibleHistory(self.change_recorder, tree)
+        history = VisibleHistory(self.change_recorder.queries, tree)
         access = ValueAccess(history, hidden, partial(self._recheck_acls, connection), connection.session.deadline)
         for commands in (
             HistoryCommands(history, access),
@@ -179,7 +179,7 @@ class HistoryFeature:
         while True:
             reach = None
             with contextlib.suppress(CommandError):
-                stored = await self.change_recorder.read_reach(ReadReach())
+                stored = await self.change_recorder.queries.read_reach(ReadReach())
                 if stored.complete_since_ms:
                     reach = HistoryReach(
                         stored.complete_since_ms, stored.archived_since_ms or None, stored.values_since_ms or None

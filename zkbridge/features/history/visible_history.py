@@ -12,7 +12,7 @@ from collections.abc import AsyncGenerator, Iterable, Sequence
 from msgspec.structs import replace
 
 from zkbridge.features.history import messages
-from zkbridge.features.history.change_recorder import ChangeRecorder
+from zkbridge.features.history.change_recorder import ChangeQueries
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     LAST_POSITION,
@@ -35,17 +35,17 @@ ACCESS_BATCH_ROWS = 5_000
 
 
 class VisibleHistory:
-    """Wrap the read methods of `ChangeRecorder`, and remove the names, values and ACLs that were never readable."""
+    """Wrap the read methods of `ChangeQueries`, and remove the names, values and ACLs that were never readable."""
 
-    def __init__(self, recorder: ChangeRecorder, tree: Tree) -> None:
-        self._recorder = recorder
+    def __init__(self, queries: ChangeQueries, tree: Tree) -> None:
+        self._queries = queries
         self._tree = tree
 
     async def read(self, query: messages.ReadChanges) -> messages.ChangePage:
         """Read a page of changes. Clients take a short page for the last one, so omitted rows are replaced."""
         page = messages.ChangePage([])
         while True:
-            result = await self._recorder.read(query)
+            result = await self._queries.read(query)
             access = await self._read_access(map(locate_row, result.rows))
             rows = list(filter(None, map(_filter_row, result.rows, access)))
             page = messages.ChangePage(
@@ -65,7 +65,7 @@ class VisibleHistory:
 
     async def read_subtree(self, query: messages.ReadSubtree) -> messages.PastSubtree:
         while True:
-            result = await self._recorder.read_subtree(query)
+            result = await self._queries.read_subtree(query)
             znodes = list(filter(None, await self._filter_znodes(result.znodes, before=result.before)))
             # Skip empty pages, because the caller uses the last znode as the cursor for the next page.
             if znodes or not result.has_more:
@@ -74,7 +74,7 @@ class VisibleHistory:
 
     async def read_differences(self, query: messages.ReadDifferences) -> messages.Differences:
         while True:
-            result = await self._recorder.read_differences(query)
+            result = await self._queries.read_differences(query)
             old = await self._filter_znodes([pair[0] for pair in result.pairs], at_ms=query.first_ms)
             new = await self._filter_znodes([pair[1] for pair in result.pairs], at_ms=query.last_ms)
             pairs = [pair for pair in zip(old, new, strict=True) if any(pair)]
@@ -83,7 +83,7 @@ class VisibleHistory:
             query = replace(query, after=next(znode.path for znode in result.pairs[-1] if znode))
 
     async def read_directory(self, query: messages.ReadDirectory) -> messages.PastDirectory:
-        result = await self._recorder.read_directory(query)
+        result = await self._queries.read_directory(query)
         writes = (locate_write(entry.path, unpack(entry.packed).mzxid) for entry in result.znodes)
         access = await self._read_access(writes, at_ms=query.at_ms)
         if not access or not access[0].shows_name:
@@ -101,11 +101,11 @@ class VisibleHistory:
         return replace(result, znodes=znodes, total=total, log=await self._filter_log(result.log))
 
     async def read_log(self, query: messages.ReadLog) -> messages.PastLog:
-        result = await self._recorder.read_log(query)
+        result = await self._queries.read_log(query)
         return replace(result, log=await self._filter_log(result.log))
 
     async def read_tree_and_changes(self, query: messages.ReadTreeAndChanges) -> messages.TreeAndChanges:
-        result = await self._recorder.read_tree_and_changes(query)
+        result = await self._queries.read_tree_and_changes(query)
         at_start = await self._read_access(map(locate_row, result.tree), at_ms=query.first_ms)
         tree = [row for row, decision in zip(result.tree, at_start, strict=True) if decision.shows_name]
         return replace(
@@ -116,22 +116,22 @@ class VisibleHistory:
         )
 
     async def read_write_stats(self, query: messages.ReadWriteStats) -> messages.WriteStats:
-        result = await self._recorder.read_write_stats(query)
+        result = await self._queries.read_write_stats(query)
         access = await self._read_access((subtree.path, LAST_POSITION) for subtree in result.subtrees)
         subtrees = [subtree for subtree, decision in zip(result.subtrees, access, strict=True) if decision.shows_name]
         return replace(result, subtrees=subtrees)
 
     async def read_sessions(self, query: messages.ReadSessions) -> messages.SessionList:
-        result = await self._recorder.read_sessions(query)
+        result = await self._queries.read_sessions(query)
         (access,) = await self._read_access([(query.path, LAST_POSITION)])
         return result if access.shows_name else replace(result, writes=0, unattributed_writes=0, sessions=[])
 
     async def read_moment(self, query: messages.ReadMoment) -> messages.PastMoment:
-        return await self._recorder.read_moment(query)
+        return await self._queries.read_moment(query)
 
     async def iterate_undoable(self, query: messages.ReadUndoable) -> AsyncGenerator[messages.UndoableChanges]:
         """Yield the result in parts, because checking all of it can take seconds."""
-        result = await self._recorder.read_undoable(query)
+        result = await self._queries.read_undoable(query)
         for offset in range(0, len(result.changes), ACCESS_BATCH_ROWS):
             changes = result.changes[offset : offset + ACCESS_BATCH_ROWS]
             access = await self._read_access((each.path, each.archived_write or each.position) for each in changes)
@@ -140,7 +140,7 @@ class VisibleHistory:
 
     async def are_deleted_values_equal(self, query: messages.ReadDeletedValues) -> bool:
         """Return whether each visible znode would get an equal value. Withheld values never count as equal."""
-        result = await self._recorder.read_deleted_values(query)
+        result = await self._queries.read_deleted_values(query)
         for offset in range(0, len(result.values), ACCESS_BATCH_ROWS):
             values = result.values[offset : offset + ACCESS_BATCH_ROWS]
             deleted = await self._read_access((value.path, value.write) for value in values)
@@ -184,7 +184,7 @@ class VisibleHistory:
         tree = self._tree
         czxids = {path: znode.czxid for path in with_ancestors(path for path, _ in rows) if (znode := tree.get(path))}
         unreadable = frozenset(path for path in czxids if path in tree.unreadable)
-        return (await self._recorder.read_access(messages.ReadAccess(rows, unreadable, czxids, before, at_ms))).rows
+        return (await self._queries.read_access(messages.ReadAccess(rows, unreadable, czxids, before, at_ms))).rows
 
 
 def locate_row(row: Row) -> Location:

@@ -56,7 +56,7 @@ class Observer:
         return self.bridge.services.connection.is_streaming()
 
     async def read_recorded_names(self) -> set[str]:
-        page = await self.bridge.features.history.change_recorder.read(ReadChanges("/", recursive=True))
+        page = await self.bridge.features.history.change_recorder.queries.read(ReadChanges("/", recursive=True))
         return {row.name for row in page.rows}
 
     async def until_live(self) -> None:

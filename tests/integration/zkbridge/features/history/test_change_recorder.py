@@ -82,7 +82,7 @@ class Harness:
 
     async def wait_for_backfill(self) -> None:
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            while await self.recorder._backfill_page():
+            while await self.recorder._values._backfill_page():
                 pass
 
     def create(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
@@ -90,7 +90,7 @@ class Harness:
         self.recorder.on_changes([Change(zxid, 5.0, "created", path, f"0x{zxid:x}", version=0, owner=owner)])
 
     async def read_changes(self) -> list[tuple[str, bytes | None, str]]:
-        rows = (await self.recorder.read(ReadChanges("/", recursive=True))).rows
+        rows = (await self.recorder.queries.read(ReadChanges("/", recursive=True))).rows
         return [(row.name, row.data, row.author) for row in rows if row.kind != "gap"]
 
     async def stop(self) -> None:
@@ -103,7 +103,10 @@ async def test_rows_are_withheld_while_others_can_be_inserted_before_them(tmp_pa
     await until(harness.is_complete)
 
     async def read_names() -> list[str]:
-        return [row.name for row in (await harness.recorder.read(ReadChanges("/", True, after=(1, GAP_NUMBER)))).rows]
+        return [
+            row.name
+            for row in (await harness.recorder.queries.read(ReadChanges("/", True, after=(1, GAP_NUMBER)))).rows
+        ]
 
     # The deletion's upper bound is ahead of an event that is still queued.
     harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x9", is_zxid_exact=False)])
@@ -132,7 +135,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
     everything = ReadChanges("/", recursive=True, include_gaps=True)
     harness.create("/b", 2, b"")
     harness.tree.apply({}, 2)
-    assert [row.name for row in (await harness.recorder.read(everything)).rows] == ["lost"]
+    assert [row.name for row in (await harness.recorder.queries.read(everything)).rows] == ["lost"]
     assert harness.errors[0] is not None
     if is_accepted:
         harness.recorder.accept_data_loss()
@@ -140,7 +143,7 @@ async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_acc
         harness.tree.apply({}, 10)
     await until(lambda: harness.is_complete() and harness.errors[-1] is None)
     harness.create("/c", harness.tree.zxid + 1, b"")
-    rows = (await harness.recorder.read(everything)).rows
+    rows = (await harness.recorder.queries.read(everything)).rows
     assert [row.name or row.kind for row in rows if row.zxid > 1] == (
         ["b", "c"] if is_accepted else ["lost", "gap", "lost", "b", "c"]
     )
@@ -194,11 +197,11 @@ async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
     harness.create("/secret", 3, b"sesame")
     harness.recorder.attribute_to_user("ann", 2, 8)
     assert ("b", b"new", "ann") in await harness.read_changes()
-    sessions = (await harness.recorder.read_sessions(ReadSessions())).sessions
+    sessions = (await harness.recorder.queries.read_sessions(ReadSessions())).sessions
     assert [(item.session, item.name, item.writes) for item in sessions] == [(8, "Zooscope", 1)], (
         "the session must be attributed to Zooscope, not to the user"
     )
-    past = await harness.recorder.read_subtree(ReadSubtree("/", (3, 0)))
+    past = await harness.recorder.queries.read_subtree(ReadSubtree("/", (3, 0)))
     assert [(item.path, item.data, item.kind) for item in past.znodes][1:] == [
         ("/a", b"old", ""),
         ("/b", b"new", "ephemeral"),
@@ -278,7 +281,7 @@ async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_writ
     harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
     harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", is_zxid_exact=False, version=1)])
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x3", version=2)])
-    _, *rows = (await harness.recorder.read(ReadChanges("/a"))).rows
+    _, *rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
     await harness.stop()
     assert [(row.version, row.data, row.missing) for row in rows] == [(1, None, "overwritten"), (2, b"2", "")]
 
@@ -326,7 +329,7 @@ async def test_changes_that_a_trailing_stream_never_delivers_follow_a_gap(tmp_pa
     else:
         harness.is_streaming = False
     await until(lambda: recorder._reconciled_zxid == 3 and harness.is_complete())
-    *_, gap, created = (await recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
+    *_, gap, created = (await recorder.queries.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
     assert (gap.kind, gap.since_ms, gap.time_ms) == ("gap", 1_000, 9_000)
     assert (created.name, created.data) == ("b", b"new")
     await harness.stop()
@@ -336,7 +339,7 @@ async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     """Replayed transactions fill a gap that was recorded in watch mode, even if the bridge has restarted since."""
 
     async def count_gaps() -> int:
-        rows = (await harness.recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
+        rows = (await harness.recorder.queries.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
         return sum(row.kind == "gap" for row in rows)
 
     def disconnect_stream() -> None:
@@ -378,7 +381,7 @@ async def test_leader_snapshot_fills_in_acls_and_ttls(tmp_path: Path) -> None:
     gap = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     harness.recorder.on_transactions([gap], "/zoo", lambda acl: True)
     await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
-    _, znode = (await harness.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
+    _, znode = (await harness.recorder.queries.read_subtree(ReadSubtree("/", (9, 0)))).znodes
     assert (znode.kind, znode.ttl_ms, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
     await harness.stop()
 
@@ -403,7 +406,7 @@ async def test_overloaded_recorder_drops_values_but_keeps_rows_and_refetches_the
     for zxid in (2, 3, 4):
         harness.create("/b", zxid, bytes([zxid]) * 1_000)
     await harness.wait_for_backfill()
-    rows = (await harness.recorder.read(ReadChanges("/b"))).rows
+    rows = (await harness.recorder.queries.read(ReadChanges("/b"))).rows
     assert [(row.data, row.missing) for row in rows] == [(b"\2" * 1_000, ""), (None, "dropped"), (b"\4" * 1_000, "")]
     await harness.stop()
 
@@ -424,7 +427,7 @@ async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: 
     processes[0].send_signal(signal.SIGSTOP)
     try:
         harness.create("/b", 2, b"new")
-        await until(lambda: harness.recorder._is_stalled and any(harness.errors[-1:]))
+        await until(lambda: harness.recorder._process.is_stalled and any(harness.errors[-1:]))
     finally:
         processes[0].send_signal(signal.SIGCONT)
     await until(lambda: harness.errors[-1] is None)
