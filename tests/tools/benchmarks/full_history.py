@@ -13,7 +13,7 @@ from tests.support.simulated_history import START_MS, SimulatedHistory, sample_s
 from tests.tools.benchmarks.metrics import Metric
 from tests.tools.benchmarks.runner import Rounds
 from zkbridge.features.history import messages
-from zkbridge.features.history.change_recorder import QUERY_TIMEOUT_SECONDS, SLOW_QUERY_TIMEOUT_SECONDS
+from zkbridge.features.history.change_queries import QUERY_TIMEOUT_SECONDS, SLOW_QUERY_TIMEOUT_SECONDS
 from zkbridge.features.history.change_tables import CHANGES_FILE, HASHES, ChangeTables
 from zkbridge.features.history.retention import EVICTION_RATIO, ROWS_FILL_RATIO
 from zkbridge.model.znode import Znode, pack

@@ -18,8 +18,8 @@ from urllib.parse import quote
 
 import msgspec
 
-from zkbridge.features.history.change_recorder import NOT_RECORDED_CODE, NOT_RECORDED_HINT
 from zkbridge.features.history.frame_store import Chunk, FrameStore
+from zkbridge.features.history.process_client import NOT_RECORDED_CODE, NOT_RECORDED_HINT
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
 from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, RecordedMarker, RecordingOverview

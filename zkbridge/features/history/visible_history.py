@@ -12,7 +12,7 @@ from collections.abc import AsyncGenerator, Iterable, Sequence
 from msgspec.structs import replace
 
 from zkbridge.features.history import messages
-from zkbridge.features.history.change_recorder import ChangeQueries
+from zkbridge.features.history.change_queries import ChangeQueries
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     LAST_POSITION,

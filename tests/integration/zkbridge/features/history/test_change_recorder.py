@@ -21,7 +21,7 @@ import pytest
 from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge import ipc
-from zkbridge.features.history import change_recorder
+from zkbridge.features.history import change_recorder, process_client, row_buffer
 from zkbridge.features.history.change_recorder import ChangeRecorder, RecordingState
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
@@ -400,7 +400,7 @@ def test_process_exits_if_bridge_dies_with_unread_responses(tmp_path: Path) -> N
 async def test_overloaded_recorder_drops_values_but_keeps_rows_and_refetches_the_latest_value(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_recorder, "MAX_PENDING_VALUE_BYTES", 1_500)
+    monkeypatch.setattr(row_buffer, "MAX_PENDING_VALUE_BYTES", 1_500)
     harness = Harness(tmp_path)
     await until(harness.is_complete)
     for zxid in (2, 3, 4):
@@ -420,7 +420,7 @@ async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: 
         return processes[-1]
 
     monkeypatch.setattr(subprocess, "Popen", start_and_remember)
-    monkeypatch.setattr(change_recorder, "STALL_SECONDS", 0.2)
+    monkeypatch.setattr(process_client, "STALL_SECONDS", 0.2)
     harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and not any(harness.errors[-1:]))
     await harness.read_changes()

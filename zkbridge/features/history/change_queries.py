@@ -1,0 +1,190 @@
+"""The bridge's queries of the change history. They apply no ACLs: see `visible_history`."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+
+import msgspec
+
+from zkbridge.features.history import messages
+from zkbridge.features.history.authors import Authors
+from zkbridge.features.history.messages import (
+    ChangePage,
+    Differences,
+    PastDirectory,
+    PastLog,
+    PastSubtree,
+    QueryFailed,
+    ReadChanges,
+    ReadDifferences,
+    ReadDirectory,
+    ReadLog,
+    ReadSessions,
+    ReadSubtree,
+    ReadTreeAndChanges,
+    ReadWriteStats,
+    Row,
+    SessionList,
+    TreeAndChanges,
+    WriteStats,
+)
+from zkbridge.features.history.process_client import (
+    NOT_RECORDED_CODE,
+    ProcessClient,
+    ProcessExitedError,
+)
+from zkbridge.model.znode import RecordedState
+from zkbridge.protocol.base import CommandError, ErrorInfo, Path
+
+QUERY_TIMEOUT_SECONDS = 8.0
+SLOW_QUERY_TIMEOUT_SECONDS = 60.0
+
+
+class ChangeQueries:
+    """Run queries in the history process. Each raises `CommandError` if the history is disabled or unavailable.
+
+    Args:
+        prepare: Sends the buffered rows before a query, or raises `CommandError`.
+        limit_to_settled: Excludes the rows before which others can still be inserted.
+    """
+
+    def __init__(
+        self,
+        process: ProcessClient,
+        authors: Authors,
+        prepare: Callable[[], None],
+        limit_to_settled: Callable[[ReadChanges], ReadChanges],
+    ) -> None:
+        self._process = process
+        self._authors = authors
+        self._prepare = prepare
+        self._limit_to_settled = limit_to_settled
+
+    async def read(self, request: ReadChanges) -> ChangePage:
+        """Read a page of changes, including those that are still buffered."""
+        request = self._limit_to_settled(request)
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, ChangePage)
+        # Look up the authors again, because an author may have become known after the row was stored.
+        rows = [self._authors.with_author(row) for row in response.rows]
+        # A client's address is stored only when its session closes, so look up the addresses of open sessions.
+        live_clients = {
+            session: self._authors.get_address(session)
+            for session in {row.session for row in rows} - response.clients.keys()
+        }
+        clients = response.clients | {session: client for session, client in live_clients.items() if client}
+        return msgspec.structs.replace(response, rows=rows, clients=clients)
+
+    async def read_subtree(self, request: ReadSubtree) -> PastSubtree:
+        """Read a page of a subtree as it was before a change."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastSubtree)
+        return response
+
+    async def read_moment(self, request: messages.ReadMoment) -> messages.PastMoment:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.PastMoment)
+        return response
+
+    async def read_undoable(self, request: messages.ReadUndoable) -> messages.UndoableChanges:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.UndoableChanges)
+        return response
+
+    async def read_deleted_values(self, request: messages.ReadDeletedValues) -> messages.DeletedValues:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.DeletedValues)
+        return response
+
+    async def read_latest(self, paths: Collection[Path], value_paths: Collection[Path]) -> dict[Path, RecordedState]:
+        """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
+        response = await self._query(
+            messages.ReadLatestStates(list(paths), frozenset(value_paths)), QUERY_TIMEOUT_SECONDS
+        )
+        assert isinstance(response, messages.LatestStates)
+        return response.states
+
+    async def read_directory(self, request: ReadDirectory) -> PastDirectory:
+        """Read a znode and a page of its children at a point in time."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastDirectory)
+        return response
+
+    async def read_log(self, request: ReadLog) -> PastLog:
+        """Read the latest changes as of a point in time."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastLog)
+        log = [msgspec.structs.replace(entry, row=self._authors.with_author(entry.row)) for entry in response.log]
+        return msgspec.structs.replace(response, log=log)
+
+    async def read_differences(self, request: ReadDifferences) -> Differences:
+        """Read a page of the diff between two points in time."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, Differences)
+        return response
+
+    async def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
+        """Aggregate the writes in a time range by subtree."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, WriteStats)
+        return response
+
+    async def read_sessions(self, request: ReadSessions) -> SessionList:
+        """Aggregate the writes in a time range by session."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, SessionList)
+        return response
+
+    async def read_reach(self, request: messages.ReadReach) -> messages.Reach:
+        """Return how far back the history reaches."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.Reach)
+        return response
+
+    async def read_access(self, request: messages.ReadAccess) -> messages.AccessList:
+        """Return what may be shown of some rows."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.AccessList)
+        return response
+
+    async def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
+        """Read the whole tree at a point in time, and the changes after it."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, TreeAndChanges)
+        tree = [self._authors.with_author(row) for row in response.tree]
+        rows = [self._authors.with_author(row) for row in response.rows]
+        return msgspec.structs.replace(response, tree=tree, rows=rows)
+
+    async def read_missing_acls(self, request: messages.ReadMissingAcls) -> messages.MissingAcls:
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.MissingAcls)
+        return response
+
+    async def read_missing_acls_of(self, request: messages.ReadMissingAclsOf) -> list[messages.RowAcl]:
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, messages.MissingAclsOf)
+        return response.rows
+
+    async def read_last_writes(self, paths: list[Path]) -> list[Row]:
+        response = await self._query(messages.ReadLastWrites(paths), QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, ChangePage)
+        return response.rows
+
+    async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
+        await self._query(messages.FillAcls(rows), SLOW_QUERY_TIMEOUT_SECONDS)
+
+    async def _query(self, request: messages.Request, timeout_seconds: float) -> messages.Response:
+        self._prepare()
+        try:
+            async with asyncio.timeout(timeout_seconds):
+                response = await self._process.request(request)
+        except (TimeoutError, ProcessExitedError):
+            error = self._process.error or ErrorInfo(
+                NOT_RECORDED_CODE, "The history is not responding.", "Try again in a few seconds."
+            )
+            raise CommandError(error.code, error.message, error.hint) from None
+        if isinstance(response, QueryFailed):
+            message = f"The history query failed: {response.reason}."
+            raise CommandError("failed", message, "Try a smaller subtree or a shorter time range.")
+        return response

@@ -1,0 +1,82 @@
+"""Bound the backlog of changes that wait for the history process."""
+
+from __future__ import annotations
+
+import secrets
+
+import msgspec
+
+from zkbridge.features.history.messages import (
+    MIN_RECONCILED_NUMBER,
+    Row,
+    SessionEvent,
+)
+from zkbridge.features.history.values import MAX_INLINE_BYTES
+
+# If more than this many bytes are waiting to be stored, new rows are dropped and a gap is recorded.
+MAX_PENDING_BYTES = 64_000_000
+
+# If more than this many bytes are waiting to be stored, large values are dropped, but their rows are still recorded.
+MAX_PENDING_VALUE_BYTES = 48_000_000
+
+ROW_OVERHEAD_BYTES = 300
+
+
+class RowBuffer:
+    """The rows and session events that have not been sent to the history process yet.
+
+    Attributes:
+        overwrite_from_zxid: The stored rows from this zxid on are to be replaced, unless it is 0.
+    """
+
+    def __init__(self) -> None:
+        self.rows: list[Row] = []
+        self.session_events: list[SessionEvent] = []
+        self.overwrite_from_zxid = 0
+        self.size_bytes = 0
+        # The random start keeps the IDs of watch rows unique to this run. See `zkbridge.features.history.change_ids`.
+        self._row_number = secrets.randbelow(MIN_RECONCILED_NUMBER // 2)
+
+    @property
+    def has_unsent_data(self) -> bool:
+        return bool(self.rows or self.session_events or self.overwrite_from_zxid)
+
+    def take_number(self) -> int:
+        self._row_number = (self._row_number + 1) % MIN_RECONCILED_NUMBER
+        return self._row_number
+
+    def fit_value(self, row: Row, in_flight_bytes: int) -> Row:
+        """Return the row, without its value if the backlog has no room for that."""
+        size = len(row.data or b"")
+        if size > MAX_INLINE_BYTES and self.size_bytes + in_flight_bytes + size > MAX_PENDING_VALUE_BYTES:
+            row = msgspec.structs.replace(row, data=None, missing="dropped", size=size)
+        return row
+
+    def add(self, row: Row, in_flight_bytes: int) -> bool:
+        """Add a row, or return False if the backlog is full."""
+        self.size_bytes += ROW_OVERHEAD_BYTES + len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")
+        if self.size_bytes + in_flight_bytes < MAX_PENDING_BYTES:
+            self.rows.append(row)
+            return True
+        return False
+
+    def overwrite_from(self, first_zxid: int) -> None:
+        self.overwrite_from_zxid = min(self.overwrite_from_zxid or first_zxid, first_zxid)
+        self.rows = [row for row in self.rows if row.zxid < first_zxid]
+        self.session_events = [event for event in self.session_events if event.zxid < first_zxid]
+
+    def protect_until(self, end_zxid: int) -> None:
+        """Drop whatever would change the stored history up to ``end_zxid``."""
+        self.rows = [row for row in self.rows if row.zxid > end_zxid]
+        self.session_events = [event for event in self.session_events if event.zxid > end_zxid]
+        if self.overwrite_from_zxid:
+            self.overwrite_from_zxid = max(self.overwrite_from_zxid, end_zxid + 1)
+
+    def discard(self) -> None:
+        self.rows = []
+        self.session_events = []
+        self.size_bytes = 0
+
+    def mark_sent(self) -> None:
+        self.discard()
+        self.overwrite_from_zxid = 0

@@ -1,0 +1,162 @@
+"""Schedule the backfill of the values that the history lacks."""
+
+from __future__ import annotations
+
+import asyncio
+from itertools import islice
+from typing import Protocol
+
+from zkbridge.features.history import messages
+from zkbridge.features.history.backfill import RevealedValues, ValueSource, fetch_values
+from zkbridge.features.history.messages import (
+    ChangePage,
+    FillValues,
+    ReadRowsToBackfill,
+    Row,
+)
+from zkbridge.features.history.process_client import (
+    ProcessClient,
+)
+from zkbridge.features.history.rows import (
+    is_recordable,
+)
+from zkbridge.mirror.tree import Tree
+from zkbridge.model.hidden import PathFilter
+from zkbridge.protocol.base import Ms, Path
+from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
+from zkbridge.zookeeper.session import ZooKeeperError
+
+MAX_REVEALED_PATHS = 100_000
+MAX_PAGE_PATHS = 2_000
+BACKFILL_INTERVAL_SECONDS = 0.5
+
+
+class RecordedMirror(ValueSource, Protocol):
+    """The part of `zkbridge.mirror.mirror.Mirror` that the recorder uses."""
+
+    @property
+    def is_live(self) -> bool: ...
+
+    @property
+    def current_as_of(self) -> Ms: ...
+
+    async def wait_until_applied(self) -> None: ...
+
+
+class Recording(Protocol):
+    """The part of `ChangeRecorder` that `ValueRecorder` uses."""
+
+    @property
+    def is_current(self) -> bool: ...
+
+    @property
+    def has_gap(self) -> bool: ...
+
+    def is_from_stream(self, zxid: int) -> bool: ...
+
+    def add_missed_write(self, row: Row) -> None: ...
+
+    def flush(self) -> None: ...
+
+
+class ValueRecorder:
+    """Track which values the history may lack, and fetch them in the background."""
+
+    def __init__(
+        self,
+        recording: Recording,
+        process: ProcessClient,
+        config: HistoryConfig,
+        tree: Tree,
+        mirror: RecordedMirror,
+        hidden: PathFilter,
+    ) -> None:
+        self._recording = recording
+        self._process = process
+        self._config = config
+        self._tree = tree
+        self._mirror = mirror
+        self._hidden = hidden
+        self._backfill_due = asyncio.Event()
+        self._revealed = RevealedValues(tree, hidden, config.max_bytes * CHANGES_BUDGET_RATIO)
+        # The znodes that may have become readable, and how far a check of all others has come. None means done.
+        self._revealed_paths: set[Path] = set()
+        self._unreadable_cursor: messages.Position | None = (-1, 0)
+
+    def wake(self) -> None:
+        self._backfill_due.set()
+
+    def on_reconciled(self) -> None:
+        self._revealed.reset_budget()
+        self._unreadable_cursor = (-1, 0)
+        self._backfill_due.set()
+
+    def note_revealed(self, path: Path) -> None:
+        if len(self._revealed_paths) >= MAX_REVEALED_PATHS:
+            self._unreadable_cursor = (-1, 0)
+        elif self._config and is_recordable(path):
+            self._revealed_paths.add(path)
+        self._backfill_due.set()
+
+    async def run(self) -> None:
+        """Fetch the values that are missing from stored rows. See `zkbridge.features.history.backfill`."""
+        # A previous history process may have left rows whose values are still missing.
+        self._backfill_due.set()
+        while True:
+            await self._backfill_due.wait()
+            self._backfill_due.clear()
+            try:
+                while await self._mark_revealed_page():
+                    pass
+                while await self._backfill_page():
+                    pass
+            except ZooKeeperError:
+                self._backfill_due.set()
+            await asyncio.sleep(BACKFILL_INTERVAL_SECONDS)
+
+    async def _mark_revealed_page(self) -> bool:
+        """Mark a page of the values that have become readable as pending. Return whether another one is waiting."""
+        cursor = self._unreadable_cursor
+        if cursor is None and not self._revealed_paths:
+            return False
+        self._backfill_due.set()
+        if not self._recording.is_current:
+            return False
+        generation, settled_zxid = self._tree.generation, self._tree.zxid
+        await self._mirror.wait_until_applied()
+        self._recording.flush()
+        paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
+        self._revealed_paths.difference_update(paths)
+        request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
+        page = await self._process.request(request)
+        if not isinstance(page, ChangePage) or not self._recording.is_current or generation != self._tree.generation:
+            self._revealed_paths.update(paths)
+            return False
+        if not paths and self._unreadable_cursor == cursor:
+            self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
+        updated, added = self._revealed.find(
+            page.rows, lambda zxid: zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
+        )
+        for row in added:
+            self._recording.add_missed_write(row)
+        if updated:
+            await self._process.request(FillValues(updated))
+        return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
+
+    async def _backfill_page(self) -> bool:
+        """Fetch and store one page of missing values. Return whether any rows were processed."""
+        # Wait for reconciliation. Until then, the tree may not match the stored rows, because it may still be empty or
+        # the ensemble may have been restored from a backup.
+        if self._recording.has_gap:
+            self._backfill_due.set()
+            return False
+        self._recording.flush()
+        pending = await self._process.request(ReadRowsToBackfill())
+        if not isinstance(pending, ChangePage):
+            self._backfill_due.set()
+            return False
+        if pending.rows:
+            await self._process.request(
+                FillValues(await fetch_values(pending.rows, self._tree, self._mirror, self._hidden))
+            )
+        return bool(pending.rows)
