@@ -437,14 +437,12 @@ class GroupHistory:
             began_at = None if is_promoted_again else group.leader_since
             since = min(max(began_at or interval.at, interval.earliest), interval.at)
             new = replace(new, since=since, since_or_earlier=began_at is None)
-        elif (
-            new.leader
-            and not is_promoted_again
-            and previous
-            and previous.until
-            and previous.until >= self._observed_since
-        ):
-            new = replace(new, failover=FailoverTiming(round(max(0.0, new.since - previous.until), 1), "unknown"))
+        elif new.leader and not is_promoted_again and previous:
+            lost_at = previous.until
+            if current and not current.leader:  # Unlike a finished term, a vacancy follows the steps of the clock.
+                lost_at = None if current.since_or_earlier else current.since
+            if lost_at and lost_at >= self._observed_since:
+                new = replace(new, failover=FailoverTiming(round(max(0.0, new.since - lost_at), 1), "unknown"))
         return [*terms, new][-MAX_TERMS_PER_GROUP:] if has_term else terms
 
     def _interrupt_vacancies(self, since: Ms, until: Ms) -> None:
