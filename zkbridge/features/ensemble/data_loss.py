@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.mirror.data_loss import find_lost_changes
 from zkbridge.mirror.tree import Difference
-from zkbridge.model.clock_steps import shift
+from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.model.observations import ServerMetricsReport, SessionStatus, format_hex
 from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
@@ -125,7 +125,7 @@ class DataLossTracker:
             self._aftermath = stored.get("aftermath", self._aftermath)
 
         def get_version() -> object:
-            return self._context.session.zxid, self._is_reloading, self._previous is None
+            return self._context.session.zxid, self._is_reloading, self._previous is None, self.current
 
         records.register(Collection("data-loss", DataLoss, list_losses, restore_loss, lambda: self.current))
         records.register(
@@ -243,3 +243,6 @@ class DataLossTracker:
     def _on_clock_step(self, step_ms: Ms) -> None:
         self._expiring_since = shift(self._expiring_since, step_ms)
         self._last_live_at = shift(self._last_live_at, step_ms)
+        if self.current is not None:  # `_report` compares these times.
+            self.current = shift_fields(self.current, step_ms, "detected_at")
+            self._previous = self._previous and shift_fields(self._previous, step_ms, "at")
