@@ -32,6 +32,7 @@ class Election:
         earliest: The term began between this time and the term's ``since``. None if there is no earlier term.
         loss_bounds: The earliest and latest time at which the previous term can have ended, if that was observed.
         is_measured: Whether the leader's election metrics have been read.
+        clock_steps_ms: The sum of the clock's steps since the election. Only ``claimed_at`` follows them.
     """
 
     number: int
@@ -40,6 +41,7 @@ class Election:
     earliest: Ms | None = None
     loss_bounds: tuple[Ms, Ms] | None = None
     is_measured: bool = False
+    clock_steps_ms: Ms = 0
 
 
 class LeaderHistory:
@@ -100,6 +102,8 @@ class LeaderHistory:
         """Refine the current term with the uptime and the election metrics that its leader reports."""
         previous_elections, previous_outages = self._election_metrics.get(details.server, (None, None))
         election = self.election
+        if election is not None:
+            details = details.shift(-election.clock_steps_ms)
         is_leader = election is not None and details.server == self._state.leader and details.at >= election.observed_at
         # A report can show a new term before a probe does. Keep the earlier reading until the term is known.
         if details.elections is not None and (is_leader or details.leading_since is None):
@@ -146,6 +150,7 @@ class LeaderHistory:
         self._loss = self._loss and self._loss.shift(step_ms)
         if self.election is not None:
             self.election.claimed_at += step_ms
+            self.election.clock_steps_ms += step_ms
 
     def _is_leading(self, term: LeaderTerm, election: Election) -> bool:
         state = self._state
