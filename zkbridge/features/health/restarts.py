@@ -53,8 +53,7 @@ class RestartMonitor:
             restarts = sorted({*stored.values(), *self._restarts}, key=lambda restart: restart.at)
             self._restarts = deque(restarts, MAX_REMEMBERED_RESTARTS)
 
-        signal = self._ensemble.unplanned_restart
-        records.register(Collection("ensemble-restarts", Restart, list_records, restore, lambda: signal.count))
+        records.register(Collection("ensemble-restarts", Restart, list_records, restore, lambda: tuple(self._restarts)))
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         state = self._ensemble.state
