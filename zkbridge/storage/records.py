@@ -65,6 +65,8 @@ class Collection(Generic[T]):
             called if there was no previous run. If the database is unusable at startup, the call is delayed.
         get_version: Returns a value that changes whenever the records may have changed.
         discard: Removes an expired record from memory, given its key.
+        shift: Restates a stored value after a step of the clock, if the clock was set back while no bridge ran. A step
+            forward cannot be told from downtime.
     """
 
     name: str
@@ -73,6 +75,7 @@ class Collection(Generic[T]):
     restore: Callable[[dict[str, T], Ms], None]
     get_version: Callable[[], object]
     discard: Callable[[str], None] = lambda key: None
+    shift: Callable[[T, Ms], T] | None = None
 
 
 # Maps each collection name to the collection's records by key.
@@ -155,10 +158,15 @@ class RecordStore:
         self.is_restored = True
         if observed_until_ms is None:
             return
+        step_ms = self.clock() - observed_until_ms
         for collection in self._collections:
             values = {key: record.value for key, record in records.get(collection.name, {}).items()}
             with log_exceptions(f"Cannot restore {collection.name}"):
-                collection.restore(values, observed_until_ms)
+                if step_ms < 0 and collection.shift is not None:
+                    values = {key: collection.shift(value, step_ms) for key, value in values.items()}
+                    collection.restore(values, observed_until_ms + step_ms)
+                else:
+                    collection.restore(values, observed_until_ms)
 
     def _expire(self, expiry_ms: Ms) -> None:
         if abs(expiry_ms - self._last_expiry_ms) < EXPIRY_INTERVAL_MS:

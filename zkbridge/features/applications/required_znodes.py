@@ -42,7 +42,9 @@ class RequiredZnodes:
                 self._missing[path] = dict(saved[path])
                 self._seen[path] = {counted_path: set(paths) for counted_path, paths in saved[path].items()}
 
-        records.register(Collection("missing_znodes", _Missing, list_records, restore, lambda: self._version))
+        records.register(
+            Collection("missing_znodes", _Missing, list_records, restore, lambda: self._version, shift=_shift)
+        )
 
     def get_seen(self, application: Path, counted_path: Path = "") -> Set[Path]:
         return self._seen.get(application, {}).get(counted_path, frozenset())
@@ -121,5 +123,9 @@ class RequiredZnodes:
 
     def on_clock_step(self, step_ms: Ms) -> None:
         for application, missing in self._missing.items():
-            self._missing[application] = {counted: shift_values(paths, step_ms) for counted, paths in missing.items()}
+            self._missing[application] = _shift(missing, step_ms)
         self._version += 1
+
+
+def _shift(missing: _Missing, step_ms: Ms) -> _Missing:
+    return {counted: shift_values(paths, step_ms) for counted, paths in missing.items()}

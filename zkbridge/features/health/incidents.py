@@ -52,7 +52,9 @@ class IncidentLog:
             del self._incidents[key]
             self.changed.send()
 
-        records.register(Collection("incidents", Incident, list_records, restore, lambda: self.changed.count, discard))
+        records.register(
+            Collection("incidents", Incident, list_records, restore, lambda: self.changed.count, discard, shift=_shift)
+        )
         # A crash just after a notification must neither lose its incident nor revive a resolved problem.
         self._opened_or_ended.connect(records.save_soon)
 
@@ -128,7 +130,7 @@ class IncidentLog:
     def on_clock_step(self, step_ms: Ms) -> None:
         """Move the start of the open incidents, so that they end with their true duration."""
         for key in self._open.values():
-            self._store(shift_fields(self._incidents[key], step_ms, "since"))
+            self._store(_shift(self._incidents[key], step_ms))
 
     def _store(self, incident: Incident) -> None:
         self._incidents[incident.id] = incident
@@ -176,3 +178,7 @@ def _find_excess(incidents: Sequence[Incident], limit: int) -> Iterator[str]:
 
 def _sort_newest_first(incidents: Iterable[Incident]) -> list[Incident]:
     return sorted(incidents, key=lambda incident: incident.since, reverse=True)
+
+
+def _shift(incident: Incident, step_ms: Ms) -> Incident:
+    return shift_fields(incident, step_ms, "since") if incident.until is None else incident

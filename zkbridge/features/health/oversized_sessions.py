@@ -72,7 +72,9 @@ class OversizedSessionMonitor:
             self._sessions = sessions | self._sessions
 
         records.register(
-            Collection("oversized-sessions", OversizedSession, list_records, restore, lambda: self._sessions)
+            Collection(
+                "oversized-sessions", OversizedSession, list_records, restore, lambda: self._sessions, shift=_shift
+            )
         )
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
@@ -82,7 +84,7 @@ class OversizedSessionMonitor:
         ]
 
     def on_clock_step(self, step_ms: Ms) -> None:
-        self._sessions = {key: shift_fields(session, step_ms, "at_ms") for key, session in self._sessions.items()}
+        self._sessions = {key: _shift(session, step_ms) for key, session in self._sessions.items()}
 
     def _extend(self, result: CheckResult, now_ms: Ms) -> CheckResult:
         limit = self._context.limits.transaction_bytes
@@ -132,3 +134,7 @@ class OversizedSessionMonitor:
             measurement=Measurement(session.size_bytes, "bytes", *self._context.limits.transaction_bytes),
         )
         return msgspec.structs.replace(problem, snippet=f"-Djute.maxbuffer={session.size_bytes}")
+
+
+def _shift(session: OversizedSession, step_ms: Ms) -> OversizedSession:
+    return shift_fields(session, step_ms, "at_ms")

@@ -53,7 +53,9 @@ class RestartMonitor:
             restarts = sorted({*stored.values(), *self._restarts}, key=lambda restart: restart.at)
             self._restarts = deque(restarts, MAX_REMEMBERED_RESTARTS)
 
-        records.register(Collection("ensemble-restarts", Restart, list_records, restore, lambda: tuple(self._restarts)))
+        records.register(
+            Collection("ensemble-restarts", Restart, list_records, restore, lambda: tuple(self._restarts), shift=_shift)
+        )
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         state = self._ensemble.state
@@ -78,4 +80,8 @@ class RestartMonitor:
         yield CheckResult(FREQUENT_RESTARTS, [problem])
 
     def on_clock_step(self, step_ms: Ms) -> None:
-        self._restarts = deque((shift_fields(item, step_ms, "at") for item in self._restarts), MAX_REMEMBERED_RESTARTS)
+        self._restarts = deque((_shift(item, step_ms) for item in self._restarts), MAX_REMEMBERED_RESTARTS)
+
+
+def _shift(restart: Restart, step_ms: Ms) -> Restart:
+    return shift_fields(restart, step_ms, "at")

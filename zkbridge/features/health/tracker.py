@@ -98,7 +98,7 @@ class ProblemTracker:
                 _mark_unconfirmed(entry, None, observed_until_ms)
                 self._entries.setdefault(problem.id, entry)
 
-        records.register(Collection("problems", Problem, list_records, restore, lambda: self.active))
+        records.register(Collection("problems", Problem, list_records, restore, lambda: self.active, shift=_shift))
 
     def update(
         self,
@@ -160,9 +160,7 @@ class ProblemTracker:
 
     def on_clock_step(self, step_ms: Ms) -> None:
         for entry in self._entries.values():
-            entry.problem = shift_fields(
-                entry.problem, step_ms, "since", "resolved_at", "unconfirmed_since", "closes_at"
-            )
+            entry.problem = _shift(entry.problem, step_ms)
             entry.worse_since_ms = shift(entry.worse_since_ms, step_ms)
             entry.changed_at_ms = shift(entry.changed_at_ms, step_ms)
             entry.explained_at_ms = shift(entry.explained_at_ms, step_ms)
@@ -287,3 +285,7 @@ def _mark_unconfirmed(entry: _Entry, result: CheckResult | None, now_ms: Ms) -> 
         return False
     entry.worse_since_ms = None
     return problem.state == "pending"
+
+
+def _shift(problem: Problem, step_ms: Ms) -> Problem:
+    return shift_fields(problem, step_ms, "since", "resolved_at", "unconfirmed_since", "closes_at")

@@ -133,4 +133,5 @@ def _create_collection(outbox: Outbox) -> Collection[Alert]:
         list_records=lambda: {name: Record(None, alert) for name, alert in outbox.alerts.items()},
         restore=lambda alerts, saved_at_ms: outbox.restore(alerts),
         get_version=lambda: outbox.changed.count,
+        shift=Alert.shift,
     )

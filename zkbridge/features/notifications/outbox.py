@@ -66,6 +66,11 @@ class Alert(msgspec.Struct, frozen=True):
     rejections: int = 0
     is_firing_owed: bool = False
 
+    def shift(self, step_ms: Ms) -> Alert:
+        firing = shift_fields(self.firing, step_ms, "since", "at")
+        resolution = self.resolution and shift_fields(self.resolution, step_ms, "since", "at")
+        return replace(self, firing=firing, resolution=resolution)
+
 
 class Outbox:
     """The alerts and the delivery state of one receiver.
@@ -143,9 +148,8 @@ class Outbox:
 
     def on_clock_step(self, step_ms: Ms) -> None:
         for name, alert in self.alerts.items():
-            firing = shift_fields(alert.firing, step_ms, "since", "at")
-            resolution = alert.resolution and shift_fields(alert.resolution, step_ms, "since", "at")
-            self.alerts[name] = replace(alert, firing=firing, resolution=resolution)
+            self.alerts[name] = alert.shift(step_ms)
+        self.changed.send()
 
     async def deliver_next(self, now_ms: Ms) -> bool:
         """Try once to deliver the most urgent notification, and return whether that succeeded. One must be due."""
