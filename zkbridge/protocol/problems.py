@@ -137,6 +137,11 @@ class Problem(Message, frozen=True):
     silence: Silence | None = None
     """Present while the problem is silenced."""
 
+    @property
+    def is_occurrence(self) -> bool:
+        """Whether it reports something that happened, rather than a condition. Its end is no recovery."""
+        return bool(self.link)
+
 
 class ProblemCount(Message, frozen=True):
     """The number of active problems of one check and severity. ``count`` excludes the silenced ones.

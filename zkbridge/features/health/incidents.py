@@ -88,7 +88,8 @@ class IncidentLog:
         if problem.id in self._open and problem.resolved_at is not None:
             incident = self._incidents[self._open.pop(problem.id)]
             self._store(replace(incident, until=problem.resolved_at))
-            self._report("problem-resolved", problem, problem.resolved_at, problem.resolved_at - incident.since)
+            if not problem.is_occurrence:
+                self._report("problem-resolved", problem, problem.resolved_at, problem.resolved_at - incident.since)
             self._opened_or_ended.send()
 
     def close(self, problem: Problem, user: str, now_ms: Ms) -> None:

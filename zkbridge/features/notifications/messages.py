@@ -100,7 +100,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         problem=problem.id,
         text=abbreviate(text, MAX_TEXT_LENGTH),
         application=abbreviate(problem.application, MAX_APPLICATION_CHARS),
-        is_occurrence=bool(problem.link),
+        is_occurrence=problem.is_occurrence,
     )
 
 

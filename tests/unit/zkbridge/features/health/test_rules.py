@@ -8,13 +8,14 @@ import uuid
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from tests.unit.zkbridge.features.health.monitored_cluster import MonitoredCluster
+from tests.unit.zkbridge.features.health.monitored_cluster import RULE_NAME, MonitoredCluster
 from zkbridge.common.alert_rules import Rule
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alerts import RuleKind
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.events import Event
 
 TOO_LARGE = ErrorInfo("too-large", "The tree is too large.")
 
@@ -208,3 +209,23 @@ def test_ephemeral_znode_that_becomes_readable_is_no_change() -> None:
     cluster.put("/member", owner=1)
     cluster.advance(2_000)
     assert cluster.rule_problems == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "path", "expected"),
+    [
+        ("changed", "/config", ["problem-started"]),
+        ("failover", "/app/election", ["problem-started"]),
+        ("missing", "/config", ["problem-started", "problem-resolved"]),
+    ],
+)
+def test_every_incident_ends_but_only_a_recovery_is_an_event(kind: RuleKind, path: str, expected: list[str]) -> None:
+    cluster = create_election(Rule(kind, for_seconds=3, path=path))
+    events: list[Event] = []
+    cluster.context.event_observed.connect(events.append)
+    remove_leader(cluster)
+    cluster.advance(3_000).put("/config")
+    cluster.advance(15_000)
+    assert [event.kind for event in events if event.name == RULE_NAME] == expected
+    (incident,) = (item for item in cluster.value("incidents").incidents if item.problem.check == RULE_NAME)
+    assert incident.until is not None
